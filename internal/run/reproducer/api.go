@@ -11,20 +11,20 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// Numbers of replays on the reference: to learn what a correct server always answers, to test the finished script, and
-// to test it with each other set of Service CIDRs.
+// These are the numbers of replays on the reference. learningRuns find the responses that a correct server always gives, verificationRuns test the
+// finished script, and otherCIDRRuns test it with each alternative set of Service CIDRs.
 const (
-	learningRuns = 8
-	testRuns     = 24
-	fittingRuns  = 2
+	learningRuns     = 8
+	verificationRuns = 24
+	otherCIDRRuns    = 2
 )
 
-// decideAPI sets the expectations of an API check's steps, drops irrelevant steps, and determines what the script needs of a cluster.
-func (p *plan) decideAPI(ctx context.Context, message, version string) error {
+// planAPIScript adds expectations to the steps of an API check, drops irrelevant steps, and works out which clusters the script can run on.
+func (p *plan) planAPIScript(ctx context.Context, message, version string) error {
 	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Request == nil }) || len(p.steps) == 0 {
 		return errMalformed
 	}
-	var correct []*run
+	var correct []*runResponses
 	for seed := range uint64(learningRuns) {
 		r, err := p.replay(ctx, p.steps, p.cidrs, version, 1+seed)
 		if err != nil {
@@ -32,7 +32,7 @@ func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 		}
 		correct = append(correct, r)
 	}
-	if err := p.decide(correct, message); err != nil {
+	if err := p.setExpectations(correct, message); err != nil {
 		return err
 	}
 	passes := func(steps []*step, cidrs []netip.Prefix, runs uint64) bool {
@@ -43,30 +43,30 @@ func (p *plan) decideAPI(ctx context.Context, message, version string) error {
 		}
 		return true
 	}
-	p.steps = p.relevant()
-	if !passes(p.steps, p.cidrs, testRuns) {
+	p.steps = p.relevantSteps()
+	if !passes(p.steps, p.cidrs, verificationRuns) {
 		return noScript("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
 	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
-		p.need(transcript.SameRanges)
+		p.requireCluster(transcript.SameRanges)
 	}
-	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, fittingRuns) }
+	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, otherCIDRRuns) }
 	v4, v6 := netip.MustParsePrefix("172.30.0.0/20"), netip.MustParsePrefix("fd00:77::/108")
 	if p.needs == transcript.AnyCluster && !(fits([]netip.Prefix{v4}) && fits([]netip.Prefix{v6}) && fits([]netip.Prefix{v4, v6}) && fits([]netip.Prefix{v6, v4})) {
-		p.need(transcript.SameFamilies)
+		p.requireCluster(transcript.SameFamilies)
 	}
 	var moved []netip.Prefix
 	for _, cidr := range p.cidrs {
 		moved = append(moved, map[bool]netip.Prefix{true: v4, false: v6}[cidr.Addr().Is4()])
 	}
 	if p.needs == transcript.SameFamilies && !fits(moved) {
-		p.need(transcript.SameRanges)
+		p.requireCluster(transcript.SameRanges)
 	}
-	return p.confined()
+	return p.checkAllowedRequests()
 }
 
-// need tightens the script's requirements on the cluster.
-func (p *plan) need(needs transcript.Needs) {
+// requireCluster raises what the script requires of the cluster to needs. It never lowers the requirement.
+func (p *plan) requireCluster(needs transcript.Needs) {
 	order := []transcript.Needs{transcript.AnyCluster, transcript.SameFamilies, transcript.SameRanges, transcript.EmptyRanges}
 	if slices.Index(order, needs) > slices.Index(order, p.needs) {
 		p.needs = needs
@@ -74,15 +74,15 @@ func (p *plan) need(needs transcript.Needs) {
 }
 
 func (p *plan) dependsOnRanges(s *step) bool {
-	addresses, _ := p.literals(s)
+	addresses, _ := p.literalAddressesAndPorts(s)
 	return len(addresses) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == address })
 }
 
-// decide finds the step that shows the bug, sets what it expects, and drops the steps after it.
-func (p *plan) decide(correct []*run, message string) error {
-	// fork is the first step that a correct server does not always accept or reject as the faulty one did.
+// setExpectations finds the step that shows the bug, sets the response that it expects, and drops the steps after it.
+func (p *plan) setExpectations(correct []*runResponses, message string) error {
+	// fork is the index of the first request that some correct run accepts although the faulty server rejected it, or the reverse.
 	fork := slices.IndexFunc(p.steps, func(s *step) bool {
-		return slices.ContainsFunc(correct, func(r *run) bool {
+		return slices.ContainsFunc(correct, func(r *runResponses) bool {
 			return r.responses[s] == nil || r.responses[s].Accepted() != s.recorded.Accepted()
 		})
 	})
@@ -92,12 +92,12 @@ func (p *plan) decide(correct []*run, message string) error {
 	if p.expectBands(correct, fork, message) {
 		return nil
 	}
-	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.fillsRange() {
+	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.onlyFillsRange() {
 		return noScript("the check looks for a race between concurrent requests")
 	}
 	if at := slices.IndexFunc(p.steps, func(s *step) bool { return len(s.Expected) > 0 }); at >= 0 {
 		if fork < at {
-			p.steps[fork].fork = true
+			p.steps[fork].mayDiverge = true
 		}
 		p.steps = p.steps[:at+1]
 		for _, c := range p.steps[at].Expected {
@@ -109,12 +109,12 @@ func (p *plan) decide(correct []*run, message string) error {
 	if fork < len(p.steps) {
 		s := p.steps[fork]
 		laterWrites := slices.ContainsFunc(p.steps[fork+1:], func(s *step) bool { return s.Request.Writes() })
-		if laterWrites && !p.fillsRange() && !mentions(message, strconv.Itoa(s.recorded.Code)) && !mentions(message, s.object[strings.LastIndex(s.object, "/")+1:]) {
+		if laterWrites && !p.onlyFillsRange() && !mentions(message, strconv.Itoa(s.recorded.Code)) && !mentions(message, s.object[strings.LastIndex(s.object, "/")+1:]) {
 			return noScript("the check compares a whole history of requests with a model")
 		}
 		p.steps = p.steps[:fork+1]
 		s.expect = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recorded.Code)}}
-		s.note = referenceHas(correct, s, transcript.Status)
+		s.note = referenceValueNote(correct, s, transcript.Status)
 		return nil
 	}
 	for i, s := range slices.Backward(p.steps) {
@@ -126,18 +126,18 @@ func (p *plan) decide(correct []*run, message string) error {
 	return noScript("no single response shows the bug; the check relies on statistics, timing or the order of events")
 }
 
-// fillsRange reports whether the check has the ranges to itself, and the only writes that overlap are creates that
-// name no address. The order of those does not matter.
-func (p *plan) fillsRange() bool {
+// onlyFillsRange reports whether the check needs empty ranges, and its only concurrent requests are creates that ask for no specific address or node
+// port. The order of such requests does not matter.
+func (p *plan) onlyFillsRange() bool {
 	return p.needs == transcript.EmptyRanges && len(p.steps) > 4 && !slices.ContainsFunc(p.steps, func(s *step) bool {
-		addresses, ports := p.literals(s)
+		addresses, ports := p.literalAddressesAndPorts(s)
 		return s.Concurrent && (s.Request.Method != http.MethodPost || len(addresses)+len(ports) > 0)
 	})
 }
 
-// relevant returns the steps that can influence the last one. A write to a Service cannot, if the ranges have room to
-// spare and no chain of shared objects, addresses and node ports leads from it to a relevant step.
-func (p *plan) relevant() []*step {
+// relevantSteps returns the steps that can influence the last one. Unless the check needs empty ranges, a write to a Service is dropped if it shares
+// no object, address or node port with a step that is kept.
+func (p *plan) relevantSteps() []*step {
 	last := p.steps[len(p.steps)-1]
 	everything := p.needs == transcript.EmptyRanges || isCollection(last.object)
 	needed, kept, topics := map[*step]bool{last: true}, map[*step]bool{}, map[string]bool{}
@@ -147,17 +147,17 @@ func (p *plan) relevant() []*step {
 			if kept[s] {
 				continue
 			}
-			about := p.topics(s)
+			about := p.resourcesOf(s)
 			related := everything || !strings.Contains(s.object, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
 			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.object)
-			if !needed[s] && !s.fork && len(s.bands) == 0 && !(related && matters) {
+			if !needed[s] && !s.mayDiverge && len(s.bands) == 0 && !(related && matters) {
 				continue
 			}
 			kept[s] = true
 			for _, t := range about {
 				topics[t] = true
 			}
-			for _, v := range p.uses(s) {
+			for _, v := range p.variablesIn(s) {
 				needed[v.step] = true
 			}
 		}
@@ -169,17 +169,17 @@ func isCollection(object string) bool {
 	return slices.ContainsFunc([]string{"/services", "/servicecidrs", "/ipaddresses", "/endpointslices"}, func(c string) bool { return strings.HasSuffix(object, c) })
 }
 
-// topics returns the object of a step, and the addresses and node ports in its request and response.
-func (p *plan) topics(s *step) []string {
-	addresses, ports := p.literals(s)
+// resourcesOf returns the path and name of the step's object, and the addresses and node ports in its request and response.
+func (p *plan) resourcesOf(s *step) []string {
+	addresses, ports := p.literalAddressesAndPorts(s)
 	topics := slices.Concat([]string{s.object, s.object[strings.LastIndex(s.object, "/")+1:]}, addresses, ports)
-	for _, v := range p.uses(s) {
+	for _, v := range p.variablesIn(s) {
 		if v.kind == address || v.kind == nodePort {
 			topics = append(topics, v.value)
 		}
 	}
 	for path, value := range s.recorded.leaves() {
-		if k := kinds[keyOf(path)]; (k == address || k == nodePort) && value != "None" {
+		if k := kindByField[lastKeyOf(path)]; (k == address || k == nodePort) && value != "None" {
 			topics = append(topics, value)
 		}
 	}

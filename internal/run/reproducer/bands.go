@@ -13,9 +13,9 @@ import (
 // This file handles bugs in the band from which addresses and node ports are allocated. Any allocation may be the one
 // that shows the bug, so each gets an expectation.
 
-// band is a range of addresses or node ports, and the field of a response that must be in it.
+// band is the lower or upper part of a Service CIDR or node port range. path is the JSONPath of the response field that must be within it.
 type band struct {
-	kind        kind
+	kind        valueKind
 	first, last string
 	path        string
 }
@@ -23,7 +23,7 @@ type band struct {
 func (b band) contains(value string) bool {
 	if b.kind == nodePort {
 		number := func(text string) int {
-			n, _ := strconv.Atoi(text) // 0 is in no band
+			n, _ := strconv.Atoi(text) // invalid text becomes 0, which is outside every band
 			return n
 		}
 		return number(b.first) <= number(value) && number(value) <= number(b.last)
@@ -62,17 +62,17 @@ func (p *plan) allBands() []band {
 	return bands
 }
 
-// expectBands makes each of the first n steps expect the bands that a correct server always allocates from. It does so
-// only if the message names a recorded value outside of them.
-func (p *plan) expectBands(correct []*run, n int, message string) bool {
-	all, expected, violated := p.allBands(), map[*step][]band{}, map[kind]bool{}
+// expectBands makes each of the first n steps expect its allocations in the band that all correct runs used. It does so only if the failure message
+// mentions a recorded value outside that band, and reports whether it did.
+func (p *plan) expectBands(correct []*runResponses, n int, message string) bool {
+	all, expected, violated := p.allBands(), map[*step][]band{}, map[valueKind]bool{}
 	steps := p.steps[:n]
 	for _, v := range p.variables {
 		if v.kind != address && v.kind != nodePort || !slices.Contains(steps, v.step) || v.step.Request.Method == http.MethodGet {
 			continue
 		}
 		i := slices.IndexFunc(all, func(b band) bool {
-			return b.kind == v.kind && !slices.ContainsFunc(correct, func(r *run) bool { return !b.contains(r.value(v)) })
+			return b.kind == v.kind && !slices.ContainsFunc(correct, func(r *runResponses) bool { return !b.contains(r.value(v)) })
 		})
 		if i < 0 {
 			continue
@@ -80,7 +80,7 @@ func (p *plan) expectBands(correct []*run, n int, message string) bool {
 		b := all[i]
 		b.path = v.path
 		expected[v.step] = append(expected[v.step], b)
-		violated[v.kind] = violated[v.kind] || !b.contains(v.value) && mentions(message, v.value) && aboutRanges.MatchString(message)
+		violated[v.kind] = violated[v.kind] || !b.contains(v.value) && mentions(message, v.value) && mentionsRanges.MatchString(message)
 	}
 	last := -1
 	for i, s := range steps {
@@ -95,4 +95,4 @@ func (p *plan) expectBands(correct []*run, n int, message string) bool {
 	return last >= 0
 }
 
-var aboutRanges = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)
+var mentionsRanges = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)

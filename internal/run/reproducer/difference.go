@@ -15,23 +15,23 @@ import (
 
 // This file derives an expectation from how a recorded response differs from those of the reference.
 
-// maxDifferences bounds the conditions of an expectation. The script reports the bug only if all of them recur, so each
-// additional one makes a false positive less likely.
+// maxDifferences limits how many differences a script tests. It reports the bug only if all of them occur again, so each additional one makes a
+// false positive less likely.
 const maxDifferences = 5
 
 // difference is a condition that the recorded response meets, and that a correct server's response never does.
 type difference struct {
 	transcript.Condition
-	// evidence scores how clearly the failure message refers to this difference.
-	evidence int
+	// relevance scores how clearly the failure message refers to this difference.
+	relevance int
 }
 
 // freeFormField matches the free-form fields, whose values may differ between correct implementations.
 var freeFormField = regexp.MustCompile(`^\.message$|^\.details\..*message$|\.managedFields\[.*\]\.time$`)
 
-// expectDifferences finds the differences that the failure message refers to, and makes the step expect that they do
-// not recur. It reports whether it found any.
-func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
+// expectDifferences finds where the recorded response to s differs from the correct runs in a way that the failure message mentions. It makes s
+// expect the absence of those differences, and reports whether it found any.
+func (p *plan) expectDifferences(correct []*runResponses, s *step, message string) bool {
 	subjects := []string{transcript.Status, transcript.MediaType, transcript.Warnings}
 	paths := maps.Clone(s.recorded.leaves())
 	if !s.recorded.Abridged {
@@ -40,49 +40,49 @@ func (p *plan) expectDifferences(correct []*run, s *step, message string) bool {
 	if s.recorded.MediaType == correct[0].responses[s].MediaType {
 		subjects = append(subjects, slices.Sorted(maps.Keys(paths))...)
 	}
-	recording := p.recording()
+	recording := p.recordedRun()
 	var found []difference
 	for _, subject := range subjects {
 		if freeFormField.MatchString(subject) {
 			continue
 		}
-		for _, c := range p.candidates(correct, s, subject) {
-			differs := !slices.ContainsFunc(correct, func(r *run) bool {
+		for _, c := range p.candidateConditions(correct, s, subject) {
+			differs := !slices.ContainsFunc(correct, func(r *runResponses) bool {
 				holds, known := r.meets(s, c)
 				return holds || !known
 			})
 			if holds, _ := recording.meets(s, c); holds && differs {
 				missing := s.recorded.text(subject) == "" || correct[0].responses[s].text(subject) == ""
-				if evidence := p.evidenceFor(message, subject, s.recorded.text(subject), stable(correct, s, subject), missing); evidence > 0 {
+				if evidence := p.relevanceScore(message, subject, s.recorded.text(subject), stableValue(correct, s, subject), missing); evidence > 0 {
 					found = append(found, difference{c, evidence})
 				}
 				break
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b difference) int { return cmp.Compare(b.evidence, a.evidence) })
+	slices.SortStableFunc(found, func(a, b difference) int { return cmp.Compare(b.relevance, a.relevance) })
 	for _, d := range found[:min(len(found), maxDifferences)] {
 		s.expect, s.anyOf = append(s.expect, d.Not()), true
 	}
 	if len(found) > 0 {
-		s.note = referenceHas(correct, s, found[0].Subject)
+		s.note = referenceValueNote(correct, s, found[0].Subject)
 	}
 	return len(found) > 0
 }
 
-// candidates returns conditions on a subject (a JSONPath, the status or a header), the most general first. None
-// contains a value that the server chose, which would differ next time.
-func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.Condition {
+// candidateConditions returns conditions on subject (a JSONPath, the status or a header) that might describe the bug, the most general first. None
+// contains a literal value that the server chose, because that would differ in the next run.
+func (p *plan) candidateConditions(correct []*runResponses, s *step, subject string) []transcript.Condition {
 	condition := func(operator transcript.Operator, value template) transcript.Condition {
 		return transcript.Condition{Subject: subject, Operator: operator, Value: string(value)}
 	}
-	seen, usual := s.recorded.text(subject), stable(correct, s, subject)
-	k := kinds[keyOf(subject)]
-	if v := p.bound[seen]; v != nil && v.kind == objectName {
+	seen, usual := s.recorded.text(subject), stableValue(correct, s, subject)
+	k := kindByField[lastKeyOf(subject)]
+	if v := p.variableByValue[seen]; v != nil && v.kind == objectName {
 		k = objectName
 	}
-	if k == "" || seen == "" || seen == "None" || p.named[seen] && k != resourceVersion {
-		if p.namesLaterValue(s, seen) {
+	if k == "" || seen == "" || seen == "None" || p.literalWords[seen] && k != resourceVersion {
+		if p.containsLaterValue(s, seen) {
 			return []transcript.Condition{condition(transcript.IsNot, "")}
 		}
 		return []transcript.Condition{condition(transcript.Is, p.templateOf(seen))}
@@ -91,7 +91,7 @@ func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.
 	if k == address {
 		all = append(all, condition(transcript.Matches, ":"), condition(transcript.DoesNotMatch, ":"))
 	}
-	if usual != "" && (usual == "None" || p.named[usual]) {
+	if usual != "" && (usual == "None" || p.literalWords[usual]) {
 		all = append(all, condition(transcript.IsNot, template(strings.ReplaceAll(usual, "\x00", ""))))
 	}
 	at := slices.Index(p.steps, s)
@@ -99,11 +99,11 @@ func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.
 		switch {
 		case v.kind != k || v.step == nil || slices.Index(p.steps, v.step) > at || v.step == s && v.path == subject:
 		case k != address && k != nodePort && v.step.object != s.object && (k == timestamp || v.value != seen):
-			// Two objects of the reference may share a second or a revision only because it is fast and idle.
+			// Skip: two objects may have equal timestamps or versions on the reference just because it is fast and idle.
 		case v.value != seen:
-			all = append(all, condition(transcript.IsNot, v.reference()))
+			all = append(all, condition(transcript.IsNot, v.placeholder()))
 		case k == resourceVersion || v.step.object == s.object || !s.Request.Writes():
-			all = append(all, condition(transcript.Is, v.reference()))
+			all = append(all, condition(transcript.Is, v.placeholder()))
 		}
 	}
 	if k == objectName {
@@ -112,15 +112,15 @@ func (p *plan) candidates(correct []*run, s *step, subject string) []transcript.
 	return all
 }
 
-// namesLaterValue reports whether text contains a value that no step up to s provides.
-func (p *plan) namesLaterValue(s *step, text string) bool {
-	return slices.ContainsFunc(p.uses(&step{body: p.templateOf(text)}), func(v *variable) bool {
+// containsLaterValue reports whether text contains a variable that only gets its value in a step after s.
+func (p *plan) containsLaterValue(s *step, text string) bool {
+	return slices.ContainsFunc(p.variablesIn(&step{body: p.templateOf(text)}), func(v *variable) bool {
 		return slices.Index(p.steps, v.step) > slices.Index(p.steps, s)
 	})
 }
 
-// stable returns the value that a subject has in every correct run, or "".
-func stable(correct []*run, s *step, subject string) string {
+// stableValue returns the value of subject in the response to s if it is the same in every correct run, or else "".
+func stableValue(correct []*runResponses, s *step, subject string) string {
 	value := ""
 	for i, r := range correct {
 		if r.responses[s] == nil || i > 0 && r.responses[s].text(subject) != value {
@@ -131,8 +131,8 @@ func stable(correct []*run, s *step, subject string) string {
 	return value
 }
 
-func referenceHas(correct []*run, s *step, subject string) string {
-	if value := stable(correct, s, subject); value != "" && kinds[keyOf(subject)] == "" {
+func referenceValueNote(correct []*runResponses, s *step, subject string) string {
+	if value := stableValue(correct, s, subject); value != "" && kindByField[lastKeyOf(subject)] == "" {
 		return fmt.Sprintf("On the reference implementation, %s is %q.", subject, value)
 	}
 	return ""
@@ -140,14 +140,14 @@ func referenceHas(correct []*run, s *step, subject string) string {
 
 var (
 	notAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
-	// absent matches how the messages of reports without facts describe a missing value.
-	absent = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
+	// missingValueMessage matches failure messages about a missing value. It is used if the report has no structured bug.Facts.
+	missingValueMessage = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
 )
 
-// evidenceFor rates how clearly a failure message is about a subject with a wrong and a right value. missing says
-// that one of the two responses lacks the subject.
-func (p *plan) evidenceFor(message, subject, wrong, right string, missing bool) (evidence int) {
-	key := notAlphanumeric.ReplaceAllString(strings.ToLower(strings.TrimPrefix(keyOf(subject), "x-kubernetes-")), "")
+// relevanceScore rates how clearly the failure message refers to subject. wrong is its recorded value, and right its value on the reference. missing
+// is true if one of the two responses lacks it.
+func (p *plan) relevanceScore(message, subject, wrong, right string, missing bool) (evidence int) {
+	key := notAlphanumeric.ReplaceAllString(strings.ToLower(strings.TrimPrefix(lastKeyOf(subject), "x-kubernetes-")), "")
 	if len(key) > 3 && strings.Contains(notAlphanumeric.ReplaceAllString(strings.ToLower(message), ""), strings.TrimSuffix(key, "s")) {
 		evidence += 2
 	}
@@ -156,7 +156,7 @@ func (p *plan) evidenceFor(message, subject, wrong, right string, missing bool) 
 			evidence += 2
 		}
 	}
-	if strings.Contains(subject, "[*]") { // a list of words
+	if strings.Contains(subject, "[*]") { // the value is a space-separated list
 		wrongWords, rightWords := strings.Fields(wrong), strings.Fields(right)
 		if slices.ContainsFunc(slices.Concat(wrongWords, rightWords), func(w string) bool {
 			return (slices.Contains(wrongWords, w) != slices.Contains(rightWords, w) || len(wrongWords) == len(rightWords)) && mentions(message, w)
@@ -167,7 +167,7 @@ func (p *plan) evidenceFor(message, subject, wrong, right string, missing bool) 
 	if p.facts.Field != "" && strings.HasPrefix(recap.FieldName(subject), "."+p.facts.Field) {
 		evidence += 2
 	}
-	aboutAbsence := p.facts.Observed == bug.Missing || p.facts.Observed == bug.Unexpected || p.facts.Observed == "" && absent.MatchString(message)
+	aboutAbsence := p.facts.Observed == bug.Missing || p.facts.Observed == bug.Unexpected || p.facts.Observed == "" && missingValueMessage.MatchString(message)
 	if missing && aboutAbsence && !strings.Contains(subject, ".managedFields") {
 		evidence++
 	}

@@ -14,18 +14,18 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// plan is a transcript in which variables have replaced whatever differs from run to run.
+// plan is the transcript of a failed check, prepared for a script: values that differ between runs are replaced by variables.
 type plan struct {
 	*transcript.Transcript
-	facts     bug.Facts // of the failure
+	facts     bug.Facts // structured description of the failure
 	cidrs     []netip.Prefix
 	nodePorts spec.PortRange
 	steps     []*step
 	variables []*variable
-	// bound maps each recorded value to its variable. named has the words that appear literally in requests.
-	bound map[string]*variable
-	named map[string]bool
-	needs transcript.Needs
+	// variableByValue maps each recorded value to its variable. literalWords is true for values that the check itself put in a request.
+	variableByValue map[string]*variable
+	literalWords    map[string]bool
+	needs           transcript.Needs
 
 	policy Policy
 }
@@ -35,27 +35,27 @@ type step struct {
 	transcript.Step
 	target, body template
 	recorded     *response
-	// object is the collection and name of what a request is about, such as "/api/v1/namespaces/a/services/b".
+	// object is the API path of the object that the request is about, such as "/api/v1/namespaces/a/services/b".
 	object string
 
-	// The script reports the bug unless all conditions of expect hold or, with anyOf, at least one. Values are templates.
+	// expect has the conditions that a correct response meets: all of them or, with anyOf, at least one. Their values are templates.
 	expect []transcript.Condition
 	anyOf  bool
 	note   string
-	// The script also reports the bug if the server allocates outside of bands.
+	// bands has the ranges in which a correct server allocates the response's addresses and node ports.
 	bands []band
-	// fork says that a correct server may answer otherwise, and then the rest of the steps do not apply.
-	fork bool
+	// mayDiverge is true if a correct server may respond differently from the recording. The script then passes without further steps.
+	mayDiverge bool
 
 	// probe is the connection attempt that the script makes, to host and port.
 	probe      *transcript.Probe
 	host, port template
 }
 
-// variable is a value that the cluster chooses.
+// variable is a value that the cluster chooses, such as a cluster IP. The script holds it in a shell variable.
 type variable struct {
 	id    int
-	kind  kind
+	kind  valueKind
 	value string // as recorded
 	// step and path locate the value in a response or a pod. For a node's name or address, node is set instead of step.
 	step *step
@@ -63,42 +63,42 @@ type variable struct {
 	path string
 }
 
-// kind is the type of a chosen value, and the stem of its name in a script.
-type kind string
+// valueKind classifies a variable. It is also the prefix of the variable's name in the script.
+type valueKind string
 
 const (
-	address         kind = "ip"
-	nodePort        kind = "node_port"
-	resourceVersion kind = "version"
-	uid             kind = "uid"
-	timestamp       kind = "time"
-	objectName      kind = "name"
-	continueToken   kind = "token"
-	nodeName        kind = "node"
-	namespace       kind = "ns"
+	address         valueKind = "ip"
+	nodePort        valueKind = "node_port"
+	resourceVersion valueKind = "version"
+	uid             valueKind = "uid"
+	timestamp       valueKind = "time"
+	objectName      valueKind = "name"
+	continueToken   valueKind = "token"
+	nodeName        valueKind = "node"
+	namespace       valueKind = "ns"
 )
 
-var kinds = map[string]kind{
+var kindByField = map[string]valueKind{
 	"clusterIP": address, "clusterIPs": address, "nodePort": nodePort, "healthCheckNodePort": nodePort, "resourceVersion": resourceVersion,
 	"uid": uid, "creationTimestamp": timestamp, "deletionTimestamp": timestamp, "continue": continueToken,
 }
 
-// lastKey matches the last key of a JSONPath.
-var lastKey = regexp.MustCompile(`((?:\\\.|[^.\[])+)(?:\[[\d*]+\])*$`)
+// lastKeyPattern matches the last key of a JSONPath.
+var lastKeyPattern = regexp.MustCompile(`((?:\\\.|[^.\[])+)(?:\[[\d*]+\])*$`)
 
-func keyOf(path string) string {
-	if m := lastKey.FindStringSubmatch(path); m != nil {
+func lastKeyOf(path string) string {
+	if m := lastKeyPattern.FindStringSubmatch(path); m != nil {
 		return m[1]
 	}
 	return ""
 }
 
-// template is text with references to variables, each a number between two NUL characters.
+// template is text with placeholders for variables. Each placeholder is a variable's id between two NUL characters.
 type template string
 
-func (v *variable) reference() template { return template(fmt.Sprintf("\x00%d\x00", v.id)) }
+func (v *variable) placeholder() template { return template(fmt.Sprintf("\x00%d\x00", v.id)) }
 
-// expand returns the text, with literal applied to what is between the variables.
+// expand renders t. It passes the text between placeholders through literal, and replaces each placeholder with the result of value.
 func (p *plan) expand(t template, literal func(string) string, value func(*variable) string) string {
 	var b strings.Builder
 	for i, part := range strings.Split(string(t), "\x00") {
@@ -115,49 +115,49 @@ func (p *plan) expand(t template, literal func(string) string, value func(*varia
 	return b.String()
 }
 
-func unchanged(s string) string { return s }
+func identity(s string) string { return s }
 
-func (p *plan) uses(s *step) (used []*variable) {
+func (p *plan) variablesIn(s *step) (used []*variable) {
 	all := s.target + s.body + s.host + s.port
 	for _, c := range s.expect {
 		all += template(c.Value)
 	}
-	p.expand(all, unchanged, func(v *variable) string {
+	p.expand(all, identity, func(v *variable) string {
 		used = append(used, v)
 		return ""
 	})
 	return used
 }
 
-func (p *plan) bind(v variable) *variable {
+func (p *plan) addVariable(v variable) *variable {
 	v.id = len(p.variables)
 	p.variables = append(p.variables, &v)
-	p.bound[v.value] = &v
+	p.variableByValue[v.value] = &v
 	return &v
 }
 
-// word matches an address, a number, a name or another value in a request. It skips percent-encoded characters.
-var word = regexp.MustCompile(`%[0-9A-F]{2}|[0-9A-Za-z](?:[0-9A-Za-z:._-]*[0-9A-Za-z_-])?`)
+// valuePattern matches a value in a request, such as an address, a number or a name. A percent-encoded character is a separate match.
+var valuePattern = regexp.MustCompile(`%[0-9A-F]{2}|[0-9A-Za-z](?:[0-9A-Za-z:._-]*[0-9A-Za-z_-])?`)
 
-// afterVersionKey matches the text before a resourceVersion, which is a number like any other.
+// afterVersionKey matches the text before a resourceVersion value, which is the only way to distinguish it from other numbers.
 var afterVersionKey = regexp.MustCompile(`resourceVersion(?:=|"?: ?"?|","value":")$`)
 
-// templateOf replaces recorded values with the variables that are bound so far.
+// templateOf returns text with each recorded value that has a variable so far replaced by that variable's placeholder.
 func (p *plan) templateOf(text string) template {
 	text = strings.ReplaceAll(text, "\x00", "")
 	var b strings.Builder
 	end := 0
-	for _, at := range word.FindAllStringIndex(text, -1) {
+	for _, at := range valuePattern.FindAllStringIndex(text, -1) {
 		w := text[at[0]:at[1]]
 		b.WriteString(text[end:at[0]])
 		end = at[1]
-		if v := p.bound[w]; v != nil && (v.kind != resourceVersion || afterVersionKey.MatchString(text[max(0, at[0]-32):at[0]])) {
-			b.WriteString(string(v.reference()))
+		if v := p.variableByValue[w]; v != nil && (v.kind != resourceVersion || afterVersionKey.MatchString(text[max(0, at[0]-32):at[0]])) {
+			b.WriteString(string(v.placeholder()))
 			continue
 		}
-		for _, name := range p.Namespaces { // they are part of other names too
+		for _, name := range p.Namespaces { // a namespace can also be part of a longer name, such as a DNS name
 			if before, after, found := strings.Cut(w, name); found && (after == "" || after[0] == '-' || after[0] == '.') {
-				w = before + string(p.bound[name].reference()) + after
+				w = before + string(p.variableByValue[name].placeholder()) + after
 				break
 			}
 		}
@@ -171,7 +171,7 @@ var (
 	// plainRequest matches a method and a target that fit into an HTTP request line, and plainHeader a header's value.
 	plainRequest = regexp.MustCompile(`^(GET|POST|PUT|PATCH|DELETE) /[!-~]*$`)
 	plainHeader  = regexp.MustCompile(`^[ -~]*$`)
-	// managedFields matches what the server adds to an object, and keeps if an update leaves it out.
+	// managedFields matches an object's metadata.managedFields. A script can omit it, because the server then keeps the stored value.
 	managedFields = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 	schemaHash    = regexp.MustCompile(`\?hash=\w*$`)
 	nameInBody    = regexp.MustCompile(`"metadata":\{"name":"([^"]*)"`)
@@ -179,7 +179,7 @@ var (
 
 // newPlan builds a plan from a transcript, which is untrusted input.
 func newPlan(t *transcript.Transcript) (*plan, error) {
-	p := &plan{Transcript: t, bound: map[string]*variable{}, named: map[string]bool{}, needs: t.Needs}
+	p := &plan{Transcript: t, variableByValue: map[string]*variable{}, literalWords: map[string]bool{}, needs: t.Needs}
 	var err error
 	if p.cidrs, err = spec.ParseServiceCIDRs(strings.Join(t.ServiceCIDRs, ",")); err != nil {
 		return nil, noScript("the Service CIDR of the cluster is unknown; run the check with --service-cidr")
@@ -191,12 +191,12 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 		if !strings.HasPrefix(name, "conformance-") || !dnsName.MatchString(name) {
 			return nil, errMalformed
 		}
-		p.bind(variable{kind: namespace, value: name})
+		p.addVariable(variable{kind: namespace, value: name})
 	}
 	for _, node := range t.Nodes {
-		p.bind(variable{kind: nodeName, value: node.Name, node: node.Name})
+		p.addVariable(variable{kind: nodeName, value: node.Name, node: node.Name})
 		for _, a := range node.Addresses {
-			p.bind(variable{kind: address, value: a, node: node.Name})
+			p.addVariable(variable{kind: address, value: a, node: node.Name})
 		}
 	}
 	for _, recorded := range t.Steps {
@@ -232,34 +232,34 @@ func (p *plan) readRequest(s *step) error {
 	} else if m := nameInBody.FindStringSubmatch(body); q.Method == http.MethodPost && m != nil {
 		s.object += "/" + m[1]
 	}
-	for _, w := range word.FindAllString(q.Target+" "+body, -1) {
-		p.named[w] = p.bound[w] == nil
+	for _, w := range valuePattern.FindAllString(q.Target+" "+body, -1) {
+		p.literalWords[w] = p.variableByValue[w] == nil
 	}
 	leaves := s.recorded.leaves()
 	for _, path := range slices.Sorted(maps.Keys(leaves)) {
-		value, k := leaves[path], kinds[keyOf(path)]
+		value, k := leaves[path], kindByField[lastKeyOf(path)]
 		if path == ".metadata.name" && strings.Contains(body, "generateName") {
 			k = objectName
 		}
-		if k == "" || !s.Response.Accepted() || strings.HasPrefix(path, ".items") || strings.HasPrefix(path, ".details") || value == "None" || word.FindString(value) != value {
+		if k == "" || !s.Response.Accepted() || strings.HasPrefix(path, ".items") || strings.HasPrefix(path, ".details") || value == "None" || valuePattern.FindString(value) != value {
 			continue
 		}
-		earlier := p.bound[value]
+		earlier := p.variableByValue[value]
 		switch {
-		case p.named[value] && k != resourceVersion:
+		case p.literalWords[value] && k != resourceVersion:
 		case earlier == nil, earlier.step != nil && earlier.step != s && earlier.step.object != s.object && !strings.Contains(body, value),
 			k == resourceVersion && q.Writes():
-			p.bind(variable{kind: k, value: value, step: s, path: path})
+			p.addVariable(variable{kind: k, value: value, step: s, path: path})
 		}
 	}
 	return nil
 }
 
-// literals returns the cluster IPs and node ports that a request spells out.
-func (p *plan) literals(s *step) (addresses, ports []string) {
-	body := p.expand(s.body, unchanged, func(*variable) string { return " " })
+// literalAddressesAndPorts returns the cluster IPs and node ports that the request of s contains as literals, not as variables.
+func (p *plan) literalAddressesAndPorts(s *step) (addresses, ports []string) {
+	body := p.expand(s.body, identity, func(*variable) string { return " " })
 	for _, m := range literalFields.FindAllStringSubmatch(body, -1) {
-		for _, w := range word.FindAllString(m[2], -1) {
+		for _, w := range valuePattern.FindAllString(m[2], -1) {
 			if _, err := netip.ParseAddr(w); err == nil && !slices.Contains(addresses, w) {
 				addresses = append(addresses, w)
 			} else if strings.HasSuffix(m[1], "Port") && strings.Trim(w, "0123456789") == "" && w != "0" && !slices.Contains(ports, w) {

@@ -10,12 +10,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Policy has the settings that the run needed to satisfy its cluster's admission rules. A script applies them too. The
-// requests of a transcript already have the object labels.
+// Policy has the settings that the original run needed to pass its cluster's admission control, so that the script can use them too. The recorded
+// requests already contain Metadata.ObjectLabels.
 type Policy struct {
 	candidate.Metadata
 	Resources corev1.ResourceRequirements
-	// NodeSelector and Tolerations are written as the flags take them. They are the defaults of the script's variables.
+	// NodeSelector and Tolerations use the syntax of the run's flags. They are the defaults of $NODE_SELECTOR and $TOLERATIONS.
 	NodeSelector string
 	Tolerations  []string
 	// Image and PullSecret are only suggested in a comment. A report is untrusted, so it must not choose what runs in the
@@ -23,14 +23,14 @@ type Policy struct {
 	Image, PullSecret string
 }
 
-// jsonWord returns plain data as JSON in one shell word.
-func jsonWord(value any) string {
-	text, _ := json.Marshal(value) // plain data always has an encoding
+// quoteJSON returns value as JSON, quoted as one shell word.
+func quoteJSON(value any) string {
+	text, _ := json.Marshal(value) // cannot fail: callers pass only plain data
 	return quote(string(text))
 }
 
-// overlay merges two label maps, with top taking precedence. It returns nil if both are empty.
-func overlay(base, top map[string]string) map[string]string {
+// mergeLabels merges two label maps, with top taking precedence. It returns nil if both are empty.
+func mergeLabels(base, top map[string]string) map[string]string {
 	if len(base)+len(top) == 0 {
 		return nil
 	}
@@ -45,26 +45,26 @@ func (w *writer) createNamespace(v *variable, traffic bool) {
 	if traffic {
 		own = map[string]string{candidate.PodSecurityLabel: "privileged"}
 	}
-	command, labels := `create_namespace "$`+w.name(v)+`"`, overlay(own, w.policy.NamespaceLabels)
+	command, labels := `create_namespace "$`+w.name(v)+`"`, mergeLabels(own, w.policy.NamespaceLabels)
 	switch annotations := w.policy.NamespaceAnnotations; {
 	case len(annotations) > 0:
-		command += " " + jsonWord(labels) + " " + jsonWord(annotations)
+		command += " " + quoteJSON(labels) + " " + quoteJSON(annotations)
 	case len(labels) > 0:
-		command += " " + jsonWord(labels)
+		command += " " + quoteJSON(labels)
 	}
 	w.line("%s", command)
 }
 
-// podSettings sets the variables that need_nodes and start_pod read.
-func (w *writer) podSettings() {
+// writePodSettings writes the shell variables that the functions need_nodes and start_pod of library.sh read.
+func (w *writer) writePodSettings() {
 	p := &w.policy
 	for _, v := range [][2]string{{"IMAGE", p.Image}, {"PULL_SECRET", p.PullSecret}} {
 		if v[1] != "" {
-			w.line("%s", comment("To pull as the run did, set "+v[0]+"="+v[1]))
+			w.line("%s", shellComment("To pull as the run did, set "+v[0]+"="+v[1]))
 		}
 	}
 	w.line("NODE_SELECTOR=${NODE_SELECTOR-%s} TOLERATIONS=${TOLERATIONS-%s}", quote(p.NodeSelector), quote(strings.Join(p.Tolerations, " ")))
-	w.line("pod_labels=%s pod_resources=%s", jsonWord(overlay(nil, p.ObjectLabels)), jsonWord(p.Resources))
+	w.line("pod_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
 	if p.NamespaceLabels[candidate.PodSecurityLabel] == "restricted" {
 		w.line("restrict_pods")
 	}

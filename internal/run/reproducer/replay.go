@@ -15,22 +15,22 @@ import (
 // userAgent gives a script's writes the same field manager as the check's.
 const userAgent = "service-conformance/reproducer"
 
-// run has the responses to the steps of a plan, as far as they could be sent.
-type run struct {
+// runResponses has the response to each step of a plan in one run. Steps that could not be sent have none.
+type runResponses struct {
 	plan      *plan
 	responses map[*step]*response
 }
 
-// recording is the run that the report describes.
-func (p *plan) recording() *run {
-	r := &run{p, map[*step]*response{}}
+// recordedRun returns the responses that the failed check got, as recorded in the report.
+func (p *plan) recordedRun() *runResponses {
+	r := &runResponses{p, map[*step]*response{}}
 	for _, s := range p.steps {
 		r.responses[s] = s.recorded
 	}
 	return r
 }
 
-func (r *run) value(v *variable) string {
+func (r *runResponses) value(v *variable) string {
 	if v.step == nil {
 		return v.value
 	}
@@ -40,10 +40,10 @@ func (r *run) value(v *variable) string {
 	return ""
 }
 
-// expand reports false if a variable has no value in this run.
-func (r *run) expand(t template) (text string, complete bool) {
+// expand replaces the placeholders in t with their values in this run. complete is false if a variable has no value.
+func (r *runResponses) expand(t template) (text string, complete bool) {
 	complete = true
-	text = r.plan.expand(t, unchanged, func(v *variable) string {
+	text = r.plan.expand(t, identity, func(v *variable) string {
 		value := r.value(v)
 		complete = complete && value != ""
 		return value
@@ -52,7 +52,7 @@ func (r *run) expand(t template) (text string, complete bool) {
 }
 
 // meets reports whether a condition holds for the response to a step. known is false if the response or a variable is missing.
-func (r *run) meets(s *step, c transcript.Condition) (holds, known bool) {
+func (r *runResponses) meets(s *step, c transcript.Condition) (holds, known bool) {
 	c.Value, known = r.expand(template(c.Value))
 	if response := r.responses[s]; response != nil && known {
 		return response.meets(c), true
@@ -60,16 +60,16 @@ func (r *run) meets(s *step, c transcript.Condition) (holds, known bool) {
 	return false, false
 }
 
-// passes reports whether a script of these steps would exit 0.
-func (r *run) passes(steps []*step) bool {
+// passes reports whether a script made of steps would exit 0 if it got this run's responses.
+func (r *runResponses) passes(steps []*step) bool {
 	allocated := map[string]bool{}
 	for _, s := range steps {
 		response := r.responses[s]
-		if response == nil || slices.ContainsFunc(r.plan.firstNamed(s), func(value string) bool { return allocated[value] }) {
+		if response == nil || slices.ContainsFunc(r.plan.valuesThatMustBeFree(s), func(value string) bool { return allocated[value] }) {
 			return false
 		}
 		for path, value := range response.leaves() {
-			if k := kinds[keyOf(path)]; (k == address || k == nodePort) && s.Request.Writes() {
+			if k := kindByField[lastKeyOf(path)]; (k == address || k == nodePort) && s.Request.Writes() {
 				allocated[value] = true
 			}
 		}
@@ -89,7 +89,7 @@ func (r *run) passes(steps []*step) bool {
 				return false
 			}
 		case response.Accepted() != s.recorded.Accepted():
-			return s.fork
+			return s.mayDiverge
 		case slices.ContainsFunc(s.bands, func(b band) bool { return !b.contains(response.text(b.path)) }):
 			return false
 		}
@@ -97,8 +97,8 @@ func (r *run) passes(steps []*step) bool {
 	return true
 }
 
-// replay sends the steps to a new reference API server without faults. It stops at a step that lacks a variable.
-func (p *plan) replay(ctx context.Context, steps []*step, cidrs []netip.Prefix, version string, seed uint64) (*run, error) {
+// replay sends the steps to a new reference API server without faults. It stops early if a step uses a variable that has no value.
+func (p *plan) replay(ctx context.Context, steps []*step, cidrs []netip.Prefix, version string, seed uint64) (*runResponses, error) {
 	if _, err := apiserver.MinorVersion(version); err != nil {
 		version = ""
 	}
@@ -116,12 +116,13 @@ func (p *plan) replay(ctx context.Context, steps []*step, cidrs []netip.Prefix, 
 			return nil, err
 		}
 	}
-	r := &run{p, map[*step]*response{}}
+	r := &runResponses{p, map[*step]*response{}}
 	for _, s := range steps {
 		request := *s.Request
 		var hasTarget, hasBody bool
 		request.Target, hasTarget = r.expand(s.target)
-		if request.Body, hasBody = r.expand(s.body); !hasTarget || !hasBody {
+		request.Body, hasBody = r.expand(s.body)
+		if !hasTarget || !hasBody {
 			break
 		}
 		if r.responses[s], err = send(ctx, server, &request); err != nil {

@@ -1,10 +1,10 @@
 // Package reproducer turns the transcript of a failed check into a bash script that shows the bug with kubectl alone.
 //
-// A script must never accuse a correct implementation, so it needs a condition that tells the wrong response from a
+// A script must never fail on a correct implementation, so it needs a condition that distinguishes the wrong response from a
 // right one. Where one of the suite's own matchers failed, the transcript has that condition. For any other assertion,
 // the requests are replayed on the reference API server, and the condition is the difference that the failure message
 // is about. Either way, the finished script is then replayed on the reference with many seeds and Service CIDRs. That
-// shows which clusters it fits, and a script that does not pass every time is not handed out.
+// shows which clusters the script can run on. A script that does not pass every time is discarded.
 //
 // For traffic, the transcript says which outcomes each probe allows.
 package reproducer
@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// NoScriptError says why no script can reproduce a failure reliably.
+// NoScriptError explains why no script can reproduce a failure reliably.
 type NoScriptError struct{ Reason string }
 
 func (e *NoScriptError) Error() string { return "no sound script: " + e.Reason }
@@ -33,14 +33,14 @@ func noScript(format string, args ...any) error {
 // maxChecks bounds how many failed checks of a requirement are tried.
 const maxChecks = 8
 
-// Script returns a reproducer for a failed requirement, from the simplest of its failed checks that allows one. The error
-// is a *NoScriptError if none does.
+// Script returns a bash script that reproduces the failure of requirement id. It uses the simplest failed check that can be scripted. If there is
+// none, the error is a *NoScriptError.
 func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([]byte, error) {
 	failed, err := r.FailedChecks(id)
 	if err != nil {
 		return nil, err
 	}
-	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // then no check has a usable transcript; give the reason of the failure that reports show
+	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted, so explain that for the check that reports display
 		failed, _ = r.SimplestChecks(id)
 	}
 	var first error
@@ -54,7 +54,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 		p, err := planFor(ctx, c.Failure.Transcript, c.Failure.Message, r.Candidate.Version, facts...)
 		if err == nil {
 			p.policy = policy
-			return p.script(heading(r, c, spec.Default().Get(id))), nil
+			return p.script(scriptHeading(r, c, spec.Default().Get(id))), nil
 		}
 		first = cmp.Or(first, err)
 	}
@@ -73,8 +73,8 @@ func planFor(ctx context.Context, t *transcript.Transcript, message, version str
 		return nil, err
 	}
 	if slices.ContainsFunc(t.Steps, func(s transcript.Step) bool { return len(s.Probes) > 0 }) {
-		return p, p.decideTraffic()
+		return p, p.planTrafficScript()
 	}
 	p.facts = cmp.Or(facts...)
-	return p, p.decideAPI(ctx, message, version)
+	return p, p.planAPIScript(ctx, message, version)
 }

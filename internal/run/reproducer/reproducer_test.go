@@ -14,10 +14,10 @@ import (
 
 const (
 	testNamespace = "conformance-abc-1-1"
-	services      = "/api/v1/namespaces/" + testNamespace + "/services"
+	servicesPath  = "/api/v1/namespaces/" + testNamespace + "/services"
 )
 
-func exchange(method, target, body string, code int, answer string) transcript.Step {
+func requestStep(method, target, body string, code int, answer string) transcript.Step {
 	request := &transcript.Request{Method: method, Target: target, Body: body}
 	if body != "" {
 		request.ContentType = map[bool]string{true: "application/merge-patch+json", false: "application/json"}[method == "PATCH"]
@@ -25,35 +25,35 @@ func exchange(method, target, body string, code int, answer string) transcript.S
 	return transcript.Step{Request: request, Response: &transcript.Response{Code: code, Body: answer}}
 }
 
-func create(name, spec, ip string) transcript.Step {
-	return exchange("POST", services, fmt.Sprintf(`{"metadata":{"name":%q},"spec":{%s"ports":[{"port":80}]}}`, name, spec), 201,
+func createStep(name, spec, ip string) transcript.Step {
+	return requestStep("POST", servicesPath, fmt.Sprintf(`{"metadata":{"name":%q},"spec":{%s"ports":[{"port":80}]}}`, name, spec), 201,
 		fmt.Sprintf(`{"metadata":{"name":%q},"spec":{"clusterIP":%q}}`, name, ip))
 }
 
-func rejection(s transcript.Step) transcript.Step {
+func expectRejection(s transcript.Step) transcript.Step {
 	s.Expected = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.Matches, Value: "^4"}}
 	return s
 }
 
-func recorded(cidr string, needs transcript.Needs, steps ...transcript.Step) *transcript.Transcript {
+func newTranscript(cidr string, needs transcript.Needs, steps ...transcript.Step) *transcript.Transcript {
 	return &transcript.Transcript{ServiceCIDRs: []string{cidr}, Needs: needs, Namespaces: []string{testNamespace}, Steps: steps}
 }
 
-func fill(addresses ...int) (steps []transcript.Step) {
+func fillSteps(addresses ...int) (steps []transcript.Step) {
 	for i, a := range addresses {
-		steps = append(steps, create(fmt.Sprint("fill-", i+1), "", fmt.Sprint("10.96.0.", a)))
+		steps = append(steps, createStep(fmt.Sprint("fill-", i+1), "", fmt.Sprint("10.96.0.", a)))
 	}
 	return steps
 }
 
-func probed(spec string, probe transcript.Probe) *transcript.Transcript {
+func trafficTranscript(spec string, probe transcript.Probe) *transcript.Transcript {
 	start := func(name, node, ip string, labels map[string]string) transcript.Step {
 		return transcript.Step{Pod: &transcript.Pod{Action: transcript.Start, Name: name, Node: node, Addresses: []string{ip}, Labels: labels, Ports: []transcript.Port{{Protocol: "TCP", Number: 8080}}}}
 	}
 	probe.Pod, probe.Count, probe.Failed, probe.Allowed = "client", 3, true, []string{"web-1:8080"}
-	t := recorded("10.96.0.0/16", transcript.AnyCluster,
+	t := newTranscript("10.96.0.0/16", transcript.AnyCluster,
 		start("web-1", "a", "10.1.0.1", map[string]string{"app": "web"}), start("client", "b", "10.1.0.2", nil), start("idle", "c", "10.1.0.3", nil),
-		create("web", spec+`"selector":{"app":"web"},`, "10.96.7.7"), transcript.Step{What: "the Service is created", Probes: []transcript.Probe{probe}})
+		createStep("web", spec+`"selector":{"app":"web"},`, "10.96.7.7"), transcript.Step{What: "the Service is created", Probes: []transcript.Probe{probe}})
 	t.Nodes = []transcript.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}
 	return t
 }
@@ -65,29 +65,29 @@ func TestScripts(t *testing.T) {
 		has, lacks []string
 	}{
 		"an address is carried in a variable, and unrelated requests are dropped": {
-			recorded("10.96.0.0/16", "", create("other", "", "10.96.5.5"), create("a", "", "10.96.7.7"), rejection(create("b", `"clusterIP":"10.96.7.7",`, "10.96.7.7"))), "",
+			newTranscript("10.96.0.0/16", "", createStep("other", "", "10.96.5.5"), createStep("a", "", "10.96.7.7"), expectRejection(createStep("b", `"clusterIP":"10.96.7.7",`, "10.96.7.7"))), "",
 			[]string{"capture ip1 .spec.clusterIP", `"clusterIP":"'"$ip1"'"`, "expect status matches '^4' || bug"}, []string{"10.96.", "other", "need_", testNamespace},
 		},
 		"a request stays if it is about a Service that has the address": {
-			recorded("10.96.0.0/16", "", create("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"), exchange("PATCH", services+"/a?dryRun=All", "{}", 200, "{}"),
-				rejection(create("b", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))), "", []string{"need_unused 10.96.0.7", "request PATCH"}, nil,
+			newTranscript("10.96.0.0/16", "", createStep("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"), requestStep("PATCH", servicesPath+"/a?dryRun=All", "{}", 200, "{}"),
+				expectRejection(createStep("b", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))), "", []string{"need_unused 10.96.0.7", "request PATCH"}, nil,
 		},
 		"a field is compared with its earlier value": {
-			recorded("10.96.0.0/16", "", create("a", "", "10.96.7.7"), exchange("PATCH", services+"/a", `{"spec":{"type":"NodePort"}}`, 200, `{"spec":{"clusterIP":"10.96.8.8"}}`)),
+			newTranscript("10.96.0.0/16", "", createStep("a", "", "10.96.7.7"), requestStep("PATCH", servicesPath+"/a", `{"spec":{"type":"NodePort"}}`, 200, `{"spec":{"clusterIP":"10.96.8.8"}}`)),
 			"expected 10.96.7.7\nobserved 10.96.8.8", []string{`expect .spec.clusterIP is "$ip1" || bug`}, []string{"10.96."},
 		},
 		"a named address needs the same range": {
-			recorded("10.96.0.0/24", "", rejection(create("a", `"clusterIP":"10.96.1.1",`, "10.96.1.1"))), "", []string{"need_service_cidrs 10.96.0.0/24"}, nil,
+			newTranscript("10.96.0.0/24", "", expectRejection(createStep("a", `"clusterIP":"10.96.1.1",`, "10.96.1.1"))), "", []string{"need_service_cidrs 10.96.0.0/24"}, nil,
 		},
 		"the reference shows that the IP families matter": {
-			recorded("10.96.0.0/16", "", rejection(create("a", `"ipFamilies":["IPv6"],`, "10.96.7.7"))), "", []string{"need_families IPv4\n"}, nil,
+			newTranscript("10.96.0.0/16", "", expectRejection(createStep("a", `"ipFamilies":["IPv6"],`, "10.96.7.7"))), "", []string{"need_families IPv4\n"}, nil,
 		},
 		"every allocation is held to its band, in a loop": {
-			recorded("10.96.0.0/27", transcript.EmptyRanges, fill(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
+			newTranscript("10.96.0.0/27", transcript.EmptyRanges, fillSteps(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
 			[]string{"need_no_other_services", "for i in {1..5}; do", "expect_between .spec.clusterIP 10.96.0.17 10.96.0.30 || bug"}, nil,
 		},
 		"traffic needs only the pods that matter": {
-			probed("", transcript.Probe{To: "10.96.7.7:80"}), "",
+			trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"}), "",
 			[]string{"need_nodes node1 node2\n", `start_pod web-1 "$node1"`, `expect_connections 30 client "$ip1" 80 3 any-of web-1:8080`, "need_pod_network"}, []string{"idle"},
 		},
 	} {
@@ -108,13 +108,13 @@ func TestScripts(t *testing.T) {
 					t.Errorf("there is %q in\n%s", text, main)
 				}
 			}
-			bash(t, "-n", "-c", script)
+			runBash(t, "-n", "-c", script)
 		})
 	}
 }
 
 func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
-	p, err := planFor(t.Context(), probed("", transcript.Probe{To: "10.96.7.7:80"}), "", "")
+	p, err := planFor(t.Context(), trafficTranscript("", transcript.Probe{To: "10.96.7.7:80"}), "", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,24 +136,24 @@ func TestScriptsFollowThePolicyOfTheRun(t *testing.T) {
 			t.Errorf("there is no %q in\n%s", text, script)
 		}
 	}
-	bash(t, "-n", "-c", script)
+	runBash(t, "-n", "-c", script)
 }
 
 func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
-	concurrent := rejection(create("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))
+	concurrent := expectRejection(createStep("a", `"clusterIP":"10.96.0.7",`, "10.96.0.7"))
 	concurrent.Concurrent = true
-	foreign := exchange("DELETE", "/api/v1/namespaces/kube-system", "", 200, "{}")
-	injected := exchange("GET", "/version HTTP/1.0\r\n\r\nDELETE /", "", 200, "{}")
+	foreign := requestStep("DELETE", "/api/v1/namespaces/kube-system", "", 200, "{}")
+	injected := requestStep("GET", "/version HTTP/1.0\r\n\r\nDELETE /", "", 200, "{}")
 	for reason, recording := range map[string]*transcript.Transcript{
 		"no transcript":     nil,
 		"restarts":          {Obstacle: "the check restarts the API server"},
-		"race":              recorded("10.96.0.0/16", "", concurrent),
-		"does not always":   recorded("10.96.0.0/29", "", create("a", "", "10.96.0.2"), create("b", `"clusterIP":"10.96.0.3",`, "10.96.0.3"), rejection(create("c", `"clusterIP":"10.96.0.4",`, "10.96.0.4"))),
-		"statistics":        recorded("10.96.0.0/24", "", fill(20, 21, 22)...),
-		"may not":           recorded("10.96.0.0/16", "", foreign, rejection(create("a", `"type":"Odd",`, "10.96.7.7"))),
-		"malformed":         recorded("10.96.0.0/16", "", injected),
-		"session affinity":  probed(`"sessionAffinity":"ClientIP",`, transcript.Probe{To: "10.96.7.7:80", Answered: true}),
-		"only this cluster": probed("", transcript.Probe{To: "192.0.2.1:80"}),
+		"race":              newTranscript("10.96.0.0/16", "", concurrent),
+		"does not always":   newTranscript("10.96.0.0/29", "", createStep("a", "", "10.96.0.2"), createStep("b", `"clusterIP":"10.96.0.3",`, "10.96.0.3"), expectRejection(createStep("c", `"clusterIP":"10.96.0.4",`, "10.96.0.4"))),
+		"statistics":        newTranscript("10.96.0.0/24", "", fillSteps(20, 21, 22)...),
+		"may not":           newTranscript("10.96.0.0/16", "", foreign, expectRejection(createStep("a", `"type":"Odd",`, "10.96.7.7"))),
+		"malformed":         newTranscript("10.96.0.0/16", "", injected),
+		"session affinity":  trafficTranscript(`"sessionAffinity":"ClientIP",`, transcript.Probe{To: "10.96.7.7:80", Answered: true}),
+		"only this cluster": trafficTranscript("", transcript.Probe{To: "192.0.2.1:80"}),
 	} {
 		_, err := planFor(t.Context(), recording, "the addresses are in ascending order", "")
 		if none, ok := errors.AsType[*NoScriptError](err); !ok || !strings.Contains(none.Reason, reason) {
@@ -163,17 +163,17 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 }
 
 func TestTheTimesOfTwoObjectsAreNotCompared(t *testing.T) {
-	steps := fill(20, 21)
+	steps := fillSteps(20, 21)
 	for i := range steps {
 		steps[i].Response.Abridged = true
 		steps[i].Response.Body = strings.Replace(steps[i].Response.Body, `{"name"`, fmt.Sprintf(`{"creationTimestamp":"2026-01-01T00:00:0%dZ","name"`, i), 1)
 	}
-	if p, err := planFor(t.Context(), recorded("10.96.0.0/24", "", steps...), "expected that they are random\nobserved that this was false", ""); err == nil {
-		t.Errorf("got a script:\n%s", p.write())
+	if p, err := planFor(t.Context(), newTranscript("10.96.0.0/24", "", steps...), "expected that they are random\nobserved that this was false", ""); err == nil {
+		t.Errorf("got a script:\n%s", p.mainBody())
 	}
 }
 
-func bash(t *testing.T, args ...string) string {
+func runBash(t *testing.T, args ...string) string {
 	t.Helper()
 	_, err := exec.LookPath("bash")
 	prerequisite.Require(t, err)
@@ -190,15 +190,15 @@ func FuzzTextStaysText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		text = strings.ReplaceAll(text, "\x00", "")
-		if got := bash(t, "-c", "printf %s "+quote(text)+" "+comment(text)); got != text {
+		if got := runBash(t, "-c", "printf %s "+quote(text)+" "+shellComment(text)); got != text {
 			t.Errorf("%q became %q", text, got)
 		}
 	})
 }
 
-// TestTheShellJudges runs the functions of a script that need no cluster.
+// TestTheShellJudges tests the shell functions of library.sh that need no cluster.
 func TestTheShellJudges(t *testing.T) {
-	functions, _, _ := strings.Cut(library, "\nset -uf\n")
+	functions, _, _ := strings.Cut(shellLibrary, "\nset -uf\n")
 	for command, want := range map[string]bool{
 		`body='"clusterIP":"10.96.0.100"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:      true,
 		`body='"clusterIP":"10.96.0.2"'; expect_between .spec.clusterIP 10.96.0.17 10.96.0.254`:        false,
@@ -217,7 +217,7 @@ func TestTheShellJudges(t *testing.T) {
 		`kubectl() { echo a=b:NoSchedule c=:NoExecute; }; TOLERATIONS='a=b'; is_tolerated n`:           false,
 		`kubectl() { echo a=b:NoSchedule c=:NoExecute; }; TOLERATIONS='c:NoExecute a'; is_tolerated n`: true,
 	} {
-		if got := bash(t, "-c", "export LC_ALL=C\n"+functions+"\n"+command+" && echo true || echo false"); got != fmt.Sprintln(want) {
+		if got := runBash(t, "-c", "export LC_ALL=C\n"+functions+"\n"+command+" && echo true || echo false"); got != fmt.Sprintln(want) {
 			t.Errorf("%s: %s", command, got)
 		}
 	}

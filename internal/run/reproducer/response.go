@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// response is a recorded or replayed response, on which conditions are evaluated as a script evaluates them.
+// response is a recorded or replayed API response. Its methods evaluate conditions in the same way as the generated script.
 type response struct {
 	*transcript.Response
-	object any
-	flat   map[string]string
+	object    any
+	leafCache map[string]string
 }
 
 func newResponse(r *transcript.Response) *response {
@@ -25,7 +25,7 @@ func newResponse(r *transcript.Response) *response {
 	return decoded
 }
 
-// text returns the value of a subject, or "" if the response has none. Paths are evaluated by kubectl's own library.
+// text returns the value of subject (a JSONPath, the status or a header), or "" if it is absent. It uses kubectl's JSONPath library.
 func (r *response) text(subject string) string {
 	if !strings.HasPrefix(subject, ".") {
 		return r.Text(subject)
@@ -46,11 +46,11 @@ var plainKey = regexp.MustCompile(`^[\w./:-]+$`)
 
 // leaves returns the strings, numbers and booleans of the body by their JSONPath.
 func (r *response) leaves() map[string]string {
-	if r.flat == nil {
-		r.flat = map[string]string{}
+	if r.leafCache == nil {
+		r.leafCache = map[string]string{}
 		r.flatten("", r.object)
 	}
-	return r.flat
+	return r.leafCache
 }
 
 func (r *response) flatten(path string, value any) {
@@ -65,26 +65,26 @@ func (r *response) flatten(path string, value any) {
 		r.flattenList(path, value)
 	case nil:
 	default:
-		r.flat[path] = fmt.Sprint(value)
+		r.leafCache[path] = fmt.Sprint(value)
 	}
 }
 
-// listKeys has the field that identifies an entry of each list whose order or length is up to the server.
+// listKeys maps each list whose order or length the server may choose to the field that identifies its entries.
 var listKeys = map[string]string{"resources": ".name", "items": ".metadata.name", "managedFields": ".manager", "conditions": ".type"}
 
-// flattenList addresses entries by their key where they have one. A list of words is one value.
+// flattenList adds a list's entries to leafCache, selected by their listKeys field or by index. A list of strings becomes one joined value.
 func (r *response) flattenList(path string, list []any) {
-	key := listKeys[keyOf(path)]
+	key := listKeys[lastKeyOf(path)]
 	var words []string
 	for _, v := range list {
-		if text, ok := v.(string); ok && kinds[keyOf(path)] == "" {
+		if text, ok := v.(string); ok && kindByField[lastKeyOf(path)] == "" {
 			words = append(words, text)
 		} else if name := (&response{object: v}).leaves()[key]; key != "" && plainKey.MatchString(name) && !slices.Contains(words, name) {
 			words = append(words, name)
 		}
 	}
 	if len(words) == len(list) && len(list) > 0 {
-		r.flat[path+"[*]"+key] = strings.Join(words, " ")
+		r.leafCache[path+"[*]"+key] = strings.Join(words, " ")
 	}
 	for i, v := range list {
 		switch {
@@ -96,7 +96,7 @@ func (r *response) flattenList(path string, list []any) {
 	}
 }
 
-// meets evaluates a condition whose value has been expanded.
+// meets reports whether the response satisfies c, whose value must have no placeholders left.
 func (r *response) meets(c transcript.Condition) bool {
 	seen := r.text(c.Subject)
 	if c.Operator == transcript.Is || c.Operator == transcript.IsNot {

@@ -24,30 +24,30 @@ var acceptedPaths = []string{
 	`^/apis/networking.k8s.io/[^/]+/(servicecidrs|ipaddresses)(/|$)`,
 }
 
-var accepted = regexp.MustCompile(strings.Join(acceptedPaths, "|"))
+var acceptedPathPattern = regexp.MustCompile(strings.Join(acceptedPaths, "|"))
 
-// confined returns an error if a request is not about Services and their addresses.
-func (p *plan) confined() error {
+// checkAllowedRequests returns an error if a request is outside acceptedPaths, or changes an existing object in another namespace.
+func (p *plan) checkAllowedRequests() error {
 	for _, s := range p.steps {
 		if s.Request == nil {
 			continue
 		}
-		path, _, _ := strings.Cut(p.expand(s.target, unchanged, func(v *variable) string {
+		path, _, _ := strings.Cut(p.expand(s.target, identity, func(v *variable) string {
 			if v.kind == namespace {
 				return "reproducer-1"
 			}
 			return v.value
 		}), "?")
 		foreign := strings.Contains(path, "/namespaces/") && !strings.Contains(path, "/namespaces/reproducer-1") && path != "/api/v1/namespaces/default/services/kubernetes"
-		if !accepted.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recorded.Code != http.StatusNotFound {
+		if !acceptedPathPattern.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recorded.Code != http.StatusNotFound {
 			return noScript("the check sends %s %s, which a script may not", s.Request.Method, s.Request.Path())
 		}
 	}
 	return nil
 }
 
-// risk says how the script could affect other workloads, or returns "".
-func (p *plan) risk() string {
+// disruptionRisk describes how the script could affect other workloads, or returns "" if it cannot.
+func (p *plan) disruptionRisk() string {
 	if p.Disruptive {
 		return "it can disrupt other workloads"
 	}

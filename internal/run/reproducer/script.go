@@ -13,17 +13,17 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// library has the shell functions of all scripts, in paragraphs. A script gets those that it calls.
+// shellLibrary has the shell functions for scripts, separated by blank lines. Each script includes only the functions that it calls.
 //
 //go:embed library.sh
-var library string
+var shellLibrary string
 
 var functionName = regexp.MustCompile(`(?m)^(\w+)\(\) \{`)
 
 // script returns the whole script: its heading, the steps as the function main, and the functions that they need.
 func (p *plan) script(heading string) []byte {
-	main := "main() {\n" + p.write() + "}\n"
-	paragraphs := strings.Split(strings.TrimSpace(library), "\n\n")[1:] // the first is about the file
+	main := "main() {\n" + p.mainBody() + "}\n"
+	paragraphs := strings.Split(strings.TrimSpace(shellLibrary), "\n\n")[1:] // the first paragraph is the file's header comment
 	included, text := make([]bool, len(paragraphs)), main
 	for more := true; more; {
 		more = false
@@ -45,7 +45,7 @@ func (p *plan) script(heading string) []byte {
 
 const maxMessageLines = 16
 
-func heading(r *report.Report, c *report.CheckVerdict, requirement *spec.Requirement) string {
+func scriptHeading(r *report.Report, c *report.CheckVerdict, requirement *spec.Requirement) string {
 	lines := []string{fmt.Sprintf("Reproducer for %s (%s), written by `conformance report defect --script`.", requirement.ID, requirement.Level), "", requirement.Statement}
 	for _, source := range spec.Default().References(requirement) {
 		lines = append(lines, source.URL)
@@ -62,19 +62,19 @@ func heading(r *report.Report, c *report.CheckVerdict, requirement *spec.Require
 		"Exit status: 1 if the bug shows, 0 if it does not, 2 if the cluster does not fit or the setup fails.")
 	var b strings.Builder
 	for _, line := range lines {
-		b.WriteString(comment(line) + "\n")
+		b.WriteString(shellComment(line) + "\n")
 	}
 	return b.String()
 }
 
-func comment(text string) string { return strings.TrimRight("# "+plaintext.Line(text), " ") }
+func shellComment(text string) string { return strings.TrimRight("# "+plaintext.Line(text), " ") }
 
 var (
-	bareWord      = regexp.MustCompile(`^[\w./:,=%+@-]+$`)
-	doubleQuoting = regexp.MustCompile(`^[\w./:,=%+@?&-]*$`)
+	bareWord           = regexp.MustCompile(`^[\w./:,=%+@-]+$`)
+	safeInDoubleQuotes = regexp.MustCompile(`^[\w./:,=%+@?&-]*$`)
 )
 
-// quote returns text as one shell word that expands to nothing else, and is safe to print.
+// quote returns text as one shell word that the shell does not expand, and that is safe to print to a terminal.
 func quote(text string) string {
 	switch {
 	case bareWord.MatchString(text):
@@ -96,13 +96,13 @@ func quote(text string) string {
 	return "$'" + b.String() + "'"
 }
 
-func (w *writer) word(t template) string {
-	literals := w.expand(t, unchanged, func(*variable) string { return "" })
+func (w *writer) shellWord(t template) string {
+	literals := w.expand(t, identity, func(*variable) string { return "" })
 	switch {
 	case literals == string(t):
 		return quote(literals)
-	case doubleQuoting.MatchString(literals):
-		return `"` + simpleVariable.ReplaceAllString(w.expand(t, unchanged, func(v *variable) string { return "${" + w.name(v) + "}" }), "$$$1$2") + `"`
+	case safeInDoubleQuotes.MatchString(literals):
+		return `"` + simpleVariable.ReplaceAllString(w.expand(t, identity, func(v *variable) string { return "${" + w.name(v) + "}" }), "$$$1$2") + `"`
 	}
 	return cmp.Or(w.expand(t, func(literal string) string {
 		if literal == "" {
@@ -112,5 +112,5 @@ func (w *writer) word(t template) string {
 	}, func(v *variable) string { return `"$` + w.name(v) + `"` }), "''")
 }
 
-// simpleVariable matches a variable that needs no braces.
+// simpleVariable matches a shell reference ${name} that can be shortened to $name.
 var simpleVariable = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// maxPause is the longest pause that a script makes, in seconds.
-const maxPause = 120
+// maxPauseSeconds is the longest pause that a script makes, in seconds.
+const maxPauseSeconds = 120
 
 func familyOf(a netip.Addr) string {
 	if a.Is4() {
@@ -23,24 +23,24 @@ func familyOf(a netip.Addr) string {
 
 func (p *plan) readPod(s *step) error {
 	pod := s.Pod
-	if !dnsName.MatchString(pod.Name) || pod.Action != transcript.Start && p.started(pod.Name) == nil {
+	if !dnsName.MatchString(pod.Name) || pod.Action != transcript.Start && p.podStartStep(pod.Name) == nil {
 		return errMalformed
 	}
 	if pod.Action != transcript.Start {
 		return nil
 	}
-	if node := p.bound[pod.Node]; node == nil || node.kind != nodeName {
+	if node := p.variableByValue[pod.Node]; node == nil || node.kind != nodeName {
 		return noScript("the check runs a pod on a node of its own")
 	}
 	for _, a := range pod.Addresses {
 		if !pod.HostNetwork {
-			p.bind(variable{kind: address, value: a, step: s})
+			p.addVariable(variable{kind: address, value: a, step: s})
 		}
 	}
 	return nil
 }
 
-func (p *plan) started(name string) *step {
+func (p *plan) podStartStep(name string) *step {
 	for _, s := range p.steps {
 		if s.Pod != nil && s.Pod.Action == transcript.Start && s.Pod.Name == name {
 			return s
@@ -49,23 +49,23 @@ func (p *plan) started(name string) *step {
 	return nil
 }
 
-// readProbes chooses the probe that the script sends. It prefers the client and destination that fail in the end, then a
-// probe that must be answered, then a client in a pod.
+// readProbes chooses which of the step's probes the script sends. It prefers one with the same client and destination as the final, failed step,
+// then one that expects a response from a pod, then one that is sent from a pod.
 func (p *plan) readProbes(s *step) {
 	final := p.Steps[len(p.Steps)-1].Probes
 	best := -1
 	for i := range s.Probes {
 		probe := &s.Probes[i]
 		to, err := netip.ParseAddrPort(probe.To)
-		node := p.bound[probe.Node]
-		if err != nil || p.started(probe.Pod) == nil && (node == nil || node.kind != nodeName) || !p.reaches(to.Addr()) {
+		node := p.variableByValue[probe.Node]
+		if err != nil || p.podStartStep(probe.Pod) == nil && (node == nil || node.kind != nodeName) || !p.existsInScript(to.Addr()) {
 			continue
 		}
 		score := 0
 		if slices.ContainsFunc(final, func(f transcript.Probe) bool { return f.To == probe.To && f.Pod == probe.Pod && f.Node == probe.Node }) {
 			score += 4
 		}
-		if slices.ContainsFunc(probe.Allowed, isAnswer) {
+		if slices.ContainsFunc(probe.Allowed, isPodResponse) {
 			score += 2
 		}
 		if probe.Pod != "" {
@@ -77,21 +77,21 @@ func (p *plan) readProbes(s *step) {
 	}
 }
 
-// reaches reports whether an address also exists when the script runs: the cluster chose it, or a request gave it to a Service.
-func (p *plan) reaches(a netip.Addr) bool {
+// existsInScript reports whether a has a counterpart when the script runs: it is a variable, or a request assigns it to a Service.
+func (p *plan) existsInScript(a netip.Addr) bool {
 	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
-	return p.bound[a.String()] != nil || p.named[a.String()] && (inCluster || candidate.IsExternal(a))
+	return p.variableByValue[a.String()] != nil || p.literalWords[a.String()] && (inCluster || candidate.IsExternal(a))
 }
 
-func isAnswer(outcome string) bool { return strings.Contains(outcome, ":") }
+func isPodResponse(outcome string) bool { return strings.Contains(outcome, ":") }
 
 var (
-	zones        = regexp.MustCompile(`"zone"|forZones|trafficDistribution|topology`)
+	zoneFields   = regexp.MustCompile(`"zone"|forZones|trafficDistribution|topology`)
 	shortTimeout = regexp.MustCompile(`"timeoutSeconds":\d\d?\b`)
 )
 
-// decideTraffic checks that a script can repeat the failed probe reliably, and drops the steps that it does not need.
-func (p *plan) decideTraffic() error {
+// planTrafficScript returns an error unless a script can repeat the failed probe reliably. It also drops the steps that are not needed.
+func (p *plan) planTrafficScript() error {
 	last := p.steps[len(p.steps)-1]
 	if last.probe == nil || !last.probe.Failed {
 		return noScript("the failed probe goes to an address that only this cluster has")
@@ -101,11 +101,11 @@ func (p *plan) decideTraffic() error {
 		switch {
 		case s.Request != nil:
 			bodies += s.Request.Body
-		case s.Pod == nil && len(s.Probes) == 0 && s.Seconds > maxPause:
-			return noScript("the check waits for more than %d seconds", maxPause)
+		case s.Pod == nil && len(s.Probes) == 0 && s.Seconds > maxPauseSeconds:
+			return noScript("the check waits for more than %d seconds", maxPauseSeconds)
 		}
 	}
-	if zones.MatchString(bodies) {
+	if zoneFields.MatchString(bodies) {
 		return noScript("the result depends on the zones of the nodes")
 	}
 	if strings.Contains(bodies, `"ClientIP"`) {
@@ -118,17 +118,17 @@ func (p *plan) decideTraffic() error {
 	p.dropUnusedPods()
 	otherFamily := map[string]string{"IPv4": "IPv6", "IPv6": "IPv4"}[familyOf(p.cidrs[0].Addr())]
 	if strings.Contains(bodies, otherFamily) || strings.Contains(bodies, "RequireDualStack") {
-		p.need(transcript.SameFamilies)
+		p.requireCluster(transcript.SameFamilies)
 	}
 	for _, s := range p.steps {
-		if slices.ContainsFunc(p.uses(s), func(v *variable) bool { return v.kind == address && v.family() == otherFamily }) {
-			p.need(transcript.SameFamilies)
+		if slices.ContainsFunc(p.variablesIn(s), func(v *variable) bool { return v.kind == address && v.family() == otherFamily }) {
+			p.requireCluster(transcript.SameFamilies)
 		}
 		if p.dependsOnRanges(s) {
-			p.need(transcript.SameRanges)
+			p.requireCluster(transcript.SameRanges)
 		}
 	}
-	return p.confined()
+	return p.checkAllowedRequests()
 }
 
 func (v *variable) family() string {
@@ -136,22 +136,22 @@ func (v *variable) family() string {
 	return familyOf(a)
 }
 
-// allowAnyPod lets any pod answer where the check knew which one session affinity had chosen.
+// allowAnyPod makes the probes accept a response from any pod, because session affinity may choose another pod when the script runs.
 func (p *plan) allowAnyPod() {
 	for _, s := range p.steps {
-		if s.probe != nil && s.probe.Spread != transcript.EachPod && slices.ContainsFunc(s.probe.Allowed, isAnswer) {
+		if s.probe != nil && s.probe.Spread != transcript.EachPod && slices.ContainsFunc(s.probe.Allowed, isPodResponse) {
 			relaxed := *s.probe
-			relaxed.Allowed = append(slices.DeleteFunc(slices.Clone(relaxed.Allowed), isAnswer), "any-pod")
+			relaxed.Allowed = append(slices.DeleteFunc(slices.Clone(relaxed.Allowed), isPodResponse), "any-pod")
 			s.probe = &relaxed
 		}
 	}
 }
 
-// dropUnusedPods drops the pods that no Service can select, and that are neither a client nor in a request or a probe.
+// dropUnusedPods drops the steps of pods that no Service can select, that send no probe, and whose address no step uses.
 func (p *plan) dropUnusedPods() {
 	used := map[string]bool{}
 	for _, s := range p.steps {
-		for _, v := range p.uses(s) {
+		for _, v := range p.variablesIn(s) {
 			if v.step != nil && v.step.Pod != nil {
 				used[v.step.Pod.Name] = true
 			}
@@ -159,7 +159,7 @@ func (p *plan) dropUnusedPods() {
 		if s.probe != nil {
 			used[s.probe.Pod] = true
 		}
-		if s.Pod != nil && (s.Pod.HostNetwork || p.selected(s.Pod)) {
+		if s.Pod != nil && (s.Pod.HostNetwork || p.mayBeSelected(s.Pod)) {
 			used[s.Pod.Name] = true
 		}
 	}
@@ -176,10 +176,10 @@ func (p *plan) dropUnusedPods() {
 	}
 }
 
-// selected reports whether a request names the value of one of a pod's labels.
-func (p *plan) selected(pod *transcript.Pod) bool {
+// mayBeSelected reports whether a Service may select the pod, that is, whether any request contains one of its label values.
+func (p *plan) mayBeSelected(pod *transcript.Pod) bool {
 	for _, value := range pod.Labels {
-		if p.named[value] {
+		if p.literalWords[value] {
 			return true
 		}
 	}

@@ -19,17 +19,16 @@ type writer struct {
 	lines []string
 	used  map[*variable]bool
 	names map[*variable]string
-	count map[kind]int
-	// counter stands for the number in the names of a loop's objects.
+	count map[valueKind]int
+	// counter is the loop variable $i, which replaces the number in object names inside a loop.
 	counter *variable
-	// nodes are the recorded nodes that the script needs, and pending the pods that it has not waited for yet.
-	nodes   []string
-	pending []*step
-	hosts   map[string]bool // the nodes that have a client in their host network
+	// nodes are the recorded nodes that the script needs. startingPods are the steps whose pods it has started but not yet waited for.
+	nodes         []string
+	startingPods  []*step
+	hasHostClient map[string]bool // the nodes that have a client in their host network
 }
 
-// maxWait bounds how long a script retries, in seconds.
-const maxWait = 60
+const maxRetrySeconds = 60
 
 func (w *writer) line(format string, args ...any) {
 	w.lines = append(w.lines, fmt.Sprintf(format, args...))
@@ -43,31 +42,31 @@ func (w *writer) name(v *variable) string {
 	return w.names[v]
 }
 
-func (p *plan) write() string {
-	w := &writer{plan: p, used: map[*variable]bool{}, names: map[*variable]string{}, count: map[kind]int{}, hosts: map[string]bool{}}
-	w.counter = p.bind(variable{})
-	w.names[w.counter], w.names[p.bound[p.Namespaces[0]]], w.count[namespace] = "i", "ns", 1
+func (p *plan) mainBody() string {
+	w := &writer{plan: p, used: map[*variable]bool{}, names: map[*variable]string{}, count: map[valueKind]int{}, hasHostClient: map[string]bool{}}
+	w.counter = p.addVariable(variable{})
+	w.names[w.counter], w.names[p.variableByValue[p.Namespaces[0]]], w.count[namespace] = "i", "ns", 1
 	for _, s := range p.steps {
-		for _, v := range p.uses(s) {
+		for _, v := range p.variablesIn(s) {
 			w.used[v] = true
 		}
 	}
-	w.preconditions()
+	w.writePreconditions()
 	for i := 0; i < len(p.steps); i++ {
 		s := p.steps[i]
 		if s.Pod == nil || s.Pod.Action != transcript.Start {
 			w.awaitPods()
 		}
-		if len(w.pending) == 0 {
+		if len(w.startingPods) == 0 {
 			w.line("")
 		}
 		switch {
 		case s.Request != nil:
-			i += w.requests(p.steps[i:]) - 1
+			i += w.writeRequests(p.steps[i:]) - 1
 		case s.Pod != nil:
-			w.pod(s)
+			w.writePodStep(s)
 		case s.probe != nil:
-			w.probe(s)
+			w.writeProbeStep(s)
 		default:
 			w.line("sleep %d", max(0, s.Seconds))
 		}
@@ -75,11 +74,11 @@ func (p *plan) write() string {
 	return strings.ReplaceAll("  "+strings.Join(w.lines, "\n  ")+"\n", "\n  \n", "\n\n")
 }
 
-func (w *writer) preconditions() {
-	if risk := w.risk(); risk != "" {
+func (w *writer) writePreconditions() {
+	if risk := w.disruptionRisk(); risk != "" {
 		w.line("need_test_cluster %s", quote(risk))
 	}
-	if oldest, newest := minorVersions(w.Versions); oldest > 0 || newest < newestMinor {
+	if oldest, newest := minorVersionRange(w.Versions); oldest > 0 || newest < anyFutureMinor {
 		w.line("need_minor_version %d %d", oldest, newest)
 	}
 	traffic := w.steps[len(w.steps)-1].probe != nil
@@ -99,7 +98,7 @@ func (w *writer) preconditions() {
 		w.line("need_no_other_services")
 	}
 	for i, name := range w.Namespaces {
-		v := w.bound[name]
+		v := w.variableByValue[name]
 		if i > 0 && w.used[v] {
 			w.line("%s=$ns-%d", w.name(v), i+1)
 		}
@@ -111,24 +110,24 @@ func (w *writer) preconditions() {
 		w.line("before_cleanup=drop_finalizers")
 	}
 	if slices.ContainsFunc(w.steps, func(s *step) bool {
-		_, ports := w.literals(s)
+		_, ports := w.literalAddressesAndPorts(s)
 		return len(ports) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == nodePort })
 	}) || w.needs == transcript.EmptyRanges && w.nodePorts != spec.DefaultNodePorts {
 		w.line("need_node_ports %s", w.nodePorts)
 	}
 	if traffic {
-		w.podSettings()
+		w.writePodSettings()
 		w.chooseNodes()
 	}
 }
 
-// newestMinor stands for every future minor version of Kubernetes.
-const newestMinor = 99
+// anyFutureMinor is an upper bound that stands for all future minor versions of Kubernetes.
+const anyFutureMinor = 99
 
-// minorVersions returns the oldest and newest minor version of Kubernetes 1 that meet all constraints.
-func minorVersions(constraints []string) (oldest, newest int) {
+// minorVersionRange returns the oldest and newest minor version of Kubernetes 1 that meet all constraints.
+func minorVersionRange(constraints []string) (oldest, newest int) {
 	oldest = -1
-	for minor := range newestMinor + 1 {
+	for minor := range anyFutureMinor + 1 {
 		if slices.ContainsFunc(constraints, func(c string) bool {
 			admits, err := spec.ParseVersions(c)
 			return err == nil && !admits(fmt.Sprintf("v1.%d.99", minor))
@@ -143,28 +142,27 @@ func minorVersions(constraints []string) (oldest, newest int) {
 	return oldest, newest
 }
 
-// Loops have a body of at most maxPeriod requests, and at least minRounds rounds.
+// Repeated requests become a shell loop if its body has at most maxLoopBody requests and runs at least minLoopIterations times.
 const (
-	maxPeriod = 4
-	minRounds = 3
+	maxLoopBody       = 4
+	minLoopIterations = 3
 )
 
-// serialNumber matches the number at the end of an object's name.
-var serialNumber = regexp.MustCompile(`[a-z]-([1-9]\d*)$`)
+var nameSuffixNumber = regexp.MustCompile(`[a-z]-([1-9]\d*)$`)
 
-// requests writes the first step, or a loop that starts with it. It returns how many steps it has written.
-func (w *writer) requests(steps []*step) int {
+// writeRequests writes steps[0], or a loop over the repeating requests that start with it. It returns the number of steps written.
+func (w *writer) writeRequests(steps []*step) int {
 	first, numbered := 1, false
-	if m := serialNumber.FindStringSubmatch(steps[0].object); m != nil {
-		first, _ = strconv.Atoi(m[1]) // digits
+	if m := nameSuffixNumber.FindStringSubmatch(steps[0].object); m != nil {
+		first, _ = strconv.Atoi(m[1]) // the pattern matches only digits
 		numbered = true
 	}
-	for period := 1; period <= maxPeriod; period++ {
-		body, rounds := w.round(steps, period, 0, first), 1
-		for body != nil && slices.Equal(body, w.round(steps, period, rounds, first+rounds)) {
+	for period := 1; period <= maxLoopBody; period++ {
+		body, rounds := w.loopIteration(steps, period, 0, first), 1
+		for body != nil && slices.Equal(body, w.loopIteration(steps, period, rounds, first+rounds)) {
 			rounds++
 		}
-		if rounds >= minRounds && (numbered || period*rounds > 2*maxPeriod) {
+		if rounds >= minLoopIterations && (numbered || period*rounds > 2*maxLoopBody) {
 			w.line("for i in {%d..%d}; do", first, first+rounds-1)
 			for _, line := range body {
 				w.line("  %s", line)
@@ -173,40 +171,40 @@ func (w *writer) requests(steps []*step) int {
 			return period * rounds
 		}
 	}
-	w.lines = append(w.lines, w.request(steps[0])...)
+	w.lines = append(w.lines, w.requestCommands(steps[0])...)
 	return 1
 }
 
-// round returns the commands of one round of a loop whose counter is serial, or nil if its steps cannot be in a loop.
-func (w *writer) round(steps []*step, period, round, serial int) (lines []string) {
+// loopIteration returns the commands for the period steps of one iteration, with serial replaced by $i, or nil if they cannot be looped.
+func (w *writer) loopIteration(steps []*step, period, round, serial int) (lines []string) {
 	if (round+1)*period > len(steps) {
 		return nil
 	}
 	number := regexp.MustCompile(fmt.Sprintf(`([a-z]-)%d(["/?]|$)`, serial))
 	counted := func(t template) template {
-		return template(number.ReplaceAllString(string(t), "${1}"+string(w.counter.reference())+"${2}"))
+		return template(number.ReplaceAllString(string(t), "${1}"+string(w.counter.placeholder())+"${2}"))
 	}
 	for _, s := range steps[round*period : (round+1)*period] {
-		if s.Request == nil || len(s.expect) > 0 || len(w.captures(s)) > 0 || len(w.firstNamed(s)) > 0 {
+		if s.Request == nil || len(s.expect) > 0 || len(w.variablesToCapture(s)) > 0 || len(w.valuesThatMustBeFree(s)) > 0 {
 			return nil
 		}
 		inLoop := *s
 		inLoop.target, inLoop.body = counted(s.target), counted(s.body)
-		lines = append(lines, w.request(&inLoop)...)
+		lines = append(lines, w.requestCommands(&inLoop)...)
 	}
 	return lines
 }
 
-// captures returns the variables of a step that later ones need.
-func (w *writer) captures(s *step) []*variable {
+// variablesToCapture returns the variables that get their value in s and that the script uses.
+func (w *writer) variablesToCapture(s *step) []*variable {
 	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.used[v] })
 }
 
-// firstNamed returns those addresses and node ports of the last request that first appear literally in s. If another
-// Service already has one of them, a correct server would look wrong.
-func (p *plan) firstNamed(s *step) []string {
+// valuesThatMustBeFree returns the literal addresses and node ports of the last request that first appear in s. The script verifies that they are
+// unused, because a correct server would appear to fail if another Service had one.
+func (p *plan) valuesThatMustBeFree(s *step) []string {
 	named := func(s *step) []string {
-		addresses, ports := p.literals(s)
+		addresses, ports := p.literalAddressesAndPorts(s)
 		return append(addresses, ports...)
 	}
 	return slices.DeleteFunc(named(p.steps[len(p.steps)-1]), func(value string) bool {
@@ -217,13 +215,13 @@ func (p *plan) firstNamed(s *step) []string {
 	})
 }
 
-func (w *writer) request(s *step) (lines []string) {
+func (w *writer) requestCommands(s *step) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	if values := w.firstNamed(s); len(values) > 0 {
+	if values := w.valuesThatMustBeFree(s); len(values) > 0 {
 		add("need_unused %s", strings.Join(values, " "))
 	}
 	q := s.Request
-	args := []string{w.word(s.target), w.word(s.body), quote(q.ContentType), quote(q.Accept)}
+	args := []string{w.shellWord(s.target), w.shellWord(s.body), quote(q.ContentType), quote(q.Accept)}
 	switch {
 	case q.Accept != "":
 	case q.Body == "" && q.ContentType == "":
@@ -234,17 +232,17 @@ func (w *writer) request(s *step) (lines []string) {
 		args = args[:3]
 	}
 	add("request %s %s", q.Method, strings.Join(args, " "))
-	outcome, wait := map[bool]string{true: "accepted", false: "rejected"}[s.recorded.Accepted()], min(s.Seconds, maxWait)
+	outcome, wait := map[bool]string{true: "accepted", false: "rejected"}[s.recorded.Accepted()], min(s.Seconds, maxRetrySeconds)
 	switch {
 	case len(s.expect) > 0:
-	case s.fork:
+	case s.mayDiverge:
 		add("is_%s || passed %s", outcome, quote("this server answers in another way that is correct, and the bug cannot follow"))
 	case wait > 0:
 		add("until is_%s; do retry %d || setup_failed; done", outcome, wait)
 	default:
 		add("is_%s || setup_failed", outcome)
 	}
-	for _, v := range w.captures(s) {
+	for _, v := range w.variablesToCapture(s) {
 		add("capture %s %s", w.name(v), quote(v.path))
 	}
 	for _, b := range s.bands {
@@ -257,11 +255,11 @@ func (w *writer) request(s *step) (lines []string) {
 		return lines
 	}
 	if s.note != "" {
-		add("%s", comment(s.note))
+		add("%s", shellComment(s.note))
 	}
 	var conditions []string
 	for _, c := range s.expect {
-		conditions = append(conditions, fmt.Sprintf("expect %s %s %s", quote(c.Subject), quote(string(c.Operator)), cmp.Or(w.word(template(c.Value)), "''")))
+		conditions = append(conditions, fmt.Sprintf("expect %s %s %s", quote(c.Subject), quote(string(c.Operator)), cmp.Or(w.shellWord(template(c.Value)), "''")))
 	}
 	all := strings.Join(conditions, map[bool]string{true: " ||\n    ", false: " &&\n    "}[s.anyOf])
 	if wait > 0 {

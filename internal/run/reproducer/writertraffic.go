@@ -10,13 +10,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// convergence is how long a proxy has to apply a change, in seconds, even where the check allowed no time at all.
-const convergence = 30
+// minConvergenceSeconds is the least time that a script gives the proxy to apply a change, even if the check allowed none.
+const minConvergenceSeconds = 30
 
-// defaultPorts are the ports that start_pod uses by default.
+// defaultPorts must match the default ports of start_pod in library.sh.
 var defaultPorts = []transcript.Port{{Name: "tcp", Protocol: "TCP", Number: 8080}, {Name: "udp", Protocol: "UDP", Number: 8080}}
 
-// chooseNodes maps each recorded node that matters to a node of the cluster.
+// chooseNodes writes the commands that pick a node of the user's cluster for each recorded node that the script uses.
 func (w *writer) chooseNodes() {
 	add := func(node string) {
 		if node != "" && !slices.Contains(w.nodes, node) {
@@ -30,37 +30,37 @@ func (w *writer) chooseNodes() {
 		if s.probe != nil && s.probe.Pod == "" {
 			add(s.probe.Node)
 		}
-		for _, v := range w.uses(s) {
+		for _, v := range w.variablesIn(s) {
 			add(v.node)
 		}
 	}
 	var names []string
 	for _, node := range w.nodes {
-		names = append(names, w.name(w.bound[node]))
+		names = append(names, w.name(w.variableByValue[node]))
 	}
 	w.line("need_nodes %s", strings.Join(names, " "))
 	for _, v := range w.variables {
 		if w.used[v] && v.node != "" && v.kind == address {
-			w.line(`node_address %s "$%s" %s`, w.name(v), w.name(w.bound[v.node]), v.family())
+			w.line(`node_address %s "$%s" %s`, w.name(v), w.name(w.variableByValue[v.node]), v.family())
 		}
 	}
 }
 
-func (w *writer) pod(s *step) {
+func (w *writer) writePodStep(s *step) {
 	pod := s.Pod
 	switch pod.Action {
 	case transcript.Start:
-		labels := jsonWord(overlay(w.policy.ObjectLabels, pod.Labels))
+		labels := quoteJSON(mergeLabels(w.policy.ObjectLabels, pod.Labels))
 		var listening []string
 		for _, port := range pod.Ports {
 			if port.Protocol == "TCP" {
 				listening = append(listening, strconv.Itoa(port.Number))
 			}
 		}
-		command := fmt.Sprintf(`start_pod %s "$%s"`, pod.Name, w.name(w.bound[pod.Node]))
+		command := fmt.Sprintf(`start_pod %s "$%s"`, pod.Name, w.name(w.variableByValue[pod.Node]))
 		switch {
 		case !slices.Equal(pod.Ports, defaultPorts):
-			command += fmt.Sprintf(" %s %s %s", labels, jsonWord(pod.Ports), quote(strings.Join(listening, " ")))
+			command += fmt.Sprintf(" %s %s %s", labels, quoteJSON(pod.Ports), quote(strings.Join(listening, " ")))
 		case len(pod.Labels) > 0:
 			command += " " + labels
 		}
@@ -73,7 +73,7 @@ func (w *writer) pod(s *step) {
 			command = fmt.Sprintf("ready=%t %s", !pod.Unready, command)
 		}
 		w.line("%s", command)
-		w.pending = append(w.pending, s)
+		w.startingPods = append(w.startingPods, s)
 	case transcript.Ready, transcript.Unready:
 		w.line("set_ready %s %s", pod.Name, map[bool]string{true: "True", false: "False"}[pod.Action == transcript.Ready])
 	case transcript.Terminate:
@@ -86,23 +86,23 @@ func (w *writer) pod(s *step) {
 }
 
 func (w *writer) awaitPods() {
-	for _, s := range w.pending {
+	for _, s := range w.startingPods {
 		w.line("await_pod %s", s.Pod.Name)
-		for _, v := range w.captures(s) {
+		for _, v := range w.variablesToCapture(s) {
 			w.line("pod_address %s %s %s", w.name(v), s.Pod.Name, v.family())
 		}
 	}
-	w.pending = nil
+	w.startingPods = nil
 }
 
-func (w *writer) probe(s *step) {
+func (w *writer) writeProbeStep(s *step) {
 	p := s.probe
 	client, node := p.Pod, p.Node
 	if client != "" {
-		node = w.started(client).Pod.Node
-	} else if client = "host-of-" + w.name(w.bound[node]); !w.hosts[node] {
-		w.hosts[node] = true
-		w.line(`host_network=true start_pod %s "$%s" "$pod_labels" null ''`, client, w.name(w.bound[node]))
+		node = w.podStartStep(client).Pod.Node
+	} else if client = "host-of-" + w.name(w.variableByValue[node]); !w.hasHostClient[node] {
+		w.hasHostClient[node] = true
+		w.line(`host_network=true start_pod %s "$%s" "$pod_labels" null ''`, client, w.name(w.variableByValue[node]))
 		w.line("await_pod %s", client)
 	}
 	allowed := make([]string, len(p.Allowed))
@@ -115,11 +115,11 @@ func (w *writer) probe(s *step) {
 	}
 	otherwise := "setup_failed"
 	if p.Failed {
-		// The control pod is on another node if the script has one.
+		// need_pod_network rules out a broken pod network with a test pod, on another node than the client's if the script has one.
 		elsewhere := w.nodes[(slices.Index(w.nodes, node)+1)%len(w.nodes)]
-		otherwise = fmt.Sprintf(`{ need_pod_network %s "$%s" %s; bug; }`, client, w.name(w.bound[elsewhere]), familyOf(netip.MustParseAddrPort(p.To).Addr()))
+		otherwise = fmt.Sprintf(`{ need_pod_network %s "$%s" %s; bug; }`, client, w.name(w.variableByValue[elsewhere]), familyOf(netip.MustParseAddrPort(p.To).Addr()))
 	}
-	w.line("%s", comment("After: "+s.What))
+	w.line("%s", shellComment("After: "+s.What))
 	w.line("expect_connections %d %s %s %s %d %s %s ||\n    %s",
-		min(max(s.Seconds, convergence), 2*maxWait), client, w.word(s.host), w.word(s.port), p.Count, spread, strings.Join(allowed, " "), otherwise)
+		min(max(s.Seconds, minConvergenceSeconds), 2*maxRetrySeconds), client, w.shellWord(s.host), w.shellWord(s.port), p.Count, spread, strings.Join(allowed, " "), otherwise)
 }
