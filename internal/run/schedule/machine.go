@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Machine is what the clusters of a run share.
+// Machine describes the resources that the kind clusters of a run share.
 type Machine struct {
 	Cores int
-	// Clusters is how many may exist at once.
+	// Clusters is the maximum number of clusters that may exist at once.
 	Clusters int
 }
 
-// Needs returns the cores that are set aside for a unit. Traffic checks get more, because they measure time and turn
-// inconclusive on an overloaded machine.
+// Needs returns the number of cores to reserve for u. Traffic checks get more, because they have time limits and become inconclusive on an
+// overloaded machine.
 func (m Machine) Needs(u *Unit) int {
 	if u.SendsTraffic() {
 		return min(3, m.Cores)
@@ -22,8 +22,8 @@ func (m Machine) Needs(u *Unit) int {
 	return 1
 }
 
-// Share returns the number of cores to size the i-th unit's workers and extra API servers for. Units without traffic
-// divide equally the cores that traffic units leave.
+// Share returns the number of cores that the i-th unit may assume when it sizes its workers and extra API servers. Units without traffic split the
+// cores that traffic units do not reserve.
 func (m Machine) Share(units []Unit, i int) int {
 	if m.Clusters == 1 || len(units) == 1 {
 		return m.Cores
@@ -40,12 +40,12 @@ func (m Machine) Share(units []Unit, i int) int {
 	return max(1, cores/min(others, m.Clusters))
 }
 
-// Servers returns how many extra API servers a cluster keeps on its share of the cores: one for each worker, and two more.
+// Servers returns how many extra API servers to keep for a cluster with the given number of cores: one for each worker, plus two.
 func Servers(cores int) int { return min(max(2*cores, 4), 16) + 2 }
 
-// Time simulates a run that starts the units in order, each as soon as there is room.
+// Time returns the expected duration of a run that starts the units in order, each as soon as enough cores and a cluster slot are free.
 func (m Machine) Time(units []Unit) (total time.Duration) {
-	cores, slots := make([]time.Duration, m.Cores), make([]time.Duration, min(m.Clusters, m.Cores)) // when each becomes free
+	cores, slots := make([]time.Duration, m.Cores), make([]time.Duration, min(m.Clusters, m.Cores)) // when each core and cluster slot becomes free
 	var start time.Duration
 	for i := range units {
 		slices.Sort(cores)
@@ -61,7 +61,7 @@ func (m Machine) Time(units []Unit) (total time.Duration) {
 	return total
 }
 
-// Ordered puts the units with traffic first, and otherwise the longest.
+// Ordered returns the units in start order: those that send traffic first, then the others from longest to shortest.
 func Ordered(units []Unit) []Unit {
 	return slices.SortedStableFunc(slices.Values(units), func(a, b Unit) int {
 		if a.SendsTraffic() || b.SendsTraffic() {
@@ -71,8 +71,8 @@ func Ordered(units []Unit) []Unit {
 	})
 }
 
-// Spread divides the longest units among copies of their clusters, as far as that shortens the run. fits reports
-// whether the machine has the memory and other resources for a plan.
+// Spread splits the checks of the longest units over additional, identical clusters, if that shortens the run enough. fits reports whether the
+// machine has the memory and other resources for the given units.
 func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
 	const minSavingPerCluster = 2 * time.Minute
 	best, copies := Ordered(units), make([][]Unit, len(units))
@@ -86,7 +86,7 @@ func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
 				longest = i
 			}
 		}
-		copies[longest] = slices.Concat(divide(units[longest:longest+1], len(copies[longest])+1)...)
+		copies[longest] = slices.Concat(divideEvenly(units[longest:longest+1], len(copies[longest])+1)...)
 		if plan := Ordered(slices.Concat(copies...)); m.Time(plan)+minSavingPerCluster < m.Time(best) && fits(plan) {
 			best = plan
 		}

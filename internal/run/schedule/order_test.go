@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// replay runs checks in order with their recorded durations. It returns the time, and how often an extra API server is started.
-func replay(items []durations.Item, workerCount, spareCount int) (took time.Duration, starts int) {
+// simulateOrder simulates the items in order with their recorded durations. It returns the total time and the number of API server starts.
+func simulateOrder(items []durations.Item, workerCount, spareCount int) (took time.Duration, starts int) {
 	workers, spares, servers := make([]time.Duration, workerCount), make([]time.Duration, spareCount), map[string]time.Duration{}
 	for _, item := range items {
 		start, nodes := workers[0], min(item.OwnNodes(), spareCount)
@@ -20,7 +20,8 @@ func replay(items []durations.Item, workerCount, spareCount int) (took time.Dura
 			if _, exclusive := item.Scheduling(); exclusive {
 				start = max(start, free)
 			}
-			if servers[item.Server] = max(free, start+item.Alone); !known || start > free+time.Minute {
+			servers[item.Server] = max(free, start+item.Alone)
+			if !known || start > free+time.Minute {
 				starts++
 			}
 		}
@@ -45,7 +46,7 @@ func TestTheOrderKeepsWorkersBusyAndStartsEachServerOnce(t *testing.T) {
 		for seed := range int64(3) {
 			priorities := durations.Order{Workers: workers, SpareNodes: spares, Seed: seed}.Priorities(u.Items)
 			slices.SortFunc(items, func(a, b durations.Item) int { return priorities[b.Key()] - priorities[a.Key()] })
-			took, starts := replay(items, workers, spares)
+			took, starts := simulateOrder(items, workers, spares)
 			if best := work / time.Duration(workers); took > best*11/10 || starts >= len(servers) {
 				t.Errorf("%s, seed %d: %s for %s of work, and %d starts of %d servers", u.ServiceCIDR(), seed, took, best, starts, len(servers)-1)
 			}

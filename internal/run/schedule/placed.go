@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Placed yields the checks of the units, each with the Service CIDR that its result has. In a matrix, a check without one takes its cluster's.
+// Placed yields each check with the Service CIDR that labels its result. If matrix is true, a check without one gets that of its cluster.
 func Placed(units []Unit, matrix bool) iter.Seq2[*check.Declaration, string] {
 	return func(yield func(*check.Declaration, string) bool) {
 		for _, u := range units {

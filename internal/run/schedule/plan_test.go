@@ -33,7 +33,7 @@ func defaultUnits(t *testing.T, focus ...string) []Unit {
 	return Units(runner.Selection{Focus: focus, OtherRanges: true}, clusters)
 }
 
-func assignments(units []Unit) (all []string) {
+func checkAssignments(units []Unit) (all []string) {
 	for _, u := range units {
 		for _, i := range u.Items {
 			all = append(all, u.ServiceCIDR()+" "+i.Key())
@@ -47,7 +47,8 @@ func TestEveryCheckGetsAClusterThatCanRunIt(t *testing.T) {
 	assigned := map[string]bool{}
 	for _, u := range defaultUnits(t) {
 		for _, i := range u.Items {
-			if assigned[i.Name] = true; i.Traffic && !u.CarriesTraffic {
+			assigned[i.Name] = true
+			if i.Traffic && !u.CarriesTraffic {
 				t.Errorf("%q is on a cluster that carries no traffic", i.Key())
 			}
 		}
@@ -87,10 +88,10 @@ func TestShardsRunEachCheckOnTheClusterOfTheWholeRun(t *testing.T) {
 	for focus, counts := range map[string][]int{"*": {1, 2, 4, 7}, "api-type-values": {2, 6}, "alloc-example-*": {3}} {
 		whole := defaultUnits(t, focus)
 		for _, n := range counts {
-			shards := divide(Ordered(whole), n)
+			shards := divideEvenly(Ordered(whole), n)
 			all := slices.Concat(shards...)
-			if !slices.Equal(assignments(all), assignments(whole)) || len(all) > len(whole)+n-1 || slices.ContainsFunc(shards, func(s []Unit) bool { return len(s) == 0 }) {
-				t.Errorf("%d shards of %s: %d items on %d clusters, but the whole run has %d on %d", n, focus, len(assignments(all)), len(all), len(assignments(whole)), len(whole))
+			if !slices.Equal(checkAssignments(all), checkAssignments(whole)) || len(all) > len(whole)+n-1 || slices.ContainsFunc(shards, func(s []Unit) bool { return len(s) == 0 }) {
+				t.Errorf("%d shards of %s: %d items on %d clusters, but the whole run has %d on %d", n, focus, len(checkAssignments(all)), len(all), len(checkAssignments(whole)), len(whole))
 			}
 		}
 	}
@@ -102,7 +103,7 @@ func TestAShardCreatesAnotherClusterOnlyForAClearGain(t *testing.T) {
 		return Unit{CarriesTraffic: true, Items: slices.Repeat([]durations.Item{item}, seconds)}
 	}
 	for second, want := range map[int]int{440: 2, 200: 3} {
-		if got := len(slices.Concat(divide([]Unit{unit(500), unit(second)}, 2)...)); got != want {
+		if got := len(slices.Concat(divideEvenly([]Unit{unit(500), unit(second)}, 2)...)); got != want {
 			t.Errorf("two shards for 500 s and %d s of checks create %d clusters, want %d", second, got, want)
 		}
 	}
@@ -135,7 +136,7 @@ func TestSimulatedRunsScaleOut(t *testing.T) {
 		plan := m.Spread(whole, func([]Unit) bool { return true })
 		took[cores] = m.Time(plan)
 		t.Logf("%d cores: %.0f s on %d clusters", cores, took[cores].Seconds(), len(plan))
-		if !slices.Equal(assignments(plan), assignments(whole)) {
+		if !slices.Equal(checkAssignments(plan), checkAssignments(whole)) {
 			t.Errorf("%d cores run other checks than the whole run has", cores)
 		}
 		if tight := m.Spread(whole, func([]Unit) bool { return false }); len(tight) != len(whole) {
@@ -145,9 +146,10 @@ func TestSimulatedRunsScaleOut(t *testing.T) {
 	if took[16] > took[4]/2 {
 		t.Errorf("16 cores take %s, and 4 take %s", took[16], took[4])
 	}
-	for i, shard := range divide(Ordered(whole), 4) {
+	for i, shard := range divideEvenly(Ordered(whole), 4) {
 		d := shardMachine.Time(Ordered(shard))
-		if t.Logf("shard %d/4: %.0f s on %d clusters", i+1, d.Seconds(), len(shard)); d > took[2]/3 {
+		t.Logf("shard %d/4: %.0f s on %d clusters", i+1, d.Seconds(), len(shard))
+		if d > took[2]/3 {
 			t.Errorf("that is more than a third of %s", took[2])
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// shardMachine stands for the machine of every shard, since shards must agree on the plan without knowing each other.
+// shardMachine is the machine that every shard assumes, because all shards must compute the same plan without communicating.
 var shardMachine = Machine{Cores: 2, Clusters: 2}
 
-// Shard returns the units of one shard, and a digest of the plan of all shards. Reports with different digests may
-// leave gaps, so they do not merge.
+// Shard returns the units of shard s, and a digest of the division into shards. Reports with different digests cannot be merged, because some checks
+// might be in none of them.
 func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
-	shards, hash := divide(Ordered(units), s.Of), sha256.New()
+	shards, hash := divideEvenly(Ordered(units), s.Of), sha256.New()
 	for n, shard := range shards {
 		for _, u := range shard {
 			fmt.Fprintln(hash, n, u.ServiceCIDR(), u.Nodes(), u.Cluster.ProxyMode)
@@ -28,44 +28,44 @@ func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
 	return shards[s.Index-1], fmt.Sprintf("%x", hash.Sum(nil)[:8])
 }
 
-// tolerancePercent is how much slower than the fastest plan one with fewer clusters may be. Recorded durations are less
-// precise than that, and a cluster for a few leftover checks costs more than planned, because they hardly overlap.
+// tolerancePercent is how much slower than the fastest plan a plan with fewer clusters may be and still be preferred. Recorded durations are less
+// precise than that, and a cluster for a few leftover checks takes longer than planned, because few of them run concurrently.
 const tolerancePercent = 10
 
-// divide splits the sequence of all items into n parts, roughly minimizing the time of the slowest. A part is empty
-// only if there are fewer than n items.
-func divide(units []Unit, n int) [][]Unit {
+// divideEvenly splits the items of all units, in order, into n parts, so that the slowest part is about as fast as possible. A part is empty only if
+// there are fewer than n items.
+func divideEvenly(units []Unit, n int) [][]Unit {
 	var most time.Duration
 	for i := range units {
 		most += units[i].Time()
 	}
-	seconds := sort.Search(int(most/time.Second)+1, func(s int) bool { return fill(units, n, time.Duration(s)*time.Second) != nil })
+	seconds := sort.Search(int(most/time.Second)+1, func(s int) bool { return packWithinLimit(units, n, time.Duration(s)*time.Second) != nil })
 	fastest := time.Duration(seconds) * time.Second
-	best := fill(units, n, fastest)
+	best := packWithinLimit(units, n, fastest)
 	for percent := 1; percent <= tolerancePercent; percent++ {
-		if plan := fill(units, n, fastest+fastest*time.Duration(percent)/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
+		if plan := packWithinLimit(units, n, fastest+fastest*time.Duration(percent)/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
 			best = plan
 		}
 	}
 	return best
 }
 
-// fill gives each part in turn as many items as fit the limit. It returns nil if items remain.
-func fill(units []Unit, n int, limit time.Duration) [][]Unit {
+// packWithinLimit fills n parts in order, each with as many items as can run within limit. It returns nil if some items do not fit.
+func packWithinLimit(units []Unit, n int, limit time.Duration) [][]Unit {
 	parts, remaining := make([][]Unit, n), 0
 	for _, u := range units {
 		remaining += len(u.Items)
 	}
 	for p := range parts {
-		most := min(remaining, max(1, remaining-(n-1-p))) // leave one for each later part
+		most := min(remaining, max(1, remaining-(n-1-p))) // leave one item for each later part
 		count := sort.Search(most, func(k int) bool {
-			head, _ := cut(units, k+1)
+			head, _ := splitAfterItems(units, k+1)
 			return shardMachine.Time(Ordered(head)) > limit
 		})
 		if count == 0 && remaining > 0 {
 			return nil
 		}
-		parts[p], units = cut(units, count)
+		parts[p], units = splitAfterItems(units, count)
 		remaining -= count
 	}
 	if remaining > 0 {
@@ -74,16 +74,16 @@ func fill(units []Unit, n int, limit time.Duration) [][]Unit {
 	return parts
 }
 
-// cut splits units after their first n items.
-func cut(units []Unit, n int) (head, tail []Unit) {
+// splitAfterItems splits units after their first n items.
+func splitAfterItems(units []Unit, n int) (head, tail []Unit) {
 	for _, u := range units {
 		k := min(n, len(u.Items))
 		n -= k
 		if k > 0 {
-			head = append(head, u.with(u.Items[:k]))
+			head = append(head, u.withItems(u.Items[:k]))
 		}
 		if k < len(u.Items) {
-			tail = append(tail, u.with(u.Items[k:]))
+			tail = append(tail, u.withItems(u.Items[k:]))
 		}
 	}
 	return head, tail

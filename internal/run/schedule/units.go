@@ -18,9 +18,9 @@ import (
 
 // Unit is a cluster and the checks that run on it.
 type Unit struct {
-	// Cluster has no spare nodes yet, see Options.
+	// Cluster has the cluster's options without spare nodes. Unit.Options adds those.
 	Cluster kindcluster.Options
-	// CarriesTraffic says that checks may send traffic on it.
+	// CarriesTraffic is true if checks may send traffic on this cluster.
 	CarriesTraffic bool
 	Items          []durations.Item
 }
@@ -33,17 +33,17 @@ func (u *Unit) SendsTraffic() bool {
 	return u.CarriesTraffic && slices.ContainsFunc(u.Items, func(i durations.Item) bool { return i.Traffic })
 }
 
-// Options describes the cluster with as many spare nodes as its checks keep busy.
+// Options returns the options to create the cluster with, including enough spare nodes for its checks.
 func (u *Unit) Options() kindcluster.Options {
 	c := u.Cluster
-	c.Spares, _ = u.spares()
+	c.Spares, _ = u.spareNodeCounts()
 	c.APIOnly = !u.CarriesTraffic
 	return c
 }
 
-// spares returns how many spare nodes let the checks that reconfigure kube-proxy finish well before the others, and the
-// most that they could use. A single-node cluster gets none, because kind would then leave its control plane tainted.
-func (u *Unit) spares() (enough, most int) {
+// spareNodeCounts sizes the spare nodes for checks that reconfigure kube-proxy. With enough nodes they finish well before the other checks, and they
+// cannot use more than most. A single-node cluster gets none, because kind would then leave its control plane tainted.
+func (u *Unit) spareNodeCounts() (enough, most int) {
 	const maxSpares = 3
 	if u.Cluster.Workers == 0 || u.Cluster.ProxyMode == kindcluster.NoProxy {
 		return 0, 0
@@ -62,7 +62,7 @@ func (u *Unit) Nodes() int { return 1 + u.Cluster.Workers + u.Options().Spares }
 
 // Time is the expected time to create and test the cluster.
 func (u *Unit) Time() time.Duration {
-	_, spares := u.spares() // so that the time never falls when an item is added
+	_, spares := u.spareNodeCounts() // use the upper bound, so that adding an item never lowers the estimate
 	total := durations.Creation(1 + u.Cluster.Workers + spares)
 	for _, i := range u.Items {
 		total += i.Time
@@ -70,7 +70,9 @@ func (u *Unit) Time() time.Duration {
 	return total
 }
 
-func (u *Unit) with(items []durations.Item) Unit { return Unit{u.Cluster, u.CarriesTraffic, items} }
+func (u *Unit) withItems(items []durations.Item) Unit {
+	return Unit{u.Cluster, u.CarriesTraffic, items}
+}
 
 // Units assigns the selected checks of a whole run to clusters, and omits the clusters that get none.
 func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
@@ -80,7 +82,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 		units[i] = Unit{Cluster: c, CarriesTraffic: carriesTraffic(clusters, i)}
 		cidrs[i] = units[i].ServiceCIDR()
 	}
-	taken := map[string]bool{} // a check that names no Service CIDR runs on the last cluster that is meant for it
+	taken := map[string]bool{} // a check without a Service CIDR runs only once, on the last cluster that is meant for it
 	for i := range slices.Backward(units) {
 		u, meant := &units[i], checkClassesFor(clusters, i)
 		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })
@@ -96,15 +98,15 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 		if u.SendsTraffic() { // this cluster is tested first, so it should give an early result for every behavior
 			u.Items = append(u.Items, first...)
 		}
-		// Any slice of the items then needs few API servers, and has its share of the long checks.
+		// Sort so that any contiguous part, such as a shard, needs few API servers and gets a fair share of the long checks.
 		slices.SortStableFunc(u.Items, func(a, b durations.Item) int {
-			return cmp.Or(trueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(scatter(a.Name), scatter(b.Name)))
+			return cmp.Or(trueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(nameHash(a.Name), nameHash(b.Name)))
 		})
 	}
 	return slices.DeleteFunc(units, func(u Unit) bool { return len(u.Items) == 0 })
 }
 
-func scatter(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
+func nameHash(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
 func trueFirst(a, b bool) int {
 	switch {
@@ -116,8 +118,8 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
-// carriesTraffic reports whether checks may send traffic on the i-th cluster. Those with workers carry it. If none has
-// any, the first dual-stack cluster does, or else the first.
+// carriesTraffic reports whether checks may send traffic on the i-th cluster. That is true of every cluster with worker nodes. If no cluster has
+// any, it is true of the first dual-stack cluster, or else of the first cluster.
 func carriesTraffic(clusters []kindcluster.Options, i int) bool {
 	if slices.ContainsFunc(clusters, func(o kindcluster.Options) bool { return o.Workers > 0 }) {
 		return clusters[i].Workers > 0
@@ -125,14 +127,14 @@ func carriesTraffic(clusters []kindcluster.Options, i int) bool {
 	return i == max(0, slices.IndexFunc(clusters, func(o kindcluster.Options) bool { return len(o.ServiceCIDRs) > 1 }))
 }
 
-// checkClassesFor returns the classes of checks that the i-th cluster is meant for: those about its Service CIDR, and those that no
-// earlier cluster can run. It is nil for the first cluster, which takes all that remain.
+// checkClassesFor returns the classes of checks that the i-th cluster is meant for: checks of its Service CIDR, and checks that no earlier cluster
+// can run. It returns nil for the first cluster, which gets all checks that no other cluster takes.
 func checkClassesFor(clusters []kindcluster.Options, i int) []check.Sharing {
 	if i == 0 {
 		return nil
 	}
 	here := clusters[i]
-	var traffic, dualStackTraffic bool // on an earlier cluster
+	var traffic, dualStackTraffic bool // whether an earlier cluster carries such traffic
 	for k := range i {
 		if carriesTraffic(clusters, k) {
 			traffic, dualStackTraffic = true, dualStackTraffic || len(clusters[k].ServiceCIDRs) > 1
