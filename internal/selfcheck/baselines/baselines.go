@@ -1,5 +1,5 @@
-// Package baselines measures whether an expectations file generated from one run covers the same bug under other seeds, and no other
-// bug. Start at Trial.
+// Package baselines measures how well a baseline, an expectations file generated from one run, works. It should cover the same bug under other
+// seeds, and should not hide any other bug. Start at Trial.
 package baselines
 
 import (
@@ -21,47 +21,48 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial runs the program as a user would. Known deviations change what generated checks do, so results cannot be reused between runs.
+// Trial measures baselines by running the conformance binary. It never reuses results, because a baseline changes what generated checks do.
 type Trial struct {
 	Program string
 	// Dir receives the reports and baselines.
 	Dir  string
 	Seed uint64
-	// Pairs is the number of faults that also get a second fault of the same requirement.
+	// Pairs is how many faults are also tried together with a second fault that breaks the same requirement.
 	Pairs int
 	// Quick adds --quick to every run.
 	Quick bool
-	// Unreached are traffic faults that cannot affect such a run, and so are skipped.
+	// Unreached are the traffic faults that cannot affect any check of the trial's runs. They are skipped.
 	Unreached map[*fault.Fault]bool
 	Out       io.Writer
 
-	// entries has the number of entries in each baseline.
-	entries                                   []int
-	stable, otherRequirement, sameRequirement tally
+	baselineSizes                                              []int
+	passesAgain, otherRequirementCaught, sameRequirementCaught tally
 }
 
-type tally struct{ good, of int }
+type tally struct{ successes, attempts int }
 
 func (t *tally) add(good bool) {
-	t.of++
+	t.attempts++
 	if good {
-		t.good++
+		t.successes++
 	}
 }
 
-func (t tally) String() string { return fmt.Sprintf("%d of %d", t.good, t.of) }
+func (t tally) String() string { return fmt.Sprintf("%d of %d", t.successes, t.attempts) }
 
-func (t tally) atLeast(percent int) bool { return 100*t.good >= percent*t.of }
+func (t tally) atLeast(percent int) bool { return 100*t.successes >= percent*t.attempts }
 
 var errNoFailure = errors.New("no fault failed a MUST")
 
-// subject is a reference with some faults, the suite that tests it, and the directory of its reports.
-type subject struct{ dir, suite, faults string }
+// faultyReference is what one run tests: the reference with the comma-separated faults. suite selects the checks, and dir holds the reports.
+type faultyReference struct{ dir, suite, faults string }
 
-func subjectOf(f *fault.Fault) subject { return subject{f.Name, suiteOf(f), f.Name} }
+func referenceWith(f *fault.Fault) faultyReference {
+	return faultyReference{f.Name, suiteOf(f), f.Name}
+}
 
-func (s subject) with(f *fault.Fault) subject {
-	return subject{s.dir, s.suite, s.faults + "," + f.Name}
+func (s faultyReference) withFault(f *fault.Fault) faultyReference {
+	return faultyReference{s.dir, s.suite, s.faults + "," + f.Name}
 }
 
 // Shuffled returns the faults that break a MUST without --slow, in random order, alternating between traffic faults and the others.
@@ -70,7 +71,7 @@ func Shuffled(seed uint64) (all []*fault.Fault) {
 	faults := fault.All()
 	for _, i := range rand.New(rand.NewPCG(seed, 0)).Perm(len(faults)) {
 		switch f := faults[i]; {
-		case f.Slow || len(musts(f)) == 0:
+		case f.Slow || len(brokenMusts(f)) == 0:
 		case suiteOf(f) == "proxy":
 			kinds[0] = append(kinds[0], f)
 		default:
@@ -87,7 +88,7 @@ func Shuffled(seed uint64) (all []*fault.Fault) {
 	return all
 }
 
-func musts(f *fault.Fault) (ids []string) {
+func brokenMusts(f *fault.Fault) (ids []string) {
 	for _, id := range f.Breaks {
 		if isMust(id) {
 			ids = append(ids, string(id))
@@ -97,46 +98,46 @@ func musts(f *fault.Fault) (ids []string) {
 }
 
 func suiteOf(f *fault.Fault) string {
-	prefix, _, _ := strings.Cut(cmp.Or(cmp.Or(musts(f)...), string(f.Breaks[0])), "-")
+	prefix, _, _ := strings.Cut(cmp.Or(cmp.Or(brokenMusts(f)...), string(f.Breaks[0])), "-")
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run tries single faults until n have failed their suite, and reports whether the baselines met the thresholds. If n
-// is 0, it tries only the pairs.
+// Run records a baseline for one fault after another, until it has n, and reports whether they met the quality thresholds. If n is 0, it only tests
+// t.Pairs pairs of faults that break the same requirement.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
-		if n > 0 && len(t.entries) == n || n == 0 && t.sameRequirement.of >= t.Pairs {
+		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCaught.attempts >= t.Pairs {
 			break
 		}
-		if err := t.try(ctx, f, n == 0); err != nil {
+		if err := t.tryFault(ctx, f, n == 0); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	if len(t.entries) == 0 {
+	if len(t.baselineSizes) == 0 {
 		return false, errNoFailure
 	}
-	median := t.printEntries()
-	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %s\n", t.sameRequirement)
+	median := t.printBaselineSizes()
+	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %s\n", t.sameRequirementCaught)
 	if n == 0 {
-		return t.sameRequirement.atLeast(90), nil
+		return t.sameRequirementCaught.atLeast(90), nil
 	}
-	fmt.Fprintf(t.Out, "red with a fault of another requirement: %s\ngreen on two other seeds: %s\n", t.otherRequirement, t.stable)
-	return t.stable.atLeast(99) && median <= 3 && t.otherRequirement.atLeast(100), nil
+	fmt.Fprintf(t.Out, "red with a fault of another requirement: %s\ngreen on two other seeds: %s\n", t.otherRequirementCaught, t.passesAgain)
+	return t.passesAgain.atLeast(99) && median <= 3 && t.otherRequirementCaught.atLeast(100), nil
 }
 
-func (t *Trial) printEntries() (median int) {
-	median = slices.Sorted(slices.Values(t.entries))[len(t.entries)/2]
-	fmt.Fprintf(t.Out, "\nentries: median %d, most %d\n", median, slices.Max(t.entries))
+func (t *Trial) printBaselineSizes() (median int) {
+	median = slices.Sorted(slices.Values(t.baselineSizes))[len(t.baselineSizes)/2]
+	fmt.Fprintf(t.Out, "\nentries: median %d, most %d\n", median, slices.Max(t.baselineSizes))
 	return median
 }
 
 // run runs the program with t.Seed+seed, saves the report under name, and returns the exit code.
-func (t *Trial) run(ctx context.Context, s subject, name string, seed uint64, flags ...string) (int, error) {
-	return t.runWith(ctx, s, name, append([]string{fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed)}, flags...))
+func (t *Trial) run(ctx context.Context, s faultyReference, name string, seed uint64, flags ...string) (int, error) {
+	return t.runWithFlags(ctx, s, name, append([]string{fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed)}, flags...))
 }
 
-// runWith is like run, but passes no seed. A subject without a suite runs all suites.
-func (t *Trial) runWith(ctx context.Context, s subject, name string, flags []string) (int, error) {
+// runWithFlags is like run, but adds neither --seed nor --quick. If s.suite is empty, all suites run.
+func (t *Trial) runWithFlags(ctx context.Context, s faultyReference, name string, flags []string) (int, error) {
 	arguments := []string{"run", "--fault", s.faults, "--report-dir", filepath.Join(t.Dir, s.dir, name)}
 	if s.suite != "" {
 		arguments = append(arguments, "--suite", s.suite)
@@ -155,9 +156,9 @@ func (t *Trial) Checks(suite string) []check.Declaration {
 	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool { return d.Suite != suite || t.Quick && !slices.Contains(names, d.Name) })
 }
 
-// runUntilRed runs with an expectations file until the first failure. It first tries the checks of f's requirements
-// that do no diagnosis, because they are fastest. Only the full selection can show that a run passes.
-func (t *Trial) runUntilRed(ctx context.Context, s subject, name string, f *fault.Fault, file string) (int, error) {
+// runUntilFailure runs with the given expectations file and --fail-fast. To save time, it first runs only the checks of the MUSTs that f breaks,
+// except those that also diagnose other requirements. If they pass, it runs the full selection.
+func (t *Trial) runUntilFailure(ctx context.Context, s faultyReference, name string, f *fault.Fault, file string) (int, error) {
 	flags := []string{"--expectations", file, "--fail-fast"}
 	var likely []string
 	for _, d := range t.Checks(s.suite) {
@@ -174,81 +175,83 @@ func (t *Trial) runUntilRed(ctx context.Context, s subject, name string, f *faul
 }
 
 func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
-	code, err := t.runUntilRed(ctx, subjectOf(f), "alone", f, "none")
+	code, err := t.runUntilFailure(ctx, referenceWith(f), "alone", f, "none")
 	return code == report.ExitNonConformant, err
 }
 
-func (t *Trial) baseline(s subject) string { return filepath.Join(t.Dir, s.dir, "baseline.yaml") }
+func (t *Trial) baselinePath(s faultyReference) string {
+	return filepath.Join(t.Dir, s.dir, "baseline.yaml")
+}
 
-// record does a first run and, if it fails, writes its baseline.
-func (t *Trial) record(ctx context.Context, s subject, seed uint64) (failed bool, err error) {
+// recordBaseline runs s without a baseline and, if the run fails, generates a baseline from its report.
+func (t *Trial) recordBaseline(ctx context.Context, s faultyReference, seed uint64) (failed bool, err error) {
 	if code, err := t.run(ctx, s, "0", seed); err != nil {
 		return false, err
 	} else if code != report.ExitNonConformant {
 		fmt.Fprintf(t.Out, "%s: left out, because its run exits %d\n", s.faults, code)
 		return false, nil
 	}
-	if output, err := exec.CommandContext(ctx, t.Program, "report", "baseline", filepath.Join(t.Dir, s.dir, "0"), "--update", t.baseline(s)).CombinedOutput(); err != nil {
+	if output, err := exec.CommandContext(ctx, t.Program, "report", "baseline", filepath.Join(t.Dir, s.dir, "0"), "--update", t.baselinePath(s)).CombinedOutput(); err != nil {
 		return false, fmt.Errorf("%w: %s", err, output)
 	}
-	file, err := report.ReadExpectations(t.baseline(s))
-	t.entries = append(t.entries, len(file.Deviations))
+	file, err := report.ReadExpectations(t.baselinePath(s))
+	t.baselineSizes = append(t.baselineSizes, len(file.Deviations))
 	fmt.Fprintf(t.Out, "%s: entries %d", s.faults, len(file.Deviations))
 	return true, err
 }
 
-// repeat runs with the baseline under other seeds, and tallies whether all runs pass.
-func (t *Trial) repeat(ctx context.Context, s subject, seeds uint64) error {
+// rerunWithOtherSeeds runs s with its baseline under the given number of new seeds, and counts a success if all these runs pass.
+func (t *Trial) rerunWithOtherSeeds(ctx context.Context, s faultyReference, seeds uint64) error {
 	green := true
 	for i := range seeds {
-		code, err := t.run(ctx, s, fmt.Sprint(i+1), i+1, "--expectations", t.baseline(s))
+		code, err := t.run(ctx, s, fmt.Sprint(i+1), i+1, "--expectations", t.baselinePath(s))
 		if err != nil {
 			return err
 		}
 		green = green && code == 0
 		fmt.Fprintf(t.Out, ", seed %d exits %d", t.Seed+i+1, code)
 	}
-	t.stable.add(green)
+	t.passesAgain.add(green)
 	return nil
 }
 
-func (t *Trial) try(ctx context.Context, f *fault.Fault, onlyPair bool) error {
-	if onlyPair && len(t.partners(f, "same")) == 0 {
+func (t *Trial) tryFault(ctx context.Context, f *fault.Fault, onlyPair bool) error {
+	if onlyPair && len(t.secondFaultsFor(f, "same")) == 0 {
 		return nil
 	}
-	failed, err := t.record(ctx, subjectOf(f), 0)
+	failed, err := t.recordBaseline(ctx, referenceWith(f), 0)
 	if err != nil || !failed {
 		return err
 	}
 	defer fmt.Fprintln(t.Out)
 	if !onlyPair {
-		if err = t.repeat(ctx, subjectOf(f), 2); err == nil {
-			err = t.addSecond(ctx, f, "another", &t.otherRequirement)
+		if err = t.rerunWithOtherSeeds(ctx, referenceWith(f), 2); err == nil {
+			err = t.trySecondFault(ctx, f, "another", &t.otherRequirementCaught)
 		}
 	}
-	if err != nil || t.sameRequirement.of >= t.Pairs {
+	if err != nil || t.sameRequirementCaught.attempts >= t.Pairs {
 		return err
 	}
-	return t.addSecond(ctx, f, "same", &t.sameRequirement)
+	return t.trySecondFault(ctx, f, "same", &t.sameRequirementCaught)
 }
 
-// partners returns the other faults of the "same" or "another" requirement, in random order.
-func (t *Trial) partners(f *fault.Fault, kind string) []*fault.Fault {
-	return slices.DeleteFunc(Shuffled(t.Seed<<16+uint64(len(t.entries))), func(g *fault.Fault) bool {
-		same := slices.ContainsFunc(musts(g), func(id string) bool { return slices.Contains(musts(f), id) })
+// secondFaultsFor returns other faults of f's suite, shuffled. They share a broken MUST with f if kind is "same", and none otherwise.
+func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
+	return slices.DeleteFunc(Shuffled(t.Seed<<16+uint64(len(t.baselineSizes))), func(g *fault.Fault) bool {
+		same := slices.ContainsFunc(brokenMusts(g), func(id string) bool { return slices.Contains(brokenMusts(f), id) })
 		return g == f || suiteOf(g) != suiteOf(f) || same != (kind == "same")
 	})
 }
 
-// addSecond runs a fault together with a partner, under the baseline of the first.
-func (t *Trial) addSecond(ctx context.Context, f *fault.Fault, kind string, red *tally) error {
-	s := subjectOf(f)
-	for _, g := range t.partners(f, kind) {
-		code, err := t.runUntilRed(ctx, s.with(g), kind, g, t.baseline(s))
+// trySecondFault runs f and a second fault with f's baseline, and counts a success in red if the run fails, as it should.
+func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, red *tally) error {
+	s := referenceWith(f)
+	for _, g := range t.secondFaultsFor(f, kind) {
+		code, err := t.runUntilFailure(ctx, s.withFault(g), kind, g, t.baselinePath(s))
 		if err != nil {
 			return err
 		}
-		if code != report.ExitUsage { // a usage error means that both faults change the same rule
+		if code != report.ExitUsage { // a usage error means that the two faults cannot be combined, so try the next one
 			red.add(code != 0)
 			fmt.Fprintf(t.Out, "; with %s (%s requirement) exit %d", g.Name, kind, code)
 			break

@@ -12,29 +12,29 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Hidden lists the faults that fail their suite but pass with an expectations file. It reports whether at least 95% still fail.
+// Hidden prints the faults whose failures the given expectations file hides. It reports whether at least 95% of the faults still fail.
 func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) (ok bool, err error) {
 	var red tally
-	for _, f := range t.reached(faults) {
-		if err := t.tryUnder(ctx, file, f, &red); err != nil {
+	for _, f := range t.reachableFaults(faults) {
+		if err := t.tryWithExpectations(ctx, file, f, &red); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	if red.of == 0 {
+	if red.attempts == 0 {
 		return false, errNoFailure
 	}
-	fmt.Fprintf(t.Out, "red under %s: %s (%d more do not fail without it either)\n", file, red, len(faults)-red.of)
+	fmt.Fprintf(t.Out, "red under %s: %s (%d more do not fail without it either)\n", file, red, len(faults)-red.attempts)
 	return red.atLeast(95), nil
 }
 
-func (t *Trial) tryUnder(ctx context.Context, file string, f *fault.Fault, red *tally) error {
-	s := subjectOf(f)
-	code, err := t.runUntilRed(ctx, s, "with", f, file)
+func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.Fault, red *tally) error {
+	s := referenceWith(f)
+	code, err := t.runUntilFailure(ctx, s, "with", f, file)
 	if err != nil || code == report.ExitNonConformant {
 		red.add(true)
 		return err
 	}
-	r, err := t.open(s, "with")
+	r, err := t.openReport(s, "with")
 	if err != nil {
 		return err
 	}

@@ -11,31 +11,31 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-const jobFaults = 3
+const faultsPerJobSet = 3
 
-// Jobs follows the CI guide for n random sets of three faults: it makes a baseline from a full run, and uses it with
-// --smoke, --quick and a full run. It reports whether all runs passed and reported nothing as fixed, and whether a
-// fourth fault failed the run whenever it changed a result. A suite, if named, limits both the faults and the runs.
+// Jobs tests the workflow of the CI guide on n random sets of three faults. It generates a baseline from a full run, then uses it with --smoke,
+// --quick and a full run. It reports whether all runs passed and reported nothing as fixed, and whether a fourth fault failed the run whenever it
+// changed a result. A non-empty suite limits both the faults and the runs.
 func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err error) {
 	var unfixed, red tally
-	for draw := uint64(0); len(t.entries) < n; draw++ {
-		if int(draw) > 10*(len(t.entries)+2) {
+	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
+		if int(draw) > 10*(len(t.baselineSizes)+2) {
 			return false, errNoFailure
 		}
 		faults := slices.DeleteFunc(Shuffled(t.Seed<<16+draw), func(f *fault.Fault) bool { return suite != "" && suiteOf(f) != suite })
-		if len(faults) <= jobFaults+1 {
+		if len(faults) <= faultsPerJobSet+1 {
 			return false, errNoFailure
 		}
-		faults = faults[draw%2:] // traffic faults alternate with the others, so sets have two and one of them in turn
+		faults = faults[draw%2:] // vary the start, so that sets alternate between two traffic faults and one
 		var names []string
-		for _, f := range faults[:jobFaults] {
+		for _, f := range faults[:faultsPerJobSet] {
 			names = append(names, f.Name)
 		}
-		s := subject{fmt.Sprint("set-", draw), suite, strings.Join(names, ",")}
-		failed, err := t.record(ctx, s, draw)
+		s := faultyReference{fmt.Sprint("set-", draw), suite, strings.Join(names, ",")}
+		failed, err := t.recordBaseline(ctx, s, draw)
 		if err == nil && failed {
 			if err = t.runJobs(ctx, s, &unfixed); err == nil {
-				err = t.addFourth(ctx, s, faults[jobFaults:], &red)
+				err = t.tryFourthFault(ctx, s, faults[faultsPerJobSet:], &red)
 			}
 			fmt.Fprintln(t.Out)
 		}
@@ -43,24 +43,24 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 			return false, fmt.Errorf("%s: %w", s.faults, err)
 		}
 	}
-	t.printEntries()
-	fmt.Fprintf(t.Out, "green in all three jobs: %s\nnothing called fixed: %s\nred with a fourth fault that changes a result: %s\n", t.stable, unfixed, red)
-	return t.stable.atLeast(100) && unfixed.atLeast(100) && red.atLeast(100), nil
+	t.printBaselineSizes()
+	fmt.Fprintf(t.Out, "green in all three jobs: %s\nnothing called fixed: %s\nred with a fourth fault that changes a result: %s\n", t.passesAgain, unfixed, red)
+	return t.passesAgain.atLeast(100) && unfixed.atLeast(100) && red.atLeast(100), nil
 }
 
 // runJobs runs the three CI jobs with the baseline. It passes no seed, so each job uses the baseline's.
-func (t *Trial) runJobs(ctx context.Context, s subject, unfixed *tally) error {
-	first, err := t.open(s, "0")
+func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *tally) error {
+	first, err := t.openReport(s, "0")
 	if err != nil {
 		return err
 	}
 	green, fixes := true, 0
 	for _, job := range [][]string{{"smoke", "--smoke"}, {"quick", "--quick"}, {"full"}} {
-		code, err := t.runWith(ctx, s, job[0], append([]string{"--expectations", t.baseline(s)}, job[1:]...))
+		code, err := t.runWithFlags(ctx, s, job[0], append([]string{"--expectations", t.baselinePath(s)}, job[1:]...))
 		if err != nil {
 			return err
 		}
-		r, err := t.open(s, job[0])
+		r, err := t.openReport(s, job[0])
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (t *Trial) runJobs(ctx context.Context, s subject, unfixed *tally) error {
 			fmt.Fprintf(t.Out, " and calls fixed: %s", strings.Join(fixed, " "))
 		}
 	}
-	t.stable.add(green)
+	t.passesAgain.add(green)
 	unfixed.add(fixes == 0)
 	return nil
 }
@@ -90,13 +90,13 @@ func reportedAsFixed(first, job *report.Report) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// addFourth runs with a fourth fault: the first of others that can be combined with the set.
-func (t *Trial) addFourth(ctx context.Context, s subject, others []*fault.Fault, red *tally) error {
+// tryFourthFault adds the first of others that can be combined with s, and counts in red whether the run fails despite the baseline.
+func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, red *tally) error {
 	for _, f := range others {
-		code, err := t.runWith(ctx, s.with(f), "fourth", []string{"--expectations", t.baseline(s), "--fail-fast"})
+		code, err := t.runWithFlags(ctx, s.withFault(f), "fourth", []string{"--expectations", t.baselinePath(s), "--fail-fast"})
 		if err != nil {
 			return err
-		} else if code == report.ExitUsage { // it changes the same rule as another
+		} else if code == report.ExitUsage { // f cannot be combined with one of the faults in s
 			continue
 		}
 		changed := code != report.ExitConformant
@@ -116,12 +116,12 @@ func (t *Trial) addFourth(ctx context.Context, s subject, others []*fault.Fault,
 	return nil
 }
 
-// fourthChangedAResult reports whether the fourth fault fails a MUST that passed without it, overall, in a check or in a kind of case.
-func (t *Trial) fourthChangedAResult(s subject) (bool, error) {
+// fourthChangedAResult reports whether the fourth fault fails a MUST requirement, check or kind of case that passed without it.
+func (t *Trial) fourthChangedAResult(s faultyReference) (bool, error) {
 	var reports [3]*report.Report
 	for i, name := range []string{"0", "full", "fourth"} {
 		var err error
-		if reports[i], err = t.open(s, name); err != nil {
+		if reports[i], err = t.openReport(s, name); err != nil {
 			return false, err
 		}
 	}

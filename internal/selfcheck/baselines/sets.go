@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	setSize = 5
-	// sixthTries is how many further faults are tried with a set, until one fails a case that passed.
-	sixthTries = 16
+	faultsPerSet = 5
+	// maxSixthFaults is how many faults are added to a set, one at a time, in search of one that fails a case that had passed.
+	maxSixthFaults = 16
 )
 
 // InTraffic returns the faults of the proxy suite.
@@ -26,67 +26,67 @@ func InTraffic(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return suiteOf(f) != "proxy" })
 }
 
-func (t *Trial) reached(faults []*fault.Fault) []*fault.Fault {
+func (t *Trial) reachableFaults(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return t.Unreached[f] })
 }
 
-// Sets tries the baselines of n random sets of traffic faults, and reports whether they met the thresholds.
+// Sets records a baseline for each of n random sets of five traffic faults, and reports whether they met the quality thresholds.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 	var red tally
-	for draw := uint64(0); len(t.entries) < n; draw++ {
-		faults := t.reached(InTraffic(Shuffled(t.Seed<<16 + draw)))
+	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
+		faults := t.reachableFaults(InTraffic(Shuffled(t.Seed<<16 + draw)))
 		var names []string
-		for _, f := range faults[:setSize] {
+		for _, f := range faults[:faultsPerSet] {
 			names = append(names, f.Name)
 		}
-		s := subject{fmt.Sprint("set-", draw), "proxy", strings.Join(names, ",")}
-		failed, err := t.record(ctx, s, 0)
+		s := faultyReference{fmt.Sprint("set-", draw), "proxy", strings.Join(names, ",")}
+		failed, err := t.recordBaseline(ctx, s, 0)
 		if err == nil && failed {
-			if err = t.repeat(ctx, s, 1); err == nil {
-				err = t.addSixth(ctx, s, faults[setSize:][:sixthTries], &red)
+			if err = t.rerunWithOtherSeeds(ctx, s, 1); err == nil {
+				err = t.trySixthFault(ctx, s, faults[faultsPerSet:][:maxSixthFaults], &red)
 			}
 			fmt.Fprintln(t.Out)
 		}
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", s.faults, err)
 		}
-		if int(draw) > 10*(len(t.entries)+2) {
+		if int(draw) > 10*(len(t.baselineSizes)+2) {
 			return false, errNoFailure
 		}
 	}
-	t.printEntries()
-	fmt.Fprintf(t.Out, "green on another seed: %s\nred with a sixth fault: %s\n", t.stable, red)
-	return t.stable.atLeast(94) && red.atLeast(96), nil
+	t.printBaselineSizes()
+	fmt.Fprintf(t.Out, "green on another seed: %s\nred with a sixth fault: %s\n", t.passesAgain, red)
+	return t.passesAgain.atLeast(94) && red.atLeast(96), nil
 }
 
-func (t *Trial) addSixth(ctx context.Context, s subject, others []*fault.Fault, red *tally) error {
-	before, err := t.open(s, "0")
+func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*fault.Fault, red *tally) error {
+	before, err := t.openReport(s, "0")
 	if err != nil {
 		return err
 	}
-	without, err := t.open(s, "1")
+	without, err := t.openReport(s, "1")
 	if err != nil {
 		return err
 	}
 	for _, f := range others {
 		if fails, err := t.failsAlone(ctx, f); err != nil {
 			return err
-		} else if !fails { // a run with the five others takes much longer
+		} else if !fails { // skip it early, because a run with all six faults takes much longer
 			continue
 		}
-		code, err := t.runUntilRed(ctx, s.with(f), "sixth", f, t.baseline(s))
+		code, err := t.runUntilFailure(ctx, s.withFault(f), "sixth", f, t.baselinePath(s))
 		if err != nil {
 			return err
 		} else if code == report.ExitUsage {
 			continue
 		}
-		with, err := t.open(s, "sixth")
+		with, err := t.openReport(s, "sixth")
 		if err != nil {
 			return err
 		}
-		if _, reported := newlyBroken(before, without, with); !reported && code == report.ExitNonConformant { // it stopped at another failure
-			if code, err = t.run(ctx, s.with(f), "sixth", 1, "--expectations", t.baseline(s)); err == nil {
-				with, err = t.open(s, "sixth")
+		if _, reported := newlyBroken(before, without, with); !reported && code == report.ExitNonConformant { // --fail-fast stopped too early
+			if code, err = t.run(ctx, s.withFault(f), "sixth", 1, "--expectations", t.baselinePath(s)); err == nil {
+				with, err = t.openReport(s, "sixth")
 			}
 			if err != nil {
 				return err
@@ -102,8 +102,8 @@ func (t *Trial) addSixth(ctx context.Context, s subject, others []*fault.Fault, 
 	return nil
 }
 
-// newlyBroken reports whether an added fault fails a MUST in a check or kind of case that passed before, and that did
-// not fail without the fault on the same seed. reported is true if the baseline does not cover such a failure.
+// newlyBroken compares the run with an added fault (with) to the baseline's run (before) and a run on the same seed (without). broke is true if a
+// check or kind of case newly fails a MUST. reported is true if the baseline does not hide every such failure.
 func newlyBroken(before, without, with *report.Report) (broke, reported bool) {
 	kinds, checks := map[bug.Facts]bool{}, map[string]bool{}
 	kindOf := func(f bug.Facts) bug.Facts { return bug.Facts{When: f.When, From: f.From, To: f.To} }
@@ -139,6 +139,6 @@ func eachFailure(checks []report.CheckVerdict, f func(*report.CheckVerdict, *che
 	}
 }
 
-func (t *Trial) open(s subject, name string) (*report.Report, error) {
+func (t *Trial) openReport(s faultyReference, name string) (*report.Report, error) {
 	return report.Open(filepath.Join(t.Dir, s.dir, name))
 }
