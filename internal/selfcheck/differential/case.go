@@ -25,7 +25,6 @@ import (
 // Decision is how a difference was resolved.
 type Decision string
 
-// The decisions.
 const (
 	// Corrected means that the reference was wrong, and now responds like kube-apiserver.
 	Corrected Decision = "reference-corrected"
@@ -41,16 +40,16 @@ var decisions = []Decision{Corrected, Deviation, Tolerated}
 type Case struct {
 	// Name is the file name without its extension.
 	Name string `yaml:"-"`
-	// Class is the case's ID, such as W1.
+	// Class is the case's ID, a letter and a number such as W1.
 	Class string `yaml:"class"`
 	// Operation describes what the client does.
 	Operation string `yaml:"operation"`
-	// Kubernetes describes kube-apiserver's response, and Now the reference's if it differs. Before is optional, and
-	// replaces a missing Now unless the decision is Corrected.
+	// Kubernetes describes kube-apiserver's response, and Now describes the reference's if it differs. Before is an optional fallback, which is
+	// shown in place of an empty Now unless the decision is Corrected.
 	Before     string `yaml:"before"`
 	Now        string `yaml:"now"`
 	Kubernetes string `yaml:"kubernetes"`
-	// Decided is the decision, and Why its reason in one sentence.
+	// Decided is how the difference was resolved. Why gives the reason in one sentence.
 	Decided Decision `yaml:"decided"`
 	Why     string   `yaml:"why"`
 	// Requirement is the requirement that the case concerns. It is mandatory for a deviation.
@@ -81,13 +80,13 @@ type Answer struct {
 	Causes []string `yaml:"causes"`
 	// Warnings are all warnings, in any order.
 	Warnings []string `yaml:"warnings"`
-	// Object maps paths in the body, such as items.0.metadata.name, to values. null matches an absent or null field, "*" any other.
+	// Object maps body paths, such as items.0.metadata.name, to values. null matches an absent or null field, and "*" any other value.
 	Object map[string]any `yaml:"object"`
 	// Or is an equally valid response, for example when the result depends on whether storage has been compacted.
 	Or *Answer `yaml:"or"`
 }
 
-// Load reads the cases in a directory, sorted by class.
+// Load reads the *.yaml cases in a directory, and returns them sorted by Case.Class.
 func Load(folder fs.FS) ([]Case, error) {
 	names, err := fs.Glob(folder, "*.yaml")
 	if err != nil {
@@ -116,7 +115,7 @@ func Load(folder fs.FS) ([]Case, error) {
 
 var classPattern = regexp.MustCompile(`^([A-Z])([0-9]+)$`)
 
-// compareClasses puts W2 before W10, and K after W.
+// compareClasses orders case IDs by descending letter, then by ascending number: W2, W10, K1.
 func compareClasses(a, b string) int {
 	x, y := classPattern.FindStringSubmatch(a), classPattern.FindStringSubmatch(b)
 	m, _ := strconv.Atoi(x[2]) // classPattern guarantees digits

@@ -67,13 +67,13 @@ func TestADeviationIsOneAgainstKubernetes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if differs := len(differences) > 0; differs != hasOtherAnswer(c) {
+		if differs := len(differences) > 0; differs != hasReferenceResponse(c) {
 			t.Errorf("%s: decided is %s, and the reference differs from kube-apiserver in %v", c.Name, c.Decided, differences)
 		}
 	}
 }
 
-func hasOtherAnswer(c Case) bool {
+func hasReferenceResponse(c Case) bool {
 	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Reference != nil })
 }
 
@@ -90,7 +90,7 @@ steps:
 
 func TestRecordedCasesDescribeHowTheReferenceDiffers(t *testing.T) {
 	for _, c := range recordedCases(t) {
-		if c.Decided != Corrected && (!hasOtherAnswer(c) || c.Now == "") {
+		if c.Decided != Corrected && (!hasReferenceResponse(c) || c.Now == "") {
 			t.Errorf("%s: a %s case needs a step with a different reference response, and a description in now", c.Name, c.Decided)
 		}
 	}

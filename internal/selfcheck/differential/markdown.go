@@ -6,14 +6,13 @@ import (
 	"strings"
 )
 
-// PassedOver is a kind of difference that a randomized test tolerates.
+// PassedOver describes, for the documentation page, a kind of difference that a randomized test tolerates.
 type PassedOver struct {
 	// Suite is the subcommand that tolerates it, such as api or traffic.
 	Suite, Name, Why, Source string
 }
 
-// results labels each decision on the page.
-var results = map[Decision]string{Corrected: "Consistent", Deviation: "Known deviation", Tolerated: "Unspecified"}
+var decisionLabels = map[Decision]string{Corrected: "Consistent", Deviation: "Known deviation", Tolerated: "Unspecified"}
 
 // Markdown returns the page that lists all recorded cases and tolerated differences.
 func Markdown(cases []Case, passed []PassedOver) string {
@@ -67,11 +66,11 @@ The first command replays all cases against the reference, the second against an
 |---|---|---|---|---|
 `, len(cases), count[Corrected], count[Deviation], count[Tolerated])
 	for _, c := range cases {
-		decision := fmt.Sprintf("%s. %s", results[c.Decided], c.Why)
+		decision := fmt.Sprintf("%s. %s", decisionLabels[c.Decided], c.Why)
 		if c.Requirement != "" {
 			decision += fmt.Sprintf(" (`%s`)", c.Requirement)
 		}
-		fmt.Fprintf(&b, "| %s: %s | %s | %s | %s | %s |\n", c.Class, c.Name, cell(c.Operation), cell(c.Kubernetes), cell(c.AnswerNow()), cell(decision))
+		fmt.Fprintf(&b, "| %s: %s | %s | %s | %s | %s |\n", c.Class, c.Name, escapeCell(c.Operation), escapeCell(c.Kubernetes), escapeCell(c.AnswerNow()), escapeCell(decision))
 	}
 	b.WriteString(`
 ## Tolerated differences
@@ -82,12 +81,12 @@ The randomized tests count and report these differences but do not fail on them.
 |---|---|---|---|
 `)
 	for _, d := range passed {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", d.Suite, d.Name, cell(d.Why), cell(cmp.Or(d.Source, "-")))
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", d.Suite, d.Name, escapeCell(d.Why), escapeCell(cmp.Or(d.Source, "-")))
 	}
 	return b.String()
 }
 
-// cell escapes text for a Markdown table cell.
-func cell(text string) string {
+// escapeCell escapes text for a Markdown table cell.
+func escapeCell(text string) string {
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }

@@ -17,18 +17,18 @@ const maxPodSteps = 14
 // RandomPods generates a sequence of Pod and Service changes that exercises the endpoint controllers.
 func RandomPods(r *rand.Rand) (s Story) {
 	t := generator{r}
-	s.Steps = append(s.Steps, t.selectingService("a"))
+	s.Steps = append(s.Steps, t.createServiceWithSelector("a"))
 	for range 1 + t.IntN(maxPodSteps) {
 		s.Steps = append(s.Steps, t.podStep()...)
 	}
 	return s
 }
 
-func (t generator) pod() string { return pick(t, "p", "p", "q", "r") }
+func (t generator) podName() string { return pick(t, "p", "p", "q", "r") }
 
 // podStep generates the requests for one change to a Pod, a Service or their endpoints.
 func (t generator) podStep() []Request {
-	pod, service := t.pod(), pick(t, "a", "a", "b")
+	pod, service := t.podName(), pick(t, "a", "a", "b")
 	servicePath := kinds[0].path + "/" + service
 	patch := func(path string, body map[string]any) []Request {
 		r := t.withBody(Request{Request: "PATCH " + path}, body)
@@ -37,10 +37,10 @@ func (t generator) podStep() []Request {
 	}
 	switch n := t.IntN(100); {
 	case n < 34:
-		return []Request{t.newPod(pod), t.podStatus(pod)}
+		return []Request{t.createPod(pod), t.patchPodStatus(pod)}
 	case n < 52:
-		return []Request{t.podStatus(pod)}
-	case n < 56: // make the Pod ready before it ends, because Kubernetes does not notice when an unready Pod ends
+		return []Request{t.patchPodStatus(pod)}
+	case n < 56: // terminate a Pod; make it ready first, because Kubernetes misses the termination of an unready Pod
 		ready := `{"status":{"phase":"Running","podIP":"10.1.0.7","podIPs":[{"ip":"10.1.0.7"}],"conditions":[{"type":"Ready","status":"True"}]}}`
 		ended := fmt.Sprintf(`{"status":{"phase":%q,"conditions":[{"type":"Ready","status":"False"}]}}`, pick(t, "Succeeded", "Failed"))
 		path := podsPath + "/" + pod
@@ -57,7 +57,7 @@ func (t generator) podStep() []Request {
 		}
 		return []Request{r}
 	case n < 77:
-		return []Request{t.selectingService(service)}
+		return []Request{t.createServiceWithSelector(service)}
 	case n < 92:
 		spec := pick(t,
 			map[string]any{"selector": map[string]any{"app": pick(t, "x", "y")}},
@@ -70,12 +70,12 @@ func (t generator) podStep() []Request {
 	case n < 95:
 		return patch(servicePath, map[string]any{"metadata": map[string]any{"labels": map[string]any{"l": pick[any](t, "v", "w", nil)}}})
 	case n < 98:
-		return t.manualEndpoints()
+		return t.changeManualEndpoints()
 	}
 	return []Request{{Request: "DELETE " + withQuery("/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", url.Values{"labelSelector": {"kubernetes.io/service-name=" + service}})}}
 }
 
-func (t generator) newPod(name string) Request {
+func (t generator) createPod(name string) Request {
 	ports := []any{}
 	for _, p := range []corev1.ContainerPort{{Name: "http", ContainerPort: 8080}, {Name: "metrics", ContainerPort: 9090}, {Name: "dns", ContainerPort: 53}} {
 		if t.oneIn(2) {
@@ -97,7 +97,7 @@ func (t generator) newPod(name string) Request {
 	return t.withBody(Request{Request: "POST " + podsPath}, map[string]any{"metadata": map[string]any{"name": name, "labels": map[string]any{"app": pick(t, "x", "x", "x", "y")}}, "spec": spec})
 }
 
-func (t generator) podStatus(name string) Request {
+func (t generator) patchPodStatus(name string) Request {
 	status := map[string]any{"phase": pick(t, "Running", "Running", "Running", "Pending", "Unknown")}
 	status["conditions"] = []any{map[string]any{"type": "Ready", "status": pick(t, "True", "True", "True", "False", "Unknown")}}
 	if t.oneIn(12) {
@@ -142,7 +142,7 @@ func (t generator) targetPorts() []any {
 	return ports
 }
 
-func (t generator) selectingService(name string) Request {
+func (t generator) createServiceWithSelector(name string) Request {
 	spec := map[string]any{"ports": t.targetPorts(), "selector": map[string]any{"app": pick(t, "x", "x", "y")}}
 	if t.oneIn(4) {
 		spec["clusterIP"] = "None"
@@ -168,8 +168,8 @@ func (t generator) selectingService(name string) Request {
 	return t.withBody(Request{Request: "POST " + kinds[0].path}, map[string]any{"metadata": metadata, "spec": spec})
 }
 
-// manualEndpoints creates a Service without a selector and writes its Endpoints, which get mirrored, or deletes those Endpoints.
-func (t generator) manualEndpoints() []Request {
+// changeManualEndpoints returns requests that create a Service without a selector and write its Endpoints, or that delete the Endpoints.
+func (t generator) changeManualEndpoints() []Request {
 	subset := map[string]any{"addresses": []any{map[string]any{"ip": pick(t, "10.1.9.1", "10.1.9.2", "2001:db8::9")}}, "ports": []any{map[string]any{"name": "p0", "port": pick(t, 8080, 8081)}}}
 	if t.oneIn(3) {
 		subset["notReadyAddresses"] = []any{map[string]any{"ip": "10.1.9.3", "hostname": "h", "nodeName": "node-1"}}

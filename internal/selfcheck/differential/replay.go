@@ -35,7 +35,7 @@ type Difference struct {
 	// Step is the number of the request, from 1, and Request its method and path.
 	Step    int
 	Request string
-	// What names the part that differs, such as "code".
+	// What names the part that differs, such as "code". Want and Got are its expected and actual values, as JSON.
 	What, Want, Got string
 }
 
@@ -84,7 +84,6 @@ func Replay(ctx context.Context, server Server, c Case) (differences []Differenc
 	return differences, nil
 }
 
-// apiResponse is a server's response to one request.
 type apiResponse struct {
 	code     int
 	warnings []string
@@ -131,15 +130,15 @@ func (s Server) send(ctx context.Context, request, mediaType, accept string, bod
 		}
 	}
 	if strings.Contains(path, "watch=true") && a.code == http.StatusOK {
-		a.object, err = eventsOf(text)
+		a.object, err = decodeWatchEvents(text)
 		return a, err
 	}
 	_ = json.Unmarshal(text, &a.object) // not every response is JSON
 	return a, nil
 }
 
-// eventsOf collects the events of a finished watch into one object.
-func eventsOf(text []byte) (any, error) {
+// decodeWatchEvents decodes the body of a finished watch into the object {"events": [...]}.
+func decodeWatchEvents(text []byte) (any, error) {
 	events := []any{}
 	for stream := json.NewDecoder(bytes.NewReader(text)); ; {
 		var event any
@@ -153,7 +152,6 @@ func eventsOf(text []byte) (any, error) {
 	}
 }
 
-// protobufToJSON converts a protobuf object to JSON.
 func protobufToJSON(text []byte) ([]byte, error) {
 	object, kind, err := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme()).Decode(text, nil, nil)
 	if err != nil {

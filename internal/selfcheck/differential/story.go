@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Story is a sequence of requests that runs in its own namespace. Its cluster-scoped objects are named after that
-// namespace, or after one of the sequence's static addresses.
+// Story is a generated sequence of API requests that runs in a new namespace. To avoid collisions between sequences, its cluster-scoped objects are
+// named after that namespace, or after a static address that is reserved for it.
 type Story struct {
 	Steps []Request `json:"steps"`
 }
@@ -62,7 +62,7 @@ func RandomStory(r *rand.Rand) (s Story) {
 		r := t.request()
 		s.Steps = append(s.Steps, r)
 		if strings.Contains(r.Body, "Foreground") || strings.Contains(r.Body, "Orphan") {
-			break // the garbage collector would act next, and only one side runs one
+			break // the garbage collector would act next, and only one of the two servers has one
 		}
 		if strings.HasPrefix(r.Request, "DELETE ") && strings.Contains(r.Request, "/servicecidrs") {
 			break // Kubernetes' controller takes ten seconds to finalize a ServiceCIDR
@@ -75,7 +75,7 @@ func (t generator) oneIn(n int) bool { return t.IntN(n) == 0 }
 
 func pick[T any](t generator, from ...T) T { return from[t.IntN(len(from))] }
 
-// name picks from a few names, so that requests often hit the same objects.
+// name picks one of only three object names, so that requests often hit the same objects.
 func (t generator) name() string { return pick(t, "a", "a", "b", "b", "c") }
 
 const (
@@ -96,10 +96,10 @@ type kind struct {
 	// weight is the relative frequency of the kind. RandomStory never picks a kind with weight 0.
 	weight                 int
 	path, apiVersion, name string
-	status                 bool
-	// named generates an object's name, and object its body.
-	named  func(t generator) string
-	object func(t generator, name string) map[string]any
+	hasStatus              bool
+	// randomName generates a name for an object of this kind, and object generates its body.
+	randomName func(t generator) string
+	object     func(t generator, name string) map[string]any
 }
 
 const cidrsPath, addressesPath = "/apis/networking.k8s.io/v1/servicecidrs", "/apis/networking.k8s.io/v1/ipaddresses"
@@ -113,7 +113,7 @@ var kinds = []kind{
 	{0, podsPath, "v1", "Pod", true, nil, nil},
 }
 
-// clusterScoped reports whether the objects are visible to other sequences.
+// clusterScoped reports whether objects of this kind have no namespace, and so are visible to other sequences.
 func (k *kind) clusterScoped() bool { return !strings.Contains(k.path, "{namespace}") }
 
 func (t generator) kind() *kind {
@@ -131,18 +131,18 @@ func (t generator) kind() *kind {
 	panic("unreachable: n is below the sum")
 }
 
-// request generates a request. Some requests that have no Accept header of their own ask for protobuf.
+// request generates a random request. If it has no Accept header, it sometimes gets one that asks for protobuf.
 func (t generator) request() Request {
-	r := t.requestInJSON()
+	r := t.baseRequest()
 	if r.Accept == "" && t.oneIn(12) {
 		r.Accept = protobufType
 	}
 	return r
 }
 
-func (t generator) requestInJSON() Request {
+func (t generator) baseRequest() Request {
 	k := t.kind()
-	name := k.named(t)
+	name := k.randomName(t)
 	query := url.Values{}
 	if t.oneIn(10) {
 		query.Set("dryRun", pick(t, "All", "All", "All", "Some"))
@@ -158,21 +158,21 @@ func (t generator) requestInJSON() Request {
 	path := k.path + "/" + name
 	switch n := t.IntN(100); {
 	case n < 30:
-		t.metadata(object, true)
+		t.addMetadata(object, true)
 		return t.withBody(Request{Request: "POST " + withQuery(k.path, query)}, object)
 	case n < 42:
-		t.metadata(object, false)
-		if k.status && t.oneIn(6) {
+		t.addMetadata(object, false)
+		if k.hasStatus && t.oneIn(6) {
 			path += "/status"
 		}
 		return t.withBody(Request{Request: "PUT " + withQuery(path, query)}, object)
 	case n < 70:
-		if k.status && t.oneIn(8) {
+		if k.hasStatus && t.oneIn(8) {
 			path += "/status"
 		}
 		return t.patch(path, query, object)
 	case n < 80:
-		return t.deletion(path)
+		return t.deleteRequest(path)
 	case n < 82:
 		query = url.Values{}
 		if t.oneIn(2) {
@@ -230,7 +230,6 @@ func withQuery(path string, query url.Values) string {
 	return path + "?" + strings.NewReplacer("%7B", "{", "%7D", "}", "since+", "since ").Replace(query.Encode())
 }
 
-// withBody returns the request with the object as its body.
 func (t generator) withBody(r Request, object map[string]any) Request {
 	data, err := json.Marshal(object)
 	if err != nil {
@@ -243,8 +242,8 @@ func (t generator) withBody(r Request, object map[string]any) Request {
 	return r
 }
 
-// metadata adds random labels, annotations and finalizers to an object. For an update, it may also set resourceVersion, uid or name.
-func (t generator) metadata(object map[string]any, created bool) {
+// addMetadata adds random labels, annotations and finalizers to object. Unless created is true, it may also set resourceVersion, uid or name.
+func (t generator) addMetadata(object map[string]any, created bool) {
 	m := object["metadata"].(map[string]any)
 	name, _ := m["name"].(string)
 	label := func(key, value string) {
@@ -342,7 +341,7 @@ func (t generator) patch(path string, query url.Values, object map[string]any) R
 	return r
 }
 
-func (t generator) deletion(path string) Request {
+func (t generator) deleteRequest(path string) Request {
 	options := map[string]any{}
 	if t.oneIn(4) {
 		options["propagationPolicy"] = pick(t, "Background", "Foreground", "Orphan", "Never")
@@ -554,7 +553,7 @@ func (t generator) endpoints(name string) map[string]any {
 	return object
 }
 
-// serviceCIDR generates a ServiceCIDR within the servers' Service CIDR. No address depends on it alone, so it affects no other sequence.
+// serviceCIDR generates a ServiceCIDR inside the servers' Service CIDR. It adds no addresses, so it cannot affect other sequences.
 func (t generator) serviceCIDR(name string) map[string]any {
 	spec := map[string]any{}
 	if !t.oneIn(30) {

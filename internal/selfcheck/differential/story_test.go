@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// sequenceServer starts a reference API server with the Service CIDRs that sequences need. It is closed when the test ends.
-func sequenceServer(t *testing.T, faults ...string) Server {
+// startSequenceServer starts a reference API server with the Service CIDRs that sequences need. It is closed when the test ends.
+func startSequenceServer(t *testing.T, faults ...string) Server {
 	t.Helper()
 	return startServer(t, false, faults)
 }
@@ -37,10 +37,10 @@ func startServer(t *testing.T, controllers bool, faults []string) Server {
 	return Server{Client: &http.Client{Transport: s}, URL: s.URL(), Reference: true}
 }
 
-// compareSequences compares the reference with one that has the given faults, and returns the shrunk differences.
+// compareSequences sends random sequences to a correct reference and to one with the given faults, and returns the minimized differences.
 func compareSequences(t *testing.T, inputs int, faults ...string) (found []random.Found[Story, Told], tally random.Tally) {
 	t.Helper()
-	pair := Pair{Reference: sequenceServer(t), Real: sequenceServer(t, faults...)}
+	pair := Pair{Reference: startSequenceServer(t), Real: startSequenceServer(t, faults...)}
 	test := random.Test[Story, Told]{Make: RandomStory, Compare: pair.Compare, Slots: Slots}
 	tally, err := test.Run(t.Context(), random.Options[Story, Told]{
 		Seed: 3, Until: time.Now().Add(time.Hour), Most: inputs, Workers: 4, First: func(f random.Found[Story, Told]) { found = append(found, f) },
@@ -131,7 +131,7 @@ func TestWhatOthersAreToldIsCompared(t *testing.T) {
 		if c.fault != "" {
 			faults = []string{c.fault}
 		}
-		pair := Pair{Reference: sequenceServer(t), Real: sequenceServer(t, faults...)}
+		pair := Pair{Reference: startSequenceServer(t), Real: startSequenceServer(t, faults...)}
 		differences, err := pair.Compare(t.Context(), 0, sequence)
 		if err != nil {
 			t.Fatal(err)

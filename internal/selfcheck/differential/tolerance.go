@@ -34,7 +34,7 @@ var Tolerances = []Tolerance{
 	{
 		Name: "external-name-with-node-port", Ends: true, Why: "The reference rejects a nodePort on an ExternalName Service. kube-apiserver accepts it.",
 		covers: func(d *Told) bool {
-			return strings.Contains(d.Request.Request, "/services") && (d.What == "causes" || d.What == "code" && d.Reference == "422") && onlyNodePorts(d)
+			return strings.Contains(d.Request.Request, "/services") && (d.What == "causes" || d.What == "code" && d.Reference == "422") && mayBeExternalNameNodePort(d)
 		},
 	},
 	{
@@ -77,13 +77,13 @@ var Tolerances = []Tolerance{
 	{
 		Name: "dry-run-node-port-order", Case: "dry-run-node-port-order", Ends: true, Why: "In a dry-run update, kube-apiserver may assign a node port that a later port requests, and then reject only that later port.",
 		covers: func(d *Told) bool {
-			return inDryRun(d) && !strings.HasPrefix(d.Request.Request, "POST ") && d.Real != "[]" && (d.What == "causes" && noOtherCause(d.Real) || d.What == "code" && d.Real == "422" && strings.Count(d.Request.Body, `"nodePort"`) > 1)
+			return inDryRun(d) && !strings.HasPrefix(d.Request.Request, "POST ") && d.Real != "[]" && (d.What == "causes" && allCausesAreNodePorts(d.Real) || d.What == "code" && d.Real == "422" && strings.Count(d.Request.Body, `"nodePort"`) > 1)
 		},
 	},
 	{
 		Name: "dry-run-node-port", Ends: true, Why: "The reference rejects a dry run that requests an out-of-range node port. kube-apiserver checks the range only when it allocates.",
 		covers: func(d *Told) bool {
-			named := strings.Contains(d.Request.Body, `"nodePort"`) && (d.What == "code" && d.Reference == "422" || d.What == "causes" && noOtherCause(d.Reference))
+			named := strings.Contains(d.Request.Body, `"nodePort"`) && (d.What == "code" && d.Reference == "422" || d.What == "causes" && allCausesAreNodePorts(d.Reference))
 			forHealth := strings.Contains(d.Request.Body, `"healthCheckNodePort"`) && d.What == "causes" && d.Reference == "[]"
 			return inDryRun(d) && (named || forHealth)
 		},
@@ -97,7 +97,7 @@ var Tolerances = []Tolerance{
 	{
 		Name: "index-of-node-port", Why: "If one of several node ports cannot be allocated, the reference reports its index. kube-apiserver reports a different index.",
 		covers: func(d *Told) bool {
-			return d.What == "causes" && d.Real != "[]" && noOtherCause(d.Real) && noOtherCause(d.Reference)
+			return d.What == "causes" && d.Real != "[]" && allCausesAreNodePorts(d.Real) && allCausesAreNodePorts(d.Reference)
 		},
 	},
 	{
@@ -146,17 +146,17 @@ var Tolerances = []Tolerance{
 
 func inDryRun(d *Told) bool { return strings.Contains(d.Request.Request, "dryRun=All") }
 
-// onlyNodePorts reports whether the difference may be that only the reference rejects node ports on an ExternalName Service.
-func onlyNodePorts(d *Told) bool {
+// mayBeExternalNameNodePort reports whether d may be caused by the reference alone rejecting node ports on an ExternalName Service.
+func mayBeExternalNameNodePort(d *Told) bool {
 	if d.What == "code" {
 		// A patch may omit the type, which then comes from the stored Service.
 		return d.Real != "500" && strings.Contains(d.Request.Body, `"nodePort"`) && (strings.Contains(d.Request.Body, "ExternalName") || strings.HasPrefix(d.Request.Request, "PATCH ") && !strings.Contains(d.Request.Body, `"type"`))
 	}
-	return d.Real == "[]" && noOtherCause(d.Reference) // the type may come from the stored Service
+	return d.Real == "[]" && allCausesAreNodePorts(d.Reference) // the type may come from the stored Service
 }
 
-// noOtherCause reports whether all causes are node ports.
-func noOtherCause(causes string) bool {
+// allCausesAreNodePorts reports whether every field path in causes, a JSON list, is the nodePort of a port.
+func allCausesAreNodePorts(causes string) bool {
 	return strings.Trim(nodePortCause.ReplaceAllString(causes, ""), "[],") == ""
 }
 
