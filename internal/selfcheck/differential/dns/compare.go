@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 )
 
-// Patience is how long the real side may take to reflect a state.
+// Patience is how long the real DNS server may take to serve the records of a new scenario state.
 const Patience = 5 * time.Second
 
 // Parse reads a saved scenario.
@@ -35,28 +35,28 @@ func Parse(data []byte) (scenario.Scenario, error) {
 // Observer implements pair.Observer.
 type Observer struct{}
 
-// Prepare starts nothing, because no traffic is sent to the endpoints.
+// Prepare does nothing. The endpoints need no pods, because only DNS queries are sent.
 func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
 
 // ForReference returns the scenario unchanged.
 func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
 
-// Compare repeats the state's queries until only tolerated differences are left, or patience runs out.
+// Compare sends the state's queries to both sides. It retries the real side for up to patience, until only tolerated differences are left.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
-	want, err := ask(ctx, reference, state.Questions)
+	want, err := resolveAll(ctx, reference, state.Questions)
 	if err != nil {
 		return nil, err
 	}
 	for began := time.Now(); ; {
 		late := time.Since(began) >= patience
-		got, err := ask(ctx, other, state.Questions)
+		got, err := resolveAll(ctx, other, state.Questions)
 		if err != nil {
 			return nil, err
 		}
 		var differences []pair.Difference
 		for i, q := range state.Questions {
 			if want[i] != got[i] {
-				differences = append(differences, (&mismatch{q, kindOf(reference.Stored()[q.Service]), want[i], got[i]}).difference())
+				differences = append(differences, (&mismatch{q, serviceKind(reference.Stored()[q.Service]), want[i], got[i]}).difference())
 			}
 		}
 		if late || !slices.ContainsFunc(differences, func(d pair.Difference) bool { return d.Tolerated == "" }) {
@@ -68,8 +68,8 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state
 	}
 }
 
-// kindOf classifies the stored Service, because an update may have been rejected. It returns "" if the Service does not exist.
-func kindOf(svc *corev1.Service) scenario.Kind {
+// serviceKind classifies a stored Service, which differs from the scenario's if an update was rejected. It returns "" for nil.
+func serviceKind(svc *corev1.Service) scenario.Kind {
 	switch {
 	case svc == nil:
 		return ""
@@ -81,14 +81,14 @@ func kindOf(svc *corev1.Service) scenario.Kind {
 	return scenario.Virtual
 }
 
-// mismatch is a query that the two sides answer differently.
+// mismatch is a DNS query that the reference and the real implementation answer differently.
 type mismatch struct {
 	Question        scenario.Question
 	Kind            scenario.Kind
 	Reference, Real string
 }
 
-var numbers = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
+var numberOrAddress = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
 
 func (m *mismatch) difference() pair.Difference {
 	test := fmt.Sprintf("%s, %s", cmp.Or(m.Kind, "no Service"), m.Question.Type)
@@ -97,7 +97,7 @@ func (m *mismatch) difference() pair.Difference {
 	}
 	d := pair.Difference{
 		Test: m.Question, Reference: m.Reference, Real: m.Real,
-		Kind: pair.Classify(test, numbers.ReplaceAllString(m.Reference, "#"), numbers.ReplaceAllString(m.Real, "#")),
+		Kind: pair.Classify(test, numberOrAddress.ReplaceAllString(m.Reference, "#"), numberOrAddress.ReplaceAllString(m.Real, "#")),
 	}
 	if t := toleranceOf(m); t != nil {
 		d.Tolerated = t.Name
@@ -105,8 +105,8 @@ func (m *mismatch) difference() pair.Difference {
 	return d
 }
 
-// ask returns the answers in a form that is comparable between sides.
-func ask(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]string, error) {
+// resolveAll resolves the questions on one side, and returns each answer as text that can be compared with the other side's.
+func resolveAll(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]string, error) {
 	texts := make([]string, len(questions))
 	var asked []candidate.Question
 	var indexes []int
@@ -118,13 +118,13 @@ func ask(ctx context.Context, p pair.Placed, questions []scenario.Question) ([]s
 	}
 	answers, err := p.Plane.Resolve(ctx, asked)
 	for k, a := range answers {
-		texts[indexes[k]] = describe(p, asked[k], a)
+		texts[indexes[k]] = describeAnswer(p, asked[k], a)
 	}
 	return texts, err
 }
 
-// describe formats an answer without the values that each side chooses freely: cluster IPs, and names of endpoints without a hostname.
-func describe(p pair.Placed, q candidate.Question, a candidate.Resolution) string {
+// describeAnswer formats a DNS answer. It masks the values that each side chooses freely: cluster IPs and generated endpoint names.
+func describeAnswer(p pair.Placed, q candidate.Question, a candidate.Resolution) string {
 	if a.Said != candidate.Found {
 		return string(a.Said)
 	}

@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
 )
 
-// Size limits of generated scenarios. addresses is the number of distinct endpoint addresses per Service.
+// These limit the size of generated scenarios.
 const (
-	maxServices, addresses  = scenario.MaxServices, 5
-	maxStates               = 3
-	maxSlices, maxEndpoints = 2, 3
-	questionsPerState       = 12
+	maxServices, addressesPerService = scenario.MaxServices, 5
+	maxStates                        = 3
+	maxSlices, maxEndpoints          = 2, 3
+	questionsPerState                = 12
 )
 
 var hostnames = []string{"web-0", "web-1", "9"}
@@ -99,7 +99,7 @@ func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 }
 
 func randomEndpoint(r *rand.Rand) scenario.Endpoint {
-	e := scenario.Endpoint{Pod: r.IntN(addresses), Hostname: random.Pick(r, append([]string{"", ""}, hostnames...)...)}
+	e := scenario.Endpoint{Pod: r.IntN(addressesPerService), Hostname: random.Pick(r, append([]string{"", ""}, hostnames...)...)}
 	condition := func() *bool { return random.Pick(r, nil, new(true), new(true), new(false)) }
 	switch r.IntN(3) {
 	case 0: // any combination of conditions
@@ -125,7 +125,7 @@ func randomQuestions(r *rand.Rand, s *scenario.State) (all []scenario.Question) 
 		default:
 			q.Type = candidate.A
 			if v != nil && v.Kind != scenario.ExternalName {
-				q = randomAddress(r, s, v)
+				q = randomPTRQuestion(r, s, v)
 			}
 		}
 		all = append(all, q)
@@ -133,8 +133,8 @@ func randomQuestions(r *rand.Rand, s *scenario.State) (all []scenario.Question) 
 	return all
 }
 
-// randomAddress generates a PTR query for a cluster IP or a ready endpoint of the Service. Other addresses are unspecified.
-func randomAddress(r *rand.Rand, s *scenario.State, v *scenario.Service) scenario.Question {
+// randomPTRQuestion generates a PTR query for a cluster IP or a ready endpoint of v. The response for other addresses is unspecified.
+func randomPTRQuestion(r *rand.Rand, s *scenario.State, v *scenario.Service) scenario.Question {
 	q := scenario.Question{Service: v.ID, Type: candidate.PTR, Of: scenario.OfService, Family: int(v.Families[r.IntN(len(v.Families))] - '0')}
 	if v.Kind == scenario.Virtual {
 		return q

@@ -9,7 +9,7 @@ import (
 
 // Tolerance is a known kind of difference that is counted but does not fail the test.
 type Tolerance struct {
-	// Name identifies it, Why explains the difference, and Source points to the real implementation's code.
+	// Name identifies the tolerance, Why explains the difference, and Source points to the real implementation's code.
 	Name, Why, Source string
 	covers            func(*mismatch) bool
 }
