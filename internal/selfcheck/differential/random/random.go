@@ -1,5 +1,5 @@
-// Package random drives a differential test: it generates inputs from a seed, compares each on two sides, and reports each
-// class of difference once. The same seed gives the same inputs. Start at Test.Run.
+// Package random drives a differential test. It generates inputs from a seed, runs each on two implementations (the sides), and reports each class
+// of difference once. The same seed gives the same inputs. Start at Test.Run.
 package random
 
 import (
@@ -25,7 +25,7 @@ type Difference interface {
 type Test[Input any, D Difference] struct {
 	// Make generates an input.
 	Make func(*rand.Rand) Input
-	// Compare runs an input on both sides. Concurrent calls get different slots. An error means that the environment failed.
+	// Compare runs an input on both sides. slot is a number below Slots that no concurrent call has. An error means that the test broke.
 	Compare func(ctx context.Context, slot int, input Input) ([]D, error)
 	// Slots is the maximum number of concurrent calls to Compare.
 	Slots int
@@ -33,10 +33,10 @@ type Test[Input any, D Difference] struct {
 
 // Options configure a run.
 type Options[Input any, D Difference] struct {
-	// Seed determines the numbered inputs, and From is the first number to try.
+	// Each input is generated from Seed and the input's number. From is the first number to try.
 	Seed uint64
 	From int
-	// No input is started after Until. Most, unless 0, limits the number of inputs.
+	// Until is the time after which no further input is started. Most is the maximum number of inputs, or 0 for no limit.
 	Until time.Time
 	Most  int
 	// Workers is the number of concurrent comparisons, capped at Test.Slots.
@@ -46,7 +46,7 @@ type Options[Input any, D Difference] struct {
 	Progress func(Tally)
 }
 
-// Found is a difference with an input that shows it.
+// Found is a difference together with the input that caused it.
 type Found[Input any, D Difference] struct {
 	// Number identifies the input for a given seed.
 	Number     int
@@ -60,7 +60,7 @@ type Tally struct {
 	Inputs, Next int
 	// Unsteady counts the inputs whose difference did not reproduce on a second try.
 	Unsteady int
-	// Tolerated counts the differences that each tolerance covered. Classes counts the inputs that showed each other class.
+	// Tolerated counts the tolerated differences, by tolerance. Classes counts the inputs that showed any other difference, by its class.
 	Tolerated, Classes map[string]int
 }
 
@@ -92,7 +92,7 @@ func (t *Test[Input, D]) Run(ctx context.Context, o Options[Input, D]) (Tally, e
 					return
 				}
 				slot := <-free
-				err := r.try(ctx, slot, n)
+				err := r.compareInput(ctx, slot, n)
 				free <- slot
 				if err != nil && ctx.Err() == nil {
 					stop(err)
@@ -116,8 +116,8 @@ type run[Input any, D Difference] struct {
 	done  map[int]bool
 }
 
-// try compares input n. A difference counts only if a second comparison reproduces it.
-func (r *run[Input, D]) try(ctx context.Context, slot, n int) error {
+// compareInput compares input number n, and updates the tally. A difference counts only if a second comparison reproduces it.
+func (r *run[Input, D]) compareInput(ctx context.Context, slot, n int) error {
 	input := r.Make(Source(r.o.Seed, n))
 	all, err := r.Compare(ctx, slot, input)
 	if err != nil {
@@ -168,7 +168,6 @@ func (r *run[Input, D]) try(ctx context.Context, slot, n int) error {
 	return nil
 }
 
-// splitTolerated separates the differences that count from those that are tolerated.
 func splitTolerated[D Difference](all []D) (counting, tolerated []D) {
 	for _, d := range all {
 		if d.Tolerance() == "" {
