@@ -20,23 +20,23 @@ import (
 )
 
 const (
-	// referenceRequests is enough to reach every eligible endpoint: with eight, the chance of missing one is below 1e-9.
+	// referenceRequests is the sample size on the reference. With eight endpoints, the chance of missing one is below 1e-9.
 	referenceRequests = 200
-	// realRequests is a small first sample, to find results that must not occur. If it misses an endpoint, requestsToReachAll follow.
-	realRequests = 10
-	// falseAlarm bounds the probability of missing an endpoint by chance.
-	falseAlarm = 1e-9
+	// initialRealRequests is a small first sample, which finds unexpected results. A larger one follows if it misses an endpoint.
+	initialRealRequests = 10
+	// maxMissProbability bounds the probability of missing an endpoint by chance.
+	maxMissProbability = 1e-9
 )
 
-// requestsToReachAll returns how many requests reach each of n endpoints, except with probability falseAlarm.
+// requestsToReachAll returns how many requests are needed to reach each of n endpoints, except with probability maxMissProbability.
 func requestsToReachAll(n int) int {
 	if n < 2 {
-		return realRequests
+		return initialRealRequests
 	}
-	return int(math.Ceil((math.Log(falseAlarm) - math.Log(float64(n))) / math.Log(1-1/float64(n))))
+	return int(math.Ceil((math.Log(maxMissProbability) - math.Log(float64(n))) / math.Log(1-1/float64(n))))
 }
 
-// Patience is how long the real side may take to reflect a state.
+// Patience is how long the real proxy may take to apply a new scenario state.
 const Patience = 12 * time.Second
 
 // Parse reads a saved scenario.
@@ -70,7 +70,7 @@ func (Observer) Prepare(ctx context.Context, side *pair.Side) error {
 	}
 	starts.Wait()
 	side.Backends = pods[:backends]
-	side.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr { // known only for pods
+	side.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr { // returns the zero Addr for a client that is not a pod
 		for _, pod := range pods {
 			for _, a := range pod.Addresses {
 				if pod.PodName == client.Pod && a.Is4() == (family == corev1.IPv4Protocol) {
@@ -83,7 +83,7 @@ func (Observer) Prepare(ctx context.Context, side *pair.Side) error {
 	return errors.Join(errs...)
 }
 
-// ForReference turns session affinity off, so that the reference shows every endpoint that a client may get.
+// ForReference turns session affinity off, so that the reference shows every endpoint that a client may reach.
 func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
 	s = scenario.Clone(s)
 	for _, state := range s.States {
@@ -94,9 +94,9 @@ func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
 	return s
 }
 
-// Compare repeats the state's probes until the real side has the same results as the reference, or patience runs out.
+// Compare sends the state's probes to both sides. It retries the real side for up to patience, until its results match the reference's.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
-	want, err := observe(ctx, reference, s.Probes, referenceRequests)
+	want, err := sendProbes(ctx, reference, s.Probes, referenceRequests)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 	for began := time.Now(); len(left) > 0; {
 		late := time.Since(began) >= patience
 		allTolerated := len(last[left[0]]) > 0
-		if left, err = tryAgain(ctx, other, s, want, last, left); err != nil {
+		if left, err = retryProbes(ctx, other, s, want, last, left); err != nil {
 			return nil, err
 		}
 		for _, i := range left {
@@ -126,7 +126,7 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 	var differences []pair.Difference
 	for _, i := range left {
 		d := pair.Difference{Test: s.Probes[i], Reference: want[i].String(), Real: last[i].String()}
-		d.Kind = pair.Classify(fmt.Sprintf("%s to %s", s.Probes[i].From, s.Probes[i].To), kindOf(d.Reference), kindOf(d.Real))
+		d.Kind = pair.Classify(fmt.Sprintf("%s to %s", s.Probes[i].From, s.Probes[i].To), maskBackendNumbers(d.Reference), maskBackendNumbers(d.Real))
 		if t := toleranceOf(s, &s.Probes[i], want[i], last[i]); t != nil {
 			d.Tolerated = t.Name
 		}
@@ -135,12 +135,12 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 	return differences, nil
 }
 
-// tryAgain sends the probes whose indexes are in left, stores their results in last, and returns the indexes that still differ.
-func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
+// retryProbes sends the probes whose indexes are in left, stores their results in last, and returns the indexes that still differ.
+func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
 	byRequestCount := map[int][]int{}
 	for _, i := range left {
-		requests := realRequests
-		if want[i].answered() == 0 {
+		requests := initialRealRequests
+		if want[i].backendResponses() == 0 {
 			requests = 2 // fewer, because an unanswered request may wait for a timeout
 		}
 		byRequestCount[requests] = append(byRequestCount[requests], i)
@@ -151,14 +151,14 @@ func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, l
 	}
 	var sparse []int // probes that may have missed an endpoint by chance
 	for requests, indexes := range byRequestCount {
-		seen, err := observe(ctx, other, probesAt(s.Probes, indexes), requests)
+		seen, err := sendProbes(ctx, other, probesAt(s.Probes, indexes), requests)
 		if err != nil {
 			return nil, err
 		}
 		for k, i := range indexes {
 			last[i] = seen[k]
 			switch {
-			case !within(seen[k], want[i]) || hasAffinity(i) && len(seen[k]) > 1:
+			case !isSubset(seen[k], want[i]) || hasAffinity(i) && len(seen[k]) > 1:
 				still = append(still, i)
 			case !hasAffinity(i) && len(seen[k]) < len(want[i]):
 				sparse = append(sparse, i)
@@ -166,12 +166,12 @@ func tryAgain(ctx context.Context, other pair.Placed, s *scenario.State, want, l
 		}
 	}
 	for _, i := range sparse {
-		seen, err := observe(ctx, other, probesAt(s.Probes, []int{i}), requestsToReachAll(len(want[i])))
+		seen, err := sendProbes(ctx, other, probesAt(s.Probes, []int{i}), requestsToReachAll(len(want[i])))
 		if err != nil {
 			return nil, err
 		}
 		last[i] = seen[0]
-		if !within(last[i], want[i]) || len(last[i]) < len(want[i]) {
+		if !isSubset(last[i], want[i]) || len(last[i]) < len(want[i]) {
 			still = append(still, i)
 		}
 	}
@@ -185,8 +185,7 @@ func probesAt(probes []scenario.Probe, indexes []int) (chosen []scenario.Probe) 
 	return chosen
 }
 
-// within reports whether seen is a subset of want.
-func within(seen, want Seen) bool {
+func isSubset(seen, want Seen) bool {
 	for what := range seen {
 		if !want[what] {
 			return false

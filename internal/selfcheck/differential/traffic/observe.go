@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/pair"
 )
 
-// Seen is the set of a probe's results, in terms that are comparable between sides, such as "backend-2", "refused" or "dropped".
+// Seen is the set of distinct results of a probe, such as "backend-2", "refused" or "dropped". Both sides use the same strings.
 type Seen map[string]bool
 
 func (s Seen) String() string {
@@ -29,8 +29,8 @@ func (s Seen) String() string {
 	return strings.Join(all, ", ")
 }
 
-// answered returns how many of the results are answers from backends.
-func (s Seen) answered() (n int) {
+// backendResponses returns how many of the results in s name a backend.
+func (s Seen) backendResponses() (n int) {
 	for what := range s {
 		if strings.HasPrefix(what, backendPrefix) {
 			n++
@@ -44,8 +44,8 @@ const backendPrefix = "backend-"
 // noAddress is the result of a probe whose destination address does not exist.
 const noAddress = "no such address"
 
-// observe sends the given number of requests for each probe, and returns each probe's results.
-func observe(ctx context.Context, p pair.Placed, probes []scenario.Probe, requests int) ([]Seen, error) {
+// sendProbes sends the given number of requests for each probe, and returns each probe's results.
+func sendProbes(ctx context.Context, p pair.Placed, probes []scenario.Probe, requests int) ([]Seen, error) {
 	seen := make([]Seen, len(probes))
 	var sent []candidate.Probe
 	var indexes []int
@@ -78,7 +78,7 @@ func observe(ctx context.Context, p pair.Placed, probes []scenario.Probe, reques
 	return seen, nil
 }
 
-// describeOutcome formats an outcome in terms that are comparable between sides. own is the client's address, if known.
+// describeOutcome formats an outcome as an element of Seen. own is the client's IP address, if known, and is used to detect source NAT.
 func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string {
 	switch {
 	case o.HTTP != nil:
@@ -110,8 +110,8 @@ func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, own netip.A
 
 var backendNumber = regexp.MustCompile(backendPrefix + `\d+`)
 
-// kindOf removes the backend numbers from a formatted Seen.
-func kindOf(seen string) string {
+// maskBackendNumbers replaces each "backend-N" in the output of Seen.String with "a backend", so that similar differences group together.
+func maskBackendNumbers(seen string) string {
 	var kinds []string
 	for what := range strings.SplitSeq(seen, ", ") {
 		what = backendNumber.ReplaceAllString(what, "a backend")

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
 )
 
-// Size limits of generated scenarios. Backends are spread evenly over the nodes. Every tier has this many nodes and external addresses.
+// These limit the size of generated scenarios. Backends are spread evenly over the nodes. Every tier has enough nodes and external IPs.
 const (
 	nodes, backends, externals = scenario.Nodes, scenario.Backends, scenario.Externals
 	maxServices                = scenario.MaxServices
@@ -55,7 +55,7 @@ func randomState(r *rand.Rand) scenario.State {
 func isRunning(e *scenario.Endpoint) bool  { return e.Terminating == nil || !*e.Terminating }
 func isDraining(e *scenario.Endpoint) bool { return !isRunning(e) && e.Ready != nil && !*e.Ready }
 
-// dropAmbiguousDuplicates removes duplicate endpoints, because which one counts is unspecified. It keeps a running and draining pair.
+// dropAmbiguousDuplicates removes duplicate endpoints, as it is unspecified which one wins. One running and one draining copy may coexist.
 func dropAmbiguousDuplicates(s *scenario.State) {
 	type address struct{ service, family, pod int }
 	first, pairs := map[address]scenario.Endpoint{}, map[address]bool{}
@@ -187,7 +187,7 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 				p.From = scenario.FromPod
 			}
 		case scenario.ToNodePort, scenario.ToHealth:
-			if v.ExternalLocal && p.To == scenario.ToNodePort { // an internal client may get either policy (API reference of Service)
+			if v.ExternalLocal && p.To == scenario.ToNodePort { // the Service API reference lets an internal client get either traffic policy
 				p.From = scenario.FromOutside
 			}
 			p.At = r.IntN(nodes)

@@ -24,7 +24,7 @@ var Tolerances = []Tolerance{
 		Why:    "The reference rejects a node's own traffic to an external address of a Service without endpoints. kube-proxy in iptables mode lets it leave the node.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 365-366",
 		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
-			return p.From == scenario.FromHost && (p.To == scenario.ToExternal || p.To == scenario.ToIngress) && (want.only("refused") || want.only("dropped") && len(s.Service(p.Service).Sources) > 0) && (seen.only("unreachable") || seen.only("dropped"))
+			return p.From == scenario.FromHost && (p.To == scenario.ToExternal || p.To == scenario.ToIngress) && (want.isOnly("refused") || want.isOnly("dropped") && len(s.Service(p.Service).Sources) > 0) && (seen.isOnly("unreachable") || seen.isOnly("dropped"))
 		},
 	},
 	{
@@ -32,7 +32,7 @@ var Tolerances = []Tolerance{
 		Why:    "For a Service without endpoints, the reference still drops traffic from outside loadBalancerSourceRanges. kube-proxy rejects traffic from all clients.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 893-896 and 1035-1048",
 		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
-			return p.To == scenario.ToIngress && len(s.Service(p.Service).Sources) > 0 && want.only("dropped") && seen.only("refused")
+			return p.To == scenario.ToIngress && len(s.Service(p.Service).Sources) > 0 && want.isOnly("dropped") && seen.isOnly("refused")
 		},
 	},
 	{
@@ -53,7 +53,7 @@ var Tolerances = []Tolerance{
 		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
 		covers: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
-			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // kube-proxy can only count too many endpoints
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // the extra endpoints make it healthy
 				return false
 			}
 			v := s.Service(p.Service)
@@ -68,8 +68,8 @@ var Tolerances = []Tolerance{
 	},
 }
 
-// only reports whether what is the only result.
-func (s Seen) only(what string) bool { return len(s) == 1 && s[what] }
+// isOnly reports whether s contains the given result and no other.
+func (s Seen) isOnly(what string) bool { return len(s) == 1 && s[what] }
 
 // toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {

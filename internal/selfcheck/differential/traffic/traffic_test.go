@@ -35,7 +35,7 @@ func newReference(t *testing.T, faults ...string) *reference.Reference {
 	return r
 }
 
-// findDifferences compares the reference with one that has the given faults, and returns the differences, the first one shrunk.
+// findDifferences compares a correct reference with one that has the given faults. It returns the differences, and minimizes the first.
 func findDifferences(t *testing.T, inputs int, faults ...string) (found []random.Found[scenario.Scenario, pair.Difference], tally random.Tally) {
 	t.Helper()
 	p, err := pair.New(t.Context(), Observer{}, newReference(t), newReference(t, faults...), 0)
@@ -88,7 +88,7 @@ func TestADifferenceIsFoundAndShrunk(t *testing.T) {
 	}
 }
 
-// The file was saved by an earlier release, from the same seed.
+// An earlier release generated the testdata file from seed 7. The same seed must still generate the same input.
 func TestSavedInputsStillOpenAndSeedsKeepTheirInputs(t *testing.T) {
 	data, err := os.ReadFile("testdata/traffic-7-3.json")
 	if err != nil {
