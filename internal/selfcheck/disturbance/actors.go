@@ -18,12 +18,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// Finalizer is added by Admit and removed by Controller.
+// Finalizer is the finalizer that Admit adds to every Service, and that Controller removes when the Service is deleted.
 const Finalizer = "disturbance.example.com/audit"
 
-const annotation = "disturbance.example.com/seen"
+const seenAnnotation = "disturbance.example.com/seen"
 
-// Admit is a mutating webhook that acts on create only.
+// Admit imitates a mutating admission webhook. It adds an annotation and Finalizer to a Service that is being created.
 func Admit(svc *corev1.Service) {
 	metav1.SetMetaDataAnnotation(&svc.ObjectMeta, "disturbance.example.com/admitted", "true")
 	svc.Finalizers = append(svc.Finalizers, Finalizer)
@@ -38,9 +38,9 @@ type Controller struct {
 	Lag time.Duration
 }
 
-const workers = 16
+const controllerWorkers = 16
 
-// Run works until the context ends. Like any controller with a work queue, it sends one request at a time for each Service.
+// Run runs the controller until ctx ends. Like any controller with a work queue, it sends one request at a time for each Service.
 func (c *Controller) Run(ctx context.Context) {
 	all := c.Client.CoreV1().Services(metav1.NamespaceAll)
 	queue := workqueue.NewTypedDelayingQueue[string]()
@@ -54,11 +54,11 @@ func (c *Controller) Run(ctx context.Context) {
 			WatchFuncWithContext: all.Watch,
 		},
 	})
-	for range workers {
+	for range controllerWorkers {
 		go func() {
 			for key, ended := queue.Get(); !ended; key, ended = queue.Get() {
 				if object, exists, _ := store.GetByKey(key); exists {
-					c.handle(ctx, object.(*corev1.Service))
+					c.reconcile(ctx, object.(*corev1.Service))
 				}
 				queue.Done(key)
 			}
@@ -67,14 +67,14 @@ func (c *Controller) Run(ctx context.Context) {
 	informer.RunWithContext(ctx)
 }
 
-func (c *Controller) handle(ctx context.Context, svc *corev1.Service) {
+func (c *Controller) reconcile(ctx context.Context, svc *corev1.Service) {
 	patch := func(kind types.PatchType, format string, args ...any) {
 		_, _ = c.Client.CoreV1().Services(svc.Namespace).Patch(ctx, svc.Name, kind, fmt.Appendf(nil, format, args...), metav1.PatchOptions{FieldManager: "disturbance"})
 	}
 	switch i := slices.Index(svc.Finalizers, Finalizer); {
 	case svc.DeletionTimestamp != nil && i >= 0:
 		patch(types.JSONPatchType, `[{"op":"test","path":"/metadata/uid","value":%q},{"op":"test","path":"/metadata/finalizers/%d","value":%q},{"op":"remove","path":"/metadata/finalizers/%[2]d"}]`, svc.UID, i, Finalizer)
-	case svc.DeletionTimestamp == nil && c.Annotate && svc.Annotations[annotation] == "":
-		patch(types.MergePatchType, `{"metadata":{"annotations":{%q:"true"}}}`, annotation)
+	case svc.DeletionTimestamp == nil && c.Annotate && svc.Annotations[seenAnnotation] == "":
+		patch(types.MergePatchType, `{"metadata":{"annotations":{%q:"true"}}}`, seenAnnotation)
 	}
 }

@@ -26,15 +26,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Plan is a combination of variants and disturbances. OutageAt and DeletionAt number the checks' request that triggers the event, or are 0.
+// Plan specifies the reference's variants and the disturbances of one run. OutageAt and DeletionAt are request numbers; 0 means never.
 type Plan struct {
 	Variants        variant.Set
 	Annotate, Admit bool
 	Lag             time.Duration
-	// OutageAt breaks all connections, and rejects every request for the duration of Outage.
+	// At request number OutageAt, the server closes all connections, and then aborts every request for the duration of Outage.
 	OutageAt int64
 	Outage   time.Duration
-	// DeletionAt deletes the namespace of that request.
+	// At request number DeletionAt, the server deletes the namespace that the request is for.
 	DeletionAt int64
 }
 
@@ -69,14 +69,14 @@ func Random(random *rand.Rand, requests int64) Plan {
 type Server struct {
 	plan     Plan
 	server   *apiserver.Server
-	front    *httptest.Server
+	frontend *httptest.Server
 	client   apiclient.Interface
 	stop     func()
 	requests atomic.Int64
 	down     atomic.Bool
 }
 
-// Start starts a server, and writes its kubeconfig to a new file.
+// Start starts a Server with the given plan and faults, and writes a kubeconfig for it to the given path.
 func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error) {
 	s = &Server{plan: plan}
 	options := apiserver.Options{ServiceCIDRs: spec.DefaultServiceCIDRs[:1], Faults: faults, Variants: plan.Variants}
@@ -87,12 +87,12 @@ func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s.front, s.stop = httptest.NewServer(s), stop
+	s.frontend, s.stop = httptest.NewServer(s), stop
 	if err = s.server.Start(); err == nil {
 		s.client, err = apiclient.New(&rest.Config{Host: s.server.URL(), QPS: -1, WarningHandler: rest.NoWarnings{}})
 	}
 	if err == nil {
-		err = os.WriteFile(kubeconfig, fmt.Appendf(nil, "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", s.front.URL), 0o600)
+		err = os.WriteFile(kubeconfig, fmt.Appendf(nil, "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\nclusters: [{name: c, cluster: {server: %q}}]\n", s.frontend.URL), 0o600)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -109,15 +109,15 @@ func (s *Server) Requests() int64 { return s.requests.Load() }
 // Close stops the server.
 func (s *Server) Close() error {
 	s.stop()
-	s.front.CloseClientConnections()
-	s.front.Close()
+	s.frontend.CloseClientConnections()
+	s.frontend.Close()
 	return s.server.Close()
 }
 
-var inNamespace = regexp.MustCompile(`/namespaces/(conformance-[^/]+)/`)
+var checkNamespacePath = regexp.MustCompile(`/namespaces/(conformance-[^/]+)/`)
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if in := inNamespace.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
+	if in := checkNamespacePath.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
 		n := s.requests.Add(1)
 		if n == s.plan.DeletionAt {
 			_ = s.client.CoreV1().Namespaces().Delete(r.Context(), in[1], metav1.DeleteOptions{}) // the namespace may not exist
@@ -125,7 +125,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if n == s.plan.OutageAt {
 			s.down.Store(true)
 			time.AfterFunc(s.plan.Outage, func() { s.down.Store(false) })
-			s.front.CloseClientConnections()
+			s.frontend.CloseClientConnections()
 		}
 	}
 	if s.down.Load() {

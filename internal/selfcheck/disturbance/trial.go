@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Test compares runs under seeded plans with runs on the plain reference. It runs this program as a child process, as a user would.
+// Test checks that random variants and disturbances do not change the verdicts on the reference. Each run is a child process.
 type Test struct {
-	// Variants adds random legal variants to each plan.
+	// Variants enables random variants of the reference, which behave differently but still conform.
 	Variants bool
 	// Disturb adds random disturbances, and tests the API server as an existing cluster.
 	Disturb bool
@@ -30,8 +30,8 @@ type Test struct {
 	Dir string
 	Out io.Writer
 
-	// plain is the run without a plan or a fault.
-	plain *runResult
+	// controlRun is the run without variants, disturbances or faults.
+	controlRun *runResult
 }
 
 type runResult struct {
@@ -40,14 +40,14 @@ type runResult struct {
 	requests int64
 }
 
-// Try reports whether the verdicts are right under the plan of a seed, first without a fault and then with one.
+// Try generates a Plan from seed, and reports whether the verdicts stay correct under it, first without a fault and then with one.
 func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
-	if t.plain == nil {
-		if t.plain, err = t.run(ctx, 1, Plan{}, nil); err != nil {
+	if t.controlRun == nil {
+		if t.controlRun, err = t.run(ctx, 1, Plan{}, nil); err != nil {
 			return false, err
 		}
 	}
-	correct, right, err := t.compare(ctx, seed, t.plain, nil)
+	correct, right, err := t.compareWithControl(ctx, seed, t.controlRun, nil)
 	if !right {
 		return false, err
 	}
@@ -57,7 +57,7 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	}
 	rules := Plan{Variants: slices.DeleteFunc(slices.Clone(drawn), func(v *variant.Variant) bool { return !v.ChangesRules })}
 	faults, verdicts := fault.All(), correct.ByID()
-	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // find a fault that such a run detects
+	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) { // find a fault that fails an undisturbed run
 		if q := verdicts[faults[i].Breaks[0]]; q.Verdict != check.Conformant || q.Level != spec.Must || drawn.Subsumes(faults[i].Name) {
 			continue
 		}
@@ -66,15 +66,15 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 			return false, err
 		}
 		if plain.ExitCode() == report.ExitNonConformant {
-			_, right, err = t.compare(ctx, seed, plain, faults[i])
+			_, right, err = t.compareWithControl(ctx, seed, plain, faults[i])
 			return right, err
 		}
 	}
-	return false, fmt.Errorf("no fault fails `%s`", t.plain.command)
+	return false, fmt.Errorf("no fault fails `%s`", t.controlRun.command)
 }
 
-// compare repeats a plain run under the plan of a seed, and prints any wrong verdicts.
-func (t *Test) compare(ctx context.Context, seed uint64, plain *runResult, bug *fault.Fault) (varied *runResult, right bool, err error) {
+// compareWithControl repeats the undisturbed run plain under the Plan generated from seed, and prints any verdicts that wrongly changed.
+func (t *Test) compareWithControl(ctx context.Context, seed uint64, plain *runResult, bug *fault.Fault) (varied *runResult, right bool, err error) {
 	var plan Plan
 	if t.Disturb {
 		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requests))
@@ -99,8 +99,8 @@ func (t *Test) compare(ctx context.Context, seed uint64, plain *runResult, bug *
 	return varied, len(wrong) == 0, nil
 }
 
-// wrongVerdicts lists the differences that a plan must not cause. Disturbances may cause none. Variants may deviate from a
-// SHOULD, change which requirements apply, and change which of its requirements a fault fails.
+// wrongVerdicts lists the differences between the two reports that are not allowed. Disturbances must not change any verdict. Variants may violate a
+// SHOULD, change which requirements apply, and change which requirements a fault fails.
 func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong []string) {
 	want := report.ExitConformant
 	if faulty {
@@ -145,7 +145,7 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 	if !t.Disturb {
 		add("--variant", plan.Variants.Names()...)
 		add("--fault", faults.Names()...)
-		return t.execute(ctx, arguments)
+		return t.runConformance(ctx, arguments)
 	}
 	if len(t.Suites) == 0 {
 		add("--suite", "allocation", "apischema")
@@ -156,21 +156,21 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 		return nil, err
 	}
 	defer server.Close()
-	result, err := t.execute(ctx, append(arguments, "--tier=cluster", "--kubeconfig", kubeconfig))
+	result, err := t.runConformance(ctx, append(arguments, "--tier=cluster", "--kubeconfig", kubeconfig))
 	if err == nil {
 		result.requests = server.Requests()
 	}
 	return result, err
 }
 
-func (t *Test) execute(ctx context.Context, arguments []string) (*runResult, error) {
+func (t *Test) runConformance(ctx context.Context, arguments []string) (*runResult, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	reports := filepath.Join(t.Dir, "report")
-	defer os.RemoveAll(reports)                                                                                    // or a later run that writes no report would read this one
-	output, _ := exec.CommandContext(ctx, program, append(arguments, "--report-dir", reports)...).CombinedOutput() // the report has the verdict
+	defer os.RemoveAll(reports)                                                                                    // otherwise a later run could read this stale report
+	output, _ := exec.CommandContext(ctx, program, append(arguments, "--report-dir", reports)...).CombinedOutput() // the verdict is read from the report
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
