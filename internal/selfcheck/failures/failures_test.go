@@ -1,4 +1,4 @@
-// Package failures_test compares the output of a run with golden files, for sample faults of the six behaviors. Start at TestFailures.
+// Package failures_test compares the failure messages of a run with golden files, for a sample of faults. Start at TestFailures.
 package failures_test
 
 import (
@@ -29,30 +29,30 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-var show = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
+var showFaults = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
 
-// A failure must fit on one screen.
+// The output of a failed run must fit on one screen.
 const (
 	maxLines = 60
 	maxWidth = 120
 )
 
-// samples are faults whose failures differ in form.
-var samples = []string{
+// sampleFaults are chosen so that their failure messages cover different formats.
+var sampleFaults = []string{
 	"band-offset-255", "band-offset-no-minimum", "band-offset-no-maximum", "lower-band-first", "lower-band-kept", "upgrade-from-lower-band",
 	"duplicate-accepted", "namesake-shares-address", "protocol-change-frees-node-port", "port-names-repeated", "moved-node-port-kept",
 	"type-change-resets-policy", "balancer-timeout-unchecked", "no-affinity", "affinity-never-expires", "affinity-not-with-generate-name",
 	"internal-local-ignored", "external-local-falls-back", "external-local-ignored-on-third-port", "third-policy-change-ignored",
 }
 
-// trial is a fault and the results of the check that catches it.
-type trial struct {
+// faultRun is a fault and the results of the check that catches it.
+type faultRun struct {
 	*fault.Fault
 	run     report.Run
 	results []check.Result
 }
 
-func runAll(t *testing.T, trials []*trial) {
+func runFaults(t *testing.T, trials []*faultRun) {
 	t.Helper()
 	var turns []runner.Turn
 	for _, x := range trials {
@@ -67,7 +67,7 @@ func runAll(t *testing.T, trials []*trial) {
 		t.Cleanup(func() { _ = candidate.Close(context.Background()) })
 		x.run = report.Run{Candidate: candidate.Describe(), Seed: 1}
 		only := map[string]bool{}
-		for _, name := range checksOf(x.Fault) {
+		for _, name := range checksThatCatch(x.Fault) {
 			only[name] = true
 		}
 		turns = append(turns, runner.Turn{Only: only, Options: runner.Options{Candidate: candidate, RunID: selftest.RunID, Seed: 1, Sink: func(e check.Event) {
@@ -79,8 +79,8 @@ func runAll(t *testing.T, trials []*trial) {
 	runner.InTurn(t.Context(), turns)
 }
 
-// checksOf returns the check that the table of catches lists for a fault.
-func checksOf(f *fault.Fault) (names []string) {
+// checksThatCatch returns the keys of the checks that catches.tsv lists for f.
+func checksThatCatch(f *fault.Fault) (names []string) {
 	for _, item := range durations.Items(runner.Selection{}) {
 		if item.ID() == catches.Stored()[catches.Key{Fault: f.Name, Setup: selftest.Reference}].Check {
 			names = append(names, item.Key())
@@ -90,7 +90,7 @@ func checksOf(f *fault.Fault) (names []string) {
 }
 
 // output returns the failure entries that the run prints, and its whole output.
-func (x *trial) output() (failures, all string) {
+func (x *faultRun) output() (failures, all string) {
 	var live, entries, summary strings.Builder
 	log, sofar := report.Log{Brief: true}, report.NewLive(x.run)
 	for _, result := range x.results {
@@ -103,37 +103,37 @@ func (x *trial) output() (failures, all string) {
 	return entries.String(), live.String() + entries.String() + summary.String()
 }
 
-// TestFailures compares the failures with testdata, which UPDATE_GOLDEN=1 rewrites.
+// TestFailures compares the failure messages with testdata/failures.golden. UPDATE_GOLDEN=1 rewrites that file.
 func TestFailures(t *testing.T) {
 	effort.Sweep(t)
-	var trials []*trial
+	var trials []*faultRun
 	for _, f := range fault.All() {
-		if *show == "" && slices.Contains(samples, f.Name) || slices.Contains(strings.Split(*show, ","), f.Name) {
-			trials = append(trials, &trial{Fault: f})
+		if *showFaults == "" && slices.Contains(sampleFaults, f.Name) || slices.Contains(strings.Split(*showFaults, ","), f.Name) {
+			trials = append(trials, &faultRun{Fault: f})
 		}
 	}
 	if len(trials) == 0 {
 		t.Fatal("no such fault; `conformance selftest --list` lists them")
 	}
-	runAll(t, trials)
-	if *show != "" {
+	runFaults(t, trials)
+	if *showFaults != "" {
 		for _, x := range trials {
 			_, all := x.output()
-			fmt.Printf("%s%s: %s (%d lines)\n%s", separator, x.Name, x.Description, strings.Count(all, "\n"), all)
+			fmt.Printf("%s%s: %s (%d lines)\n%s", sectionPrefix, x.Name, x.Description, strings.Count(all, "\n"), all)
 		}
 		return
 	}
-	compare(t, filepath.Join("testdata", "failures.golden"), trials)
+	compareWithGolden(t, filepath.Join("testdata", "failures.golden"), trials)
 }
 
-// rerunFault names the fault that a child process runs. The checks can run only once in a process.
-const rerunFault = "RERUN_FAULT"
+// rerunFaultVariable is the environment variable that makes TestRerun act as a child process, and names the fault to run.
+const rerunFaultVariable = "RERUN_FAULT"
 
-// rerun returns the output of another run of a fault.
-func rerun(t *testing.T, name string) (failures, all string) {
+// rerunInChild runs the named fault again and returns the output. It needs a child process, because a process can run the checks only once.
+func rerunInChild(t *testing.T, name string) (failures, all string) {
 	t.Helper()
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRerun$")
-	child.Env = append(os.Environ(), rerunFault+"="+name)
+	child.Env = append(os.Environ(), rerunFaultVariable+"="+name)
 	out, err := child.Output()
 	parts := strings.Split(string(out), "\x00")
 	if err != nil || len(parts) != 4 {
@@ -142,42 +142,42 @@ func rerun(t *testing.T, name string) (failures, all string) {
 	return parts[1], parts[2]
 }
 
-// TestRerun is also the child process of rerun.
+// TestRerun tests rerunInChild, and also serves as its child process.
 func TestRerun(t *testing.T) {
-	name := os.Getenv(rerunFault)
+	name := os.Getenv(rerunFaultVariable)
 	if name == "" {
-		if failures, _ := rerun(t, "type-change-not-held"); !strings.Contains(failures, "FAILED") {
+		if failures, _ := rerunInChild(t, "type-change-not-held"); !strings.Contains(failures, "FAILED") {
 			t.Errorf("got %q", failures)
 		}
 		return
 	}
 	faults := fault.All()
-	x := &trial{Fault: faults[slices.IndexFunc(faults, func(f *fault.Fault) bool { return f.Name == name })]}
-	runAll(t, []*trial{x})
+	x := &faultRun{Fault: faults[slices.IndexFunc(faults, func(f *fault.Fault) bool { return f.Name == name })]}
+	runFaults(t, []*faultRun{x})
 	failures, all := x.output()
 	fmt.Print("\x00", failures, "\x00", all, "\x00")
 }
 
 const (
-	separator = "=== "
-	tries     = 4
+	sectionPrefix = "=== "
+	maxAttempts   = 4
 )
 
-func compare(t *testing.T, path string, trials []*trial) {
+func compareWithGolden(t *testing.T, path string, trials []*faultRun) {
 	t.Helper()
 	data, _ := os.ReadFile(path) // if the file is missing, every fault differs
 	golden, update := map[string]string{}, os.Getenv("UPDATE_GOLDEN") != ""
-	for _, section := range strings.Split("\n"+string(data), "\n"+separator)[1:] {
+	for _, section := range strings.Split("\n"+string(data), "\n"+sectionPrefix)[1:] {
 		name, text, _ := strings.Cut(section, "\n")
 		golden[name] = strings.TrimSpace(text)
 	}
 	var updated []string
 	for _, x := range trials {
 		got, all := x.output()
-		// Which client or request fails first can differ between runs. Changed wording differs in every run.
-		for try := 1; try < tries && golden[x.Name] != "" && !alike(golden[x.Name], got); try++ {
+		// Retry a mismatch, because which client or request fails first can vary. A real change of wording mismatches every time.
+		for try := 1; try < maxAttempts && golden[x.Name] != "" && !sameFailures(golden[x.Name], got); try++ {
 			t.Logf("%s: run %d differs:\n%s", x.Name, try, got)
-			got, all = rerun(t, x.Name)
+			got, all = rerunInChild(t, x.Name)
 		}
 		got = strings.TrimSpace(got)
 		if got == "" {
@@ -188,16 +188,16 @@ func compare(t *testing.T, path string, trials []*trial) {
 			t.Errorf("%s: %d lines:\n%s", x.Name, n, all)
 		}
 		for line := range strings.Lines(got) {
-			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > maxWidth && !unbreakable.MatchString(line) {
+			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > maxWidth && !unbreakableLine.MatchString(line) {
 				t.Errorf("%s: this line is too long:\n%s", x.Name, line)
 			}
 		}
-		if want := golden[x.Name]; alike(want, got) {
+		if want := golden[x.Name]; sameFailures(want, got) {
 			got = want
 		} else if !update {
 			t.Errorf("%s: got\n%s\n\nwant\n%s", x.Name, got, want)
 		}
-		updated = append(updated, separator+x.Name+"\n"+got+"\n")
+		updated = append(updated, sectionPrefix+x.Name+"\n"+got+"\n")
 	}
 	if update {
 		if err := os.WriteFile(path, []byte(strings.Join(updated, "\n")), 0o644); err != nil {
@@ -209,54 +209,54 @@ func compare(t *testing.T, path string, trials []*trial) {
 }
 
 var (
-	// unbreakable matches the line of a command or a URL.
-	unbreakable   = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
-	varying       = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
-	steps         = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
-	race          = regexp.MustCompile(`concurrent|linearizab`)
-	word          = regexp.MustCompile(`[a-zA-Z]+`)
-	shownCheck    = regexp.MustCompile(`(?m)^  Check +\S+`)
-	shownScenario = regexp.MustCompile(`(?m)^  Service +s\d+-`)
-	several       = regexp.MustCompile(`failed in \d+ more check`)
-	more          = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
+	// unbreakableLine matches a line with a command or a URL, which may exceed maxWidth.
+	unbreakableLine  = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
+	varyingText      = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
+	actionLines      = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
+	raceWords        = regexp.MustCompile(`concurrent|linearizab`)
+	wordPattern      = regexp.MustCompile(`[a-zA-Z]+`)
+	checkLine        = regexp.MustCompile(`(?m)^  Check +\S+`)
+	scenarioLine     = regexp.MustCompile(`(?m)^  Service +s\d+-`)
+	moreChecksLine   = regexp.MustCompile(`failed in \d+ more check`)
+	moreFailuresLine = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
 )
 
-// alike reports whether two outputs have the same failures. How many of them fit on the screen depends on the steps, which
-// differ between runs, as does the outcome of a race.
-func alike(a, b string) bool {
-	if a != "" && b != "" && race.MatchString(steps.ReplaceAllString(a+b, "")) {
+// sameFailures reports whether two outputs describe the same failures. It ignores how many of them are shown in full, which varies with their
+// length. Outputs about a race always match, because the outcome of a race varies.
+func sameFailures(a, b string) bool {
+	if a != "" && b != "" && raceWords.MatchString(actionLines.ReplaceAllString(a+b, "")) {
 		return true
 	}
-	as, aTotal := entriesOf(a)
-	bs, bTotal := entriesOf(b)
+	as, aTotal := splitFailures(a)
+	bs, bTotal := splitFailures(b)
 	shown := min(len(as), len(bs))
 	return aTotal == bTotal && slices.EqualFunc(as[:shown], bs[:shown], sameWords)
 }
 
-// entriesOf returns the failures that an output shows in full, and the number of all failures.
-func entriesOf(output string) (entries []string, total int) {
-	if m := more.FindStringSubmatch(output); m != nil {
+// splitFailures returns the failures that output shows in full, and the total number of failures, including those that it only counts.
+func splitFailures(output string) (entries []string, total int) {
+	if m := moreFailuresLine.FindStringSubmatch(output); m != nil {
 		total, _ = strconv.Atoi(m[1])
 	}
-	entries = strings.Split("\n"+more.ReplaceAllString(output, ""), "\nFAILED ")[1:]
+	entries = strings.Split("\n"+moreFailuresLine.ReplaceAllString(output, ""), "\nFAILED ")[1:]
 	return entries, total + len(entries)
 }
 
-// sameWords compares the sets of words in two failures, so it ignores numbers, addresses, the order of backends and line
-// breaks. It also ignores the steps of a check with concurrent requests. Runs may differ in which of several failing checks
-// is shown, or in which scenario a generated check shrinks. In those cases, only the requirement is compared.
+// sameWords reports whether two failure messages use the same set of words. It thus ignores numbers, addresses, the order of backends and line
+// breaks. It also ignores the Action lines of a check with concurrent requests. If the two messages show different checks or different generated
+// scenarios, which can vary between runs, it compares only the requirement.
 func sameWords(a, b string) bool {
 	differs := func(in, part *regexp.Regexp) bool {
 		return in.MatchString(a) && in.MatchString(b) && part.FindString(a) != part.FindString(b)
 	}
-	if differs(several, shownCheck) || differs(shownScenario, shownScenario) {
-		a, b = shownCheck.Split(a, 2)[0], shownCheck.Split(b, 2)[0]
+	if differs(moreChecksLine, checkLine) || differs(scenarioLine, scenarioLine) {
+		a, b = checkLine.Split(a, 2)[0], checkLine.Split(b, 2)[0]
 	}
 	gist := func(text string) []string {
 		if strings.Contains(a+b, "concurrent") {
-			text = steps.ReplaceAllString(text, "")
+			text = actionLines.ReplaceAllString(text, "")
 		}
-		words := word.FindAllString(varying.ReplaceAllString(text, " "), -1)
+		words := wordPattern.FindAllString(varyingText.ReplaceAllString(text, " "), -1)
 		slices.Sort(words)
 		return slices.Compact(words)
 	}
@@ -273,7 +273,7 @@ func TestAlike(t *testing.T) {
 		"":                                           false,
 		first + strings.Replace(second, "refused", "reset", 1): false,
 	} {
-		if got := alike(first+second, other); got != want {
+		if got := sameFailures(first+second, other); got != want {
 			t.Errorf("alike = %v, want %v for\n%s", got, want, other)
 		}
 	}
