@@ -5,36 +5,36 @@ import (
 	"strings"
 )
 
-// class is how much of an e2e spec the checks cover. It indexes classes.
-type class int
+// coverage is how much of an upstream e2e test the checks cover. It is an index into coverageLabels.
+type coverage int
 
 const (
-	covered class = iota
-	partly
+	covered coverage = iota
+	partlyCovered
 	notCovered
 	unrelated
 )
 
-var classes = [...]struct{ title, meaning string }{
-	covered:    {"Covered", "The checks test the same behavior, though not with the same steps."},
-	partly:     {"In part", "The note says what the checks leave out."},
-	notCovered: {"Not covered", "The spec is about Services, and the note says why no check tests it."},
-	unrelated:  {"Not about Services", "The note says what the spec tests."},
+var coverageLabels = [...]struct{ title, meaning string }{
+	covered:       {"Covered", "The checks test the same behavior, though not with the same steps."},
+	partlyCovered: {"In part", "The note says what the checks leave out."},
+	notCovered:    {"Not covered", "The spec is about Services, and the note says why no check tests it."},
+	unrelated:     {"Not about Services", "The note says what the spec tests."},
 }
 
-func (s *Spec) class() class {
+func (s *Spec) coverage() coverage {
 	switch {
 	case s.Unrelated != "":
 		return unrelated
 	case len(s.Requirements) == 0:
 		return notCovered
 	case s.Gap != "":
-		return partly
+		return partlyCovered
 	}
 	return covered
 }
 
-const introduction = `<!-- Generated from fixtures/e2e.yaml by "make generate". Do not edit. -->
+const introductionFormat = `<!-- Generated from fixtures/e2e.yaml by "make generate". Do not edit. -->
 
 # Parity with Kubernetes' e2e tests
 
@@ -54,15 +54,15 @@ an [external client](../reference/external-client.md) or a disposable cluster: `
 // Markdown returns docs/contributing/e2e-parity.md.
 func (m *Mapping) Markdown() string {
 	var overview, tables strings.Builder
-	var specs, conformance [len(classes)]int
+	var specs, conformance [len(coverageLabels)]int
 	for _, f := range m.Files {
 		fmt.Fprintf(&tables, "\n## %s\n\n| Line | Spec | Class | Requirements | Note |\n|--:|---|---|---|---|\n", f.Name)
 		for i := range f.Specs {
 			s := &f.Specs[i]
-			specs[s.class()]++
+			specs[s.coverage()]++
 			about := s.About
 			if s.Conformance {
-				conformance[s.class()]++
+				conformance[s.coverage()]++
 				about += " `[Conformance]`"
 			}
 			links := make([]string, len(s.Requirements))
@@ -70,11 +70,11 @@ func (m *Mapping) Markdown() string {
 				links[k] = fmt.Sprintf("[`%s`](../reference/specification.md#%[1]s)", id)
 			}
 			url := fmt.Sprintf("https://github.com/kubernetes/kubernetes/blob/%s/test/e2e/network/%s#L%d", m.Release, f.Name, s.Line)
-			fmt.Fprintf(&tables, "| [%d](%s) | %s | %s | %s | %s |\n", s.Line, url, about, classes[s.class()].title, strings.Join(links, ", "), s.Gap+s.Unrelated)
+			fmt.Fprintf(&tables, "| [%d](%s) | %s | %s | %s | %s |\n", s.Line, url, about, coverageLabels[s.coverage()].title, strings.Join(links, ", "), s.Gap+s.Unrelated)
 		}
 	}
-	for i, c := range classes {
+	for i, c := range coverageLabels {
 		fmt.Fprintf(&overview, "| %s | %s | %d | %d |\n", c.title, c.meaning, specs[i], conformance[i])
 	}
-	return fmt.Sprintf(introduction, m.Release, m.OtherFiles) + overview.String() + tables.String()
+	return fmt.Sprintf(introductionFormat, m.Release, m.OtherFiles) + overview.String() + tables.String()
 }

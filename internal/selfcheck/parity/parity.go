@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-const source = "fixtures/e2e.yaml"
+const mappingFile = "fixtures/e2e.yaml"
 
-// Mapping covers test/e2e/network of one Kubernetes release.
+// Mapping maps the tests in test/e2e/network of one Kubernetes release to this suite's requirements.
 type Mapping struct {
 	Release string `json:"release"`
 	// OtherFiles names the files whose specs are not listed, because none is about Services.
@@ -26,24 +26,24 @@ type File struct {
 	Specs []Spec `json:"specs"`
 }
 
-// Spec is one upstream test.
+// Spec is one upstream e2e test (a Ginkgo spec).
 type Spec struct {
 	Line int `json:"line"`
-	// About describes it in our own words.
+	// About is a short description of the test, not its upstream title.
 	About       string `json:"about"`
 	Conformance bool   `json:"conformance"`
-	// Requirements are those whose checks test the same behavior.
+	// Requirements lists the requirements whose checks test the same behavior.
 	Requirements []spec.ID `json:"requirements"`
-	// Gap describes what those checks leave out or, if there are none, why.
+	// Gap describes what the checks of Requirements leave out. If Requirements is empty, it explains why no check covers the test.
 	Gap string `json:"gap"`
-	// Unrelated describes what the spec tests instead of Service behavior. It excludes Requirements and Gap.
+	// Unrelated describes what the test covers if it is not about Services. It cannot be combined with Requirements or Gap.
 	Unrelated string `json:"unrelated"`
 }
 
 // Load reads the embedded mapping.
 func Load() (*Mapping, error) {
 	var m Mapping
-	if err := yamlfile.Unmarshal(source, fixtures.E2E, &m); err != nil {
+	if err := yamlfile.Unmarshal(mappingFile, fixtures.E2E, &m); err != nil {
 		return nil, err
 	}
 	return &m, nil
@@ -57,7 +57,7 @@ func (m *Mapping) Validate(hasCheck func(spec.ID) bool) error {
 		for i := range f.Specs {
 			s := &f.Specs[i]
 			if err := s.validate(previous, hasCheck); err != nil {
-				problems = append(problems, fmt.Errorf("%s: %s:%d: %w", source, f.Name, s.Line, err))
+				problems = append(problems, fmt.Errorf("%s: %s:%d: %w", mappingFile, f.Name, s.Line, err))
 			}
 			previous = s.Line
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sample has one valid spec of each class.
-func sample() *Mapping {
+// sampleMapping has one valid spec of each class.
+func sampleMapping() *Mapping {
 	hairpin := []spec.ID{spec.ProxyHairpin}
 	return &Mapping{Release: "v1.2.3", Files: []File{{Name: "a.go", Specs: []Spec{
 		{Line: 1, About: "One", Conformance: true, Requirements: hairpin},
@@ -19,7 +19,7 @@ func sample() *Mapping {
 }
 
 func TestThePageCountsEachClassAndGivesReasons(t *testing.T) {
-	page := sample().Markdown()
+	page := sampleMapping().Markdown()
 	for _, want := range []string{
 		"model-labelled",
 		"same steps. | 1 | 1 |\n", "leave out. | 1 | 0 |\n", "tests it. | 1 | 0 |\n", "the spec tests. | 1 | 0 |\n",
@@ -35,7 +35,7 @@ func TestThePageCountsEachClassAndGivesReasons(t *testing.T) {
 
 func TestValidateRejectsDanglingAndUnexplainedEntries(t *testing.T) {
 	hasCheck := func(id spec.ID) bool { return id == spec.ProxyHairpin }
-	if err := sample().Validate(hasCheck); err != nil {
+	if err := sampleMapping().Validate(hasCheck); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -49,7 +49,7 @@ func TestValidateRejectsDanglingAndUnexplainedEntries(t *testing.T) {
 		{"set requirements, gap or both", func(s []Spec) { s[2].Gap = "" }},
 		{"or else only unrelated", func(s []Spec) { s[0].Unrelated = "It tests Nodes." }},
 	} {
-		m := sample()
+		m := sampleMapping()
 		c.spoil(m.Files[0].Specs)
 		if err := m.Validate(hasCheck); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want an error with %q", err, c.want)
