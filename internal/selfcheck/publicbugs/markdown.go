@@ -7,32 +7,32 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// class describes a spec.BugClass, and the last column of its table.
-type class struct {
+// classSection describes the page section of one spec.BugClass. column and cell give the heading and content of its table's last column.
+type classSection struct {
 	name           spec.BugClass
 	title, meaning string
 	column         string
 	cell           func(*spec.RealBug) string
 }
 
-var classes = []class{
+var classSections = []classSection{
 	{spec.BugReproduced, "Reproduced on the affected release", "A check failed on a real component that has the bug.",
 		"Evidence", func(b *spec.RealBug) string { return fmt.Sprintf("[`%s`](../../%[1]s)", b.Evidence) }},
 	{spec.BugSameTrigger, "Same trigger on a fault", "A check makes the bug's trigger, and catches a fault that behaves like the bug.",
 		"Fault", func(b *spec.RealBug) string { return "`" + b.Fault + "`" }},
 	{spec.BugRelated, "Related only", "Checks test the behavior, but the fault is coarser or different, or the trigger is unconfirmed. The real bug may pass.",
-		"Reason", note},
-	{spec.BugNotCovered, "Not covered", "The trigger is known, and no check or fault has it.", "Reason", note},
+		"Reason", noteCell},
+	{spec.BugNotCovered, "Not covered", "The trigger is known, and no check or fault has it.", "Reason", noteCell},
 	{spec.BugDuplicate, "Duplicate", "Another entry reports the same bug.",
-		"Duplicate of", func(b *spec.RealBug) string { return link(&spec.RealBug{Issue: b.DuplicateOf}) }},
-	{spec.BugNotAServiceBug, "Not a Service bug", "The report describes no defect in a Service implementation.", "Reason", note},
+		"Duplicate of", func(b *spec.RealBug) string { return issueLink(&spec.RealBug{Issue: b.DuplicateOf}) }},
+	{spec.BugNotAServiceBug, "Not a Service bug", "The report describes no defect in a Service implementation.", "Reason", noteCell},
 }
 
-func note(b *spec.RealBug) string { return b.Note }
+func noteCell(b *spec.RealBug) string { return b.Note }
 
-func link(b *spec.RealBug) string { return fmt.Sprintf("[%s](%s)", b.Issue, b.URL()) }
+func issueLink(b *spec.RealBug) string { return fmt.Sprintf("[%s](%s)", b.Issue, b.URL()) }
 
-const introduction = `<!-- Generated from fixtures/realbugs.yaml by "make generate". Do not edit. -->
+const introductionFormat = `<!-- Generated from fixtures/realbugs.yaml by "make generate". Do not edit. -->
 
 # Public bugs
 
@@ -48,11 +48,11 @@ A summary is not enough for the second class, so some bugs that are listed as re
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/contributing/public-bugs.md. It depends only on the list, so it needs no self-test.
+// Markdown returns the content of docs/contributing/public-bugs.md. It depends only on bugs, so no self-test has to run first.
 func Markdown(bugs []spec.RealBug) string {
 	var overview, tables strings.Builder
 	caught, distinct := 0, 0
-	for _, c := range classes {
+	for _, c := range classSections {
 		fmt.Fprintf(&tables, "\n## %s\n\n| Report | Bug | Basis | %s |\n|---|---|---|---|\n", c.title, c.column)
 		reports, fromSummary := 0, 0
 		for i := range bugs {
@@ -64,7 +64,7 @@ func Markdown(bugs []spec.RealBug) string {
 			if b.Basis == spec.BasisSummary {
 				fromSummary++
 			}
-			fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", link(b), b.About, b.Basis, c.cell(b))
+			fmt.Fprintf(&tables, "| %s | %s | %s | %s |\n", issueLink(b), b.About, b.Basis, c.cell(b))
 		}
 		fmt.Fprintf(&overview, "| %s (`%s`) | %s | %d | %d |\n", c.title, c.name, c.meaning, reports, fromSummary)
 		if c.name.Caught() {
@@ -74,5 +74,5 @@ func Markdown(bugs []spec.RealBug) string {
 			distinct += reports
 		}
 	}
-	return fmt.Sprintf(introduction, caught, distinct, len(bugs)) + overview.String() + tables.String()
+	return fmt.Sprintf(introductionFormat, caught, distinct, len(bugs)) + overview.String() + tables.String()
 }

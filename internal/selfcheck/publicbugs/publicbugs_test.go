@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sample has one valid entry of each class.
-func sample() []spec.RealBug {
+// sampleBugs has one valid entry of each class.
+func sampleBugs() []spec.RealBug {
 	bugs := []spec.RealBug{
 		{Issue: "a/b#0", Class: spec.BugReproduced, Basis: spec.BasisSummary, Fault: "f", Evidence: "reports/r.md"},
 		{Issue: "a/b#1", Class: spec.BugSameTrigger, Basis: spec.BasisReport, Fault: "f"},
@@ -27,7 +27,7 @@ func sample() []spec.RealBug {
 }
 
 func TestOnlyTwoClassesAreCaughtAndDuplicatesCountOnce(t *testing.T) {
-	page := Markdown(sample())
+	page := Markdown(sampleBugs())
 	for _, want := range []string{
 		"**2 of 4** distinct Service bugs from 6 public reports",
 		"model-labelled",
@@ -43,7 +43,7 @@ func TestOnlyTwoClassesAreCaughtAndDuplicatesCountOnce(t *testing.T) {
 }
 
 func TestValidateRejectsUnsupportedClaims(t *testing.T) {
-	if err := Validate(sample()); err != nil {
+	if err := Validate(sampleBugs()); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -65,7 +65,7 @@ func TestValidateRejectsUnsupportedClaims(t *testing.T) {
 		{"unknown requirement", func(b []spec.RealBug) { b[3].Requirements = []spec.ID{"nothing"} }},
 		{"has no check", func(b []spec.RealBug) { b[1].Requirements = []spec.ID{"api-strategic-merge-other-protocol"} }},
 	} {
-		bugs := sample()
+		bugs := sampleBugs()
 		c.spoil(bugs)
 		if err := Validate(bugs); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want an error with %q", err, c.want)

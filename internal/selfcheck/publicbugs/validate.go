@@ -37,7 +37,7 @@ func validate(b *spec.RealBug, classOf map[string]spec.BugClass) error {
 		return errors.New("issue must have the form OWNER/REPOSITORY#NUMBER")
 	case b.About == "" || len(b.Requirements) == 0:
 		return errors.New("about and requirements must be set")
-	case !slices.ContainsFunc(classes, func(c class) bool { return c.name == b.Class }):
+	case !slices.ContainsFunc(classSections, func(c classSection) bool { return c.name == b.Class }):
 		return fmt.Errorf("unknown class %q: use one from docs/contributing/public-bugs.md", b.Class)
 	case b.Basis != spec.BasisReport && b.Basis != spec.BasisSummary:
 		return fmt.Errorf("basis must be %s or %s", spec.BasisReport, spec.BasisSummary)
