@@ -14,36 +14,34 @@ import (
 
 // Ablation is the result of running the suites on a reference that lacks one feature.
 type Ablation struct {
-	// Without is the value of --without.
+	// Without is the feature to remove, in the syntax of the --without flag.
 	Without string `json:"without"`
-	// Unclaimed are the checks that failed or were unknown although the feature was not claimed. There must be none.
+	// Unclaimed lists the checks that failed or were inconclusive in the run that does not claim the feature. It must be empty.
 	Unclaimed []string `json:"unclaimed,omitempty"`
 	// NotApplicable and NotJudged count the checks that did not apply, or were not tested, in that run.
 	NotApplicable int `json:"notApplicable"`
 	NotJudged     int `json:"notJudged"`
-	// The next fields describe a run that claims the missing feature, which is not possible for features of the
-	// environment. Own counts the feature's checks that failed, were unknown or were blocked, and must be positive.
-	// Checks of other features that failed or were unknown without being blocked are in UsedBy if they used the feature,
-	// and otherwise in Others, which must be empty.
+	// The next fields describe a second run, which claims the missing feature. Features of the environment cannot be claimed, and get none. Own
+	// counts the feature's checks that failed, were inconclusive or were blocked, and must be positive. UsedBy and Others list the unblocked checks
+	// of other features that failed or were inconclusive. Those in UsedBy use the feature. Others must be empty.
 	Own     int      `json:"own"`
 	Others  []string `json:"others,omitempty"`
 	UsedBy  []string `json:"usedBy,omitempty"`
 	Problem string   `json:"problem,omitempty"`
 }
 
-// tryWithout tests the reference without one feature: once without claiming it and, if possible, once claiming it anyway.
-func (s *session) tryWithout(ctx context.Context, without string) {
+// testWithoutFeature tests the reference without one feature: once without claiming it and, if possible, once claiming it anyway.
+func (s *session) testWithoutFeature(ctx context.Context, without string) {
 	a, feature := Ablation{Without: without}, strings.TrimPrefix(without, "proxy:")
-	a.unclaimed(s.run(job{Without: []string{without}, Features: spec.Default().FeaturesWithout(feature)}).report())
+	a.recordUnclaimedRun(s.run(job{Without: []string{without}, Features: spec.Default().FeaturesWithout(feature)}).report())
 	if absent.Claimable(feature) {
-		a.claimed(s.run(job{Without: []string{without}}).report(), feature)
+		a.recordClaimedRun(s.run(job{Without: []string{without}}).report(), feature)
 	}
 	a.findProblem(absent.Claimable(feature))
-	s.note(ctx, a.line(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
+	s.recordResult(ctx, a.line(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
 }
 
-// unclaimed records the results of the run that does not claim the feature.
-func (a *Ablation) unclaimed(r *report.Report) {
+func (a *Ablation) recordUnclaimedRun(r *report.Report) {
 	for _, c := range r.Checks {
 		switch c.Verdict {
 		case check.Conformant:
@@ -57,8 +55,7 @@ func (a *Ablation) unclaimed(r *report.Report) {
 	}
 }
 
-// claimed records the results of the run that claims the missing feature.
-func (a *Ablation) claimed(r *report.Report, feature string) {
+func (a *Ablation) recordClaimedRun(r *report.Report, feature string) {
 	for _, c := range r.Checks {
 		own := slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Feature == feature })
 		switch bad := c.Verdict == check.NonConformant || c.Verdict == check.Unknown; {
@@ -72,7 +69,7 @@ func (a *Ablation) claimed(r *report.Report, feature string) {
 	}
 }
 
-// findProblem sets Problem if the checks do not isolate the feature.
+// findProblem sets Problem if the missing feature went unnoticed although it was claimed, or if it affected unrelated checks.
 func (a *Ablation) findProblem(claimed bool) {
 	switch {
 	case len(a.Unclaimed) > 0:
@@ -84,7 +81,6 @@ func (a *Ablation) findProblem(claimed bool) {
 	}
 }
 
-// line formats the result for the output.
 func (a *Ablation) line() string {
 	if a.Problem != "" {
 		return fmt.Sprintf("NOT ISOLATED  %-42s %s", a.Without, a.Problem)

@@ -16,64 +16,64 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// suspects are the faults that could make a check fail, the most likely first.
-type suspects struct {
+// candidateFaults has a check and the faults that could make it fail, the most likely first.
+type candidateFaults struct {
 	check  *check.Declaration
 	faults []*fault.Fault
 }
 
-// findFailures looks, for each check, for a fault that makes it fail one of its own requirements. It tries only the
+// verifyChecksCanFail searches, for each check in s.CanFail, for a fault that makes it fail one of the requirements that it tests. It tries only the
 // faults that can affect the check, and stops at the first that works.
-func (s *session) findFailures(ctx context.Context) {
+func (s *session) verifyChecksCanFail(ctx context.Context) {
 	if len(s.CanFail) == 0 {
 		return
 	}
 	items := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
-	slow := s.runInParts(job{Lacks: s.Lacks, Record: true, Slow: true}, filter(items, func(i durations.Item) bool { return i.Slow }))
+	slow := s.runInParallel(job{Lacks: s.Lacks, Record: true, Slow: true}, filter(items, func(i durations.Item) bool { return i.Slow }))
 	reach := map[*fault.Fault]reachedChecks{}
 	for _, f := range fault.All() {
-		reach[f] = reachOf(f, s.recorded(), slow)
+		reach[f] = reachedChecksOf(f, s.reachRun(), slow)
 	}
-	var open []suspects
+	var open []candidateFaults
 	for _, d := range check.All() {
 		own := filter(items, func(i durations.Item) bool { return i.Name == d.Name })
 		if len(own) > 0 {
 			faults := filter(fault.All(), func(f *fault.Fault) bool { return slices.ContainsFunc(own, reach[f].has) })
-			slices.SortStableFunc(faults, func(a, b *fault.Fault) int { return cmp.Compare(reach[a].breadth(), reach[b].breadth()) })
-			open = append(open, suspects{&d, likeliestFirst(faults, &d, s.Hints[d.Name])})
+			slices.SortStableFunc(faults, func(a, b *fault.Fault) int { return cmp.Compare(reach[a].count(), reach[b].count()) })
+			open = append(open, candidateFaults{&d, likeliestFirst(faults, &d, s.Hints[d.Name])})
 		}
 	}
 	failedBy := func(f *fault.Fault, names []string) (failed []string) {
 		some := filter(items, func(i durations.Item) bool { return slices.Contains(names, i.Name) && reach[f].has(i) })
 		j := s.jobOf(f)
-		j.Only, j.Slow = keys(some), f.Slow || slices.ContainsFunc(some, func(i durations.Item) bool { return i.Slow })
+		j.Only, j.Slow = itemKeys(some), f.Slow || slices.ContainsFunc(some, func(i durations.Item) bool { return i.Slow })
 		for _, r := range s.run(j).Results {
-			own := some[slices.Index(j.Only, keyOf(&r))].Requirements
+			own := some[slices.Index(j.Only, resultKey(&r))].Requirements
 			if r.Violates(own...) {
 				failed = append(failed, r.Check)
 			}
 		}
 		return failed
 	}
-	inRounds(ctx, open, failedBy, func(c suspects, f *fault.Fault) {
+	tryFaultsInRounds(ctx, open, failedBy, func(c candidateFaults, f *fault.Fault) {
 		id := spec.DefaultCheckNames().ID(c.check.Name)
 		if f != nil {
-			s.note(ctx, fmt.Sprintf("can fail    %-44s with %s", id, f.Name), func(card *Card) { card.FailsWith[c.check.Name] = f.Name })
+			s.recordResult(ctx, fmt.Sprintf("can fail    %-44s with %s", id, f.Name), func(card *Card) { card.FailsWith[c.check.Name] = f.Name })
 			return
 		}
 		why := fmt.Sprintf("with any of the %d faults that reach it", len(c.faults))
-		for _, r := range slices.Concat(slow.Results, s.recorded().Results) {
+		for _, r := range slices.Concat(slow.Results, s.reachRun().Results) {
 			if r.Check == c.check.Name {
 				why += fmt.Sprintf("; without one: %s", strings.TrimSpace(string(r.Verdict)+" "+r.Reason))
 				break
 			}
 		}
-		s.note(ctx, fmt.Sprintf("NEVER FAILS %-44s %s", id, why), func(card *Card) { card.NeverFailed = append(card.NeverFailed, c.check.Name) })
+		s.recordResult(ctx, fmt.Sprintf("NEVER FAILS %-44s %s", id, why), func(card *Card) { card.NeverFailed = append(card.NeverFailed, c.check.Name) })
 	})
 }
 
-// storedCatches has the faults that each check catches in some setup, by the ID of the check.
-var storedCatches = sync.OnceValue(func() map[string][]string {
+// faultsCaughtByCheck returns the names of the faults that catches.tsv lists for each check, by check ID.
+var faultsCaughtByCheck = sync.OnceValue(func() map[string][]string {
 	byCheck := map[string][]string{}
 	for key, e := range catches.Stored() {
 		id, _, _ := strings.Cut(e.Check, " ")
@@ -82,20 +82,20 @@ var storedCatches = sync.OnceValue(func() map[string][]string {
 	return byCheck
 })
 
-// likeliestFirst starts with the faults that have failed a check before, and goes on to those that break its requirements.
+// likeliestFirst sorts faults by how likely they are to fail d: hint, then those that d has caught, then those that break its requirements.
 func likeliestFirst(faults []*fault.Fault, d *check.Declaration, hint string) []*fault.Fault {
-	caught, rank := storedCatches()[spec.DefaultCheckNames().ID(d.Name)], map[*fault.Fault]int{}
+	caught, rank := faultsCaughtByCheck()[spec.DefaultCheckNames().ID(d.Name)], map[*fault.Fault]int{}
 	for _, f := range faults {
-		signs := []bool{f.Name == hint, slices.Contains(caught, f.Name), targets(f, d.Requirements[:1]), targets(f, d.Requirements), true}
+		signs := []bool{f.Name == hint, slices.Contains(caught, f.Name), breaksAny(f, d.Requirements[:1]), breaksAny(f, d.Requirements), true}
 		rank[f] = slices.Index(signs, true)
 	}
 	return slices.SortedStableFunc(slices.Values(faults), func(a, b *fault.Fault) int { return cmp.Compare(rank[a], rank[b]) })
 }
 
-// inRounds tries the suspects of all checks, twice as many in each round, so that one job serves all checks that suspect the same
-// fault. It calls settled once for each check, with nil if no fault made it fail. failedBy returns which of the named checks fail with
-// a fault.
-func inRounds(ctx context.Context, open []suspects, failedBy func(*fault.Fault, []string) []string, settled func(suspects, *fault.Fault)) {
+// tryFaultsInRounds tries each check's candidate faults in rounds of doubling size. Within a round, checks with the same candidate share one call of
+// failedBy, which returns those of the named checks that fail with the fault. settled is called once for each check, with the fault that made it
+// fail, or with nil if none did.
+func tryFaultsInRounds(ctx context.Context, open []candidateFaults, failedBy func(*fault.Fault, []string) []string, settled func(candidateFaults, *fault.Fault)) {
 	for from, to := 0, 1; len(open) > 0 && ctx.Err() == nil; from, to = to, 2*to {
 		checksOf := map[*fault.Fault][]string{}
 		for _, c := range open {
@@ -104,20 +104,20 @@ func inRounds(ctx context.Context, open []suspects, failedBy func(*fault.Fault, 
 			}
 		}
 		var mu sync.Mutex
-		each(slices.Collect(maps.Keys(checksOf)), func(f *fault.Fault) {
+		forEachConcurrently(slices.Collect(maps.Keys(checksOf)), func(f *fault.Fault) {
 			failed := failedBy(f, checksOf[f])
 			mu.Lock()
 			defer mu.Unlock()
 			for _, name := range failed {
-				if i := slices.IndexFunc(open, func(c suspects) bool { return c.check.Name == name }); i >= 0 {
+				if i := slices.IndexFunc(open, func(c candidateFaults) bool { return c.check.Name == name }); i >= 0 {
 					settled(open[i], f)
 					open = slices.Delete(open, i, i+1)
 				}
 			}
 		})
-		for _, c := range filter(open, func(c suspects) bool { return len(c.faults) <= to }) {
+		for _, c := range filter(open, func(c candidateFaults) bool { return len(c.faults) <= to }) {
 			settled(c, nil)
 		}
-		open = filter(open, func(c suspects) bool { return len(c.faults) > to })
+		open = filter(open, func(c candidateFaults) bool { return len(c.faults) > to })
 	}
 }

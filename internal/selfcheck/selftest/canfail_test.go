@@ -12,17 +12,17 @@ import (
 func TestEveryCheckGetsAFaultOrIsNamed(t *testing.T) {
 	faults := fault.All()[:11]
 	want := map[string]*fault.Fault{"first": faults[0], "middle": faults[4], "last": faults[10], "never": nil, "unreached": nil}
-	open, tries := []suspects{{check: &check.Declaration{Name: "unreached"}}}, map[string]*atomic.Int32{}
+	open, tries := []candidateFaults{{check: &check.Declaration{Name: "unreached"}}}, map[string]*atomic.Int32{}
 	for _, name := range []string{"first", "middle", "last", "never"} {
-		open, tries[name] = append(open, suspects{&check.Declaration{Name: name}, faults}), &atomic.Int32{}
+		open, tries[name] = append(open, candidateFaults{&check.Declaration{Name: name}, faults}), &atomic.Int32{}
 	}
 	got := map[string]*fault.Fault{}
-	inRounds(t.Context(), open, func(f *fault.Fault, names []string) []string {
+	tryFaultsInRounds(t.Context(), open, func(f *fault.Fault, names []string) []string {
 		return filter(names, func(name string) bool {
 			tries[name].Add(1)
 			return want[name] == f
 		})
-	}, func(c suspects, f *fault.Fault) {
+	}, func(c candidateFaults, f *fault.Fault) {
 		if _, again := got[c.check.Name]; again {
 			t.Errorf("%s was settled twice", c.check.Name)
 		}

@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-// Card has the results of a self-test, as selftest.json stores them.
+// Card is the scorecard of a self-test: all its results, as selftest.json stores them.
 type Card struct {
 	Faults []Score `json:"faults"`
 	// Program is the digest of the binary. Scores are reused only by the same binary.
 	Program string `json:"program,omitempty"`
-	// NeverFailed are the checks that no fault fails. FailsWith maps every other check to such a fault. Only --complete fills them.
+	// NeverFailed lists the checks that no fault made fail. FailsWith maps each other check to a fault that did. Both need --complete.
 	NeverFailed []string          `json:"neverFailed"`
 	FailsWith   map[string]string `json:"failsWith,omitempty"`
 	WrongReach  []string          `json:"wrongReach,omitempty"`
@@ -33,8 +33,8 @@ func (c *Card) finish(o *Options) {
 	slices.Sort(c.NeverFailed)
 }
 
-// keepSettled copies an earlier card's results for the named checks, and returns the checks that it has no result for.
-func (c *Card) keepSettled(earlier *Card, names []string) (open []string) {
+// reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from earlier, and returns the checks that have none.
+func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string) {
 	for _, name := range names {
 		switch {
 		case earlier.FailsWith[name] != "":
@@ -48,7 +48,7 @@ func (c *Card) keepSettled(earlier *Card, names []string) (open []string) {
 	return open
 }
 
-// minLaw4Percent is the share of faults for which law 4 must hold. It is below 100 because one bug can affect a second behavior.
+// minLaw4Percent is the percentage of faults that must fail only the behaviors they break (law 4). Some bugs do affect a second behavior.
 const minLaw4Percent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.
@@ -81,7 +81,7 @@ func (c *Card) Summary() (text string, passed bool) {
 		text += line + "\n"
 	}
 	if len(c.NewEscapes) > 0 {
-		text += "new escapes: " + firstFew(c.NewEscapes) + "; fix the checks, or run `make catches` to record them\n"
+		text += "new escapes: " + joinFirstFew(c.NewEscapes) + "; fix the checks, or run `make catches` to record them\n"
 	}
 	return text, passed
 }

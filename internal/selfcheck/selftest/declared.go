@@ -14,63 +14,63 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// DeclaredValue says what the checks still catch when a declaration has another value than the reference's own.
+// DeclaredValue records which faults the checks still catch when a declaration is set to a value other than the reference's default.
 type DeclaredValue struct {
 	Declaration spec.Declarable `json:"declaration"`
 	// Value is empty for a declaration that is left out.
 	Value string `json:"value"`
-	// Caught and Hidden divide the faults of the requirements whose checks read the declaration.
+	// Caught and Hidden are the faults that are and are not caught, among those that target a check that reads the declaration.
 	Caught  []string `json:"caught"`
 	Hidden  []string `json:"hidden"`
 	Problem string   `json:"problem,omitempty"`
 }
 
-// declaring is a candidate with some declarations replaced. An empty value removes one.
-type declaring struct {
+// overriddenDeclarations wraps a candidate, and replaces some of its declarations with values. An empty value removes the declaration.
+type overriddenDeclarations struct {
 	candidate.Candidate
 	values map[spec.Declarable]string
 }
 
-func (c declaring) Describe() candidate.Description {
+func (c overriddenDeclarations) Describe() candidate.Description {
 	what := c.Candidate.Describe()
-	maps.Copy(what.Declarations, c.values) // the reference returns a new map
+	maps.Copy(what.Declarations, c.values) // safe to modify, because the reference returns a new map each time
 	maps.DeleteFunc(what.Declarations, func(_ spec.Declarable, value string) bool { return value == "" })
 	return what
 }
 
-// tryDeclaration finds the faults that each value of a declaration hides, among those of the requirements whose checks read it.
+// tryDeclaration sets d to each of its other values, and records which faults the checks that read d then no longer catch.
 func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
-	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultless().Readers[d], i.Key()) })
+	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultlessRun().Readers[d], i.Key()) })
 	all := filter(fault.All(), func(f *fault.Fault) bool {
-		return slices.ContainsFunc(readers, func(i durations.Item) bool { return targets(f, i.Requirements[:1]) })
+		return slices.ContainsFunc(readers, func(i durations.Item) bool { return breaksAny(f, i.Requirements[:1]) })
 	})
 	faults := filter(all, func(f *fault.Fault) bool { return s.Sharded || len(s.Faults) == 0 || slices.Contains(s.Faults, f) })
-	others := filter(append(slices.Clone(spec.Declarables[d]), ""), func(value string) bool { return value != s.faultless().Run.Candidate.Declarations[d] })
-	each(others, func(value string) {
+	others := filter(append(slices.Clone(spec.Declarables[d]), ""), func(value string) bool { return value != s.faultlessRun().Run.Candidate.Declarations[d] })
+	forEachConcurrently(others, func(value string) {
 		v := DeclaredValue{Declaration: d, Value: value, Caught: []string{}, Hidden: []string{}}
-		own := job{Declared: map[spec.Declarable]string{d: value}, Only: keys(readers)}
+		own := job{Declared: map[spec.Declarable]string{d: value}, Only: itemKeys(readers)}
 		base := own
 		if value != "" {
 			base.Behaviors = own.Declared
 		}
-		if bad := notPassed(s.run(base).report(), false); len(bad) > 0 {
-			v.Problem = "the reference fails without a fault: " + firstFew(bad)
+		if bad := describeNotPassed(s.run(base).report(), false); len(bad) > 0 {
+			v.Problem = "the reference fails without a fault: " + joinFirstFew(bad)
 		}
-		if len(notPassed(s.run(own).report(), false)) == 0 { // prefer the reference's own behavior, which more faults can break
+		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if it passes, keep the reference's default behavior, which more faults can break
 			base = own
 		}
-		each(faults, func(f *fault.Fault) {
+		forEachConcurrently(faults, func(f *fault.Fault) {
 			j, list := base, &v.Caught
-			j.Faults, j.Slow, j.Until = []string{f.Name}, f.Slow, &goal{Violates: f.Breaks}
-			if id, _ := s.search(j, f, s.checks, s.catcher(f), false); id == "" {
+			j.Faults, j.Slow, j.Until = []string{f.Name}, f.Slow, &stopCondition{Violates: f.Breaks}
+			if id, _ := s.findCatchingCheck(j, f, s.checks, s.catchingCheck(f), false); id == "" {
 				list = &v.Hidden
 			}
-			s.note(ctx, "", func(*Card) { *list = slices.Sorted(slices.Values(append(*list, f.Name))) })
+			s.recordResult(ctx, "", func(*Card) { *list = slices.Sorted(slices.Values(append(*list, f.Name))) })
 		})
 		if len(v.Hidden) > 0 && len(v.Hidden) == len(all) {
 			v.Problem = cmp.Or(v.Problem, "it hides every fault")
 		}
-		s.note(ctx, v.line(), func(c *Card) { c.Declared = append(c.Declared, v) })
+		s.recordResult(ctx, v.line(), func(c *Card) { c.Declared = append(c.Declared, v) })
 	})
 }
 

@@ -14,42 +14,42 @@ import (
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-// FindEscapes applies law 1 only to o.Setups, to find the faults that escape: those that break a claimed MUST and still pass.
+// FindEscapes tests only o.Setups, to find the faults that escape there: they break a claimed MUST, but the run does not fail.
 func FindEscapes(ctx context.Context, o Options) (*Card, error) {
-	ctx, s, stop := start(ctx, o)
-	each(o.Setups, func(setup Setup) { s.trySetup(ctx, &setup) })
+	ctx, s, stop := startSession(ctx, o)
+	forEachConcurrently(o.Setups, func(setup Setup) { s.testSetup(ctx, &setup) })
 	return &s.card, stop()
 }
 
-// trySetup runs the faults that break a MUST that the setup claims. A known escape is retried only on request, and only
-// with the checks of its requirements unless Complete is set.
-func (s *session) trySetup(ctx context.Context, setup *Setup) {
-	checks := byCost(setup.selection())
+// testSetup runs each fault that the setup should catch. A fault that is known to escape is retried only with Search or Recheck, and then only with
+// the checks of its requirements unless Complete is set.
+func (s *session) testSetup(ctx context.Context, setup *Setup) {
+	checks := checksByCost(setup.selection())
 	if setup.Quick {
 		checks = onlyQuick(checks)
 	}
-	faultless := s.runInParts(job{Setup: setup}, checks)
-	if r := faultless.report(); !setup.passedBy(r) {
-		s.fail(fmt.Errorf("%w in the setup %s: %s; %s", ErrUnsound, setup.Name, r.Verdict, firstFew(notPassed(r, true))))
+	faultless := s.runInParallel(job{Setup: setup}, checks)
+	if r := faultless.report(); !setup.hasPassingVerdict(r) {
+		s.fail(fmt.Errorf("%w in the setup %s: %s; %s", ErrUnsound, setup.Name, r.Verdict, joinFirstFew(describeNotPassed(r, true))))
 	}
-	each(filter(s.Faults, setup.concerns), func(f *fault.Fault) {
+	forEachConcurrently(filter(s.Faults, setup.shouldCatch), func(f *fault.Fault) {
 		key := catches.Key{Fault: f.Name, Setup: setup.Name}
 		known := catches.Stored()[key]
-		e, likely, line := known, cmp.Or(known.Check, s.catcher(f)), ""
+		e, likely, line := known, cmp.Or(known.Check, s.catchingCheck(f)), ""
 		if s.Search {
-			likely = s.catcher(f)
+			likely = s.catchingCheck(f)
 		}
 		if known.Escape == "" || s.Search || s.Recheck {
-			id, found := s.search(job{Faults: []string{f.Name}, Setup: setup, Until: &goal{FailsRun: true}}, f, checks, likely, known.Escape == "" || s.Complete)
+			id, found := s.findCatchingCheck(job{Faults: []string{f.Name}, Setup: setup, Until: &stopCondition{FailsRun: true}}, f, checks, likely, known.Escape == "" || s.Complete)
 			e = catches.Entry{Check: id}
 			if id == "" {
-				e.Escape = whyEscaped(found.report(), s.catcher(f))
+				e.Escape = whyEscaped(found.report(), s.catchingCheck(f))
 			}
 		}
 		if e.Escape != "" && known.Escape == "" {
 			line = fmt.Sprintf("NEW ESCAPE  %-44s in %s: %s", f.Name, setup.Name, e.Escape)
 		}
-		s.note(ctx, line, func(c *Card) {
+		s.recordResult(ctx, line, func(c *Card) {
 			c.Table[key] = e
 			if line != "" {
 				c.NewEscapes = append(c.NewEscapes, f.Name+" ("+setup.Name+")")
@@ -58,8 +58,8 @@ func (s *session) trySetup(ctx context.Context, setup *Setup) {
 	})
 }
 
-// passedBy reports whether a report has the verdict that a correct cluster gets in the setup.
-func (s *Setup) passedBy(r *report.Report) bool {
+// hasPassingVerdict reports whether r has the verdict that a correct cluster gets in this setup.
+func (s *Setup) hasPassingVerdict(r *report.Report) bool {
 	switch {
 	case s.Quick:
 		return r.ExitCode() == report.ExitConformant && r.PassesEveryBehavior()
@@ -69,7 +69,7 @@ func (s *Setup) passedBy(r *report.Report) bool {
 	return r.Verdict == check.Conformant
 }
 
-// whyEscaped explains why the check that catches a fault on the reference misses it in a setup.
+// whyEscaped explains why the check catcher, which catches a fault on the plain reference, misses it in the setup whose report is here.
 func whyEscaped(here *report.Report, catcher string) string {
 	if slices.ContainsFunc(here.Checks, func(c report.CheckVerdict) bool { return c.Effect == check.Unknown }) {
 		return "the run is inconclusive, and exits 2"

@@ -30,52 +30,52 @@ type job struct {
 	Slow bool `json:"slow,omitempty"`
 	// Only lists the checks to run, in order. nil means all.
 	Only []string `json:"only"`
-	// Until, if set, ends the job at the first result that meets it.
-	Until *goal `json:"until,omitempty"`
+	// Until, if set, ends the job at the first check result that meets this condition.
+	Until *stopCondition `json:"until,omitempty"`
 	// Baseline, if set, replaces the built-in known deviations.
 	Baseline *report.Expectations `json:"baseline,omitempty"`
 	// Record enables recording which checks each fault could affect.
 	Record bool `json:"record,omitempty"`
 }
 
-// goal describes the result that catches a fault.
-type goal struct {
+// stopCondition describes the failed check result that counts as catching a fault.
+type stopCondition struct {
 	// If Violates is set, the result must fail one of those requirements. With FailsRun, it must make the run exit 1.
 	Violates []spec.ID
 	FailsRun bool
 }
 
-func (g *goal) metBy(r *check.Result, run *report.Run) bool {
+func (g *stopCondition) metBy(r *check.Result, run *report.Run) bool {
 	return r.Verdict == check.NonConformant && (g.Violates == nil || r.Violates(g.Violates...)) &&
 		(!g.FailsRun || report.NewLive(*run).Judge(*r).Effect == check.NonConformant)
 }
 
-// outcome is what a worker sends when a job has ended.
-type outcome struct {
+// jobOutcome is what a worker process sends back when a job has ended.
+type jobOutcome struct {
 	Run     report.Run
 	Results []check.Result
-	// Caught says that the last result meets the goal.
+	// Caught is true if the last result meets the job's Until condition.
 	Caught bool
 	// Readers has the checks that read each declaration.
 	Readers map[spec.Declarable][]string
-	// Reach has the checks that each fault could affect. fault.Outside stands for all checks.
+	// Reach maps each fault to the checks that it could affect. The entry fault.Outside means that it could affect any check.
 	Reach map[string][]string
 }
 
-func keyOf(r *check.Result) string { return check.DisplayName(r.Check, r.ServiceCIDR) }
+func resultKey(r *check.Result) string { return check.DisplayName(r.Check, r.ServiceCIDR) }
 
-// report builds a report from the job's results, and from others for the checks that the job did not run.
-func (o *outcome) report(others ...check.Result) *report.Report {
+// report builds a report from the job's results. For checks that the job did not run, it takes the results in others.
+func (o *jobOutcome) report(others ...check.Result) *report.Report {
 	ran := map[string]bool{}
 	for i := range o.Results {
-		ran[keyOf(&o.Results[i])] = true
+		ran[resultKey(&o.Results[i])] = true
 	}
-	others = slices.DeleteFunc(slices.Clone(others), func(r check.Result) bool { return ran[keyOf(&r)] })
+	others = slices.DeleteFunc(slices.Clone(others), func(r check.Result) bool { return ran[resultKey(&r)] })
 	return report.Build(o.Run, slices.Concat(o.Results, others))
 }
 
-// notPassed describes the checks that failed or were inconclusive. With onlyRed, it leaves out those that do not affect the exit code.
-func notPassed(r *report.Report, onlyRed bool) (lines []string) {
+// describeNotPassed has a line for each failed or inconclusive outcome. With onlyRed, it omits those that do not affect the exit code.
+func describeNotPassed(r *report.Report, onlyRed bool) (lines []string) {
 	for _, c := range r.Checks {
 		for _, o := range c.Outcomes {
 			if v := o.State.Verdict(); (v == verdict.Failed || v == verdict.Unknown) && (!onlyRed || c.Effect != "" && isMust(o.Requirement)) {
@@ -88,8 +88,8 @@ func notPassed(r *report.Report, onlyRed bool) (lines []string) {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-// firstFew joins the first five lines, and counts the rest.
-func firstFew(lines []string) string {
+// joinFirstFew joins the first five lines, and appends the number of omitted ones.
+func joinFirstFew(lines []string) string {
 	const shown = 5
 	if len(lines) > shown {
 		lines = append(lines[:shown:shown], fmt.Sprint(len(lines)-shown, " more"))

@@ -24,11 +24,11 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial is one test of law 2, 3 or 4.
+// Trial is the result of testing law 2, 3 or 4 (see the package comment) with one fault or a pair of faults.
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`
-	// Exempt says why the law does not apply.
+	// Exempt, if set, explains why the law does not apply to these faults.
 	Exempt  string `json:"exempt,omitempty"`
 	Problem string `json:"problem,omitempty"`
 }
@@ -38,7 +38,7 @@ func Lenient(faults []*fault.Fault) []*fault.Fault {
 	return filter(faults, func(f *fault.Fault) bool { return !breaksMust(f) })
 }
 
-// Strict returns the faults that break a MUST of the six behaviors, and do not need --slow.
+// Strict returns the faults that break a MUST requirement of some spec.Behavior, and that can be caught without --slow.
 func Strict(faults []*fault.Fault) []*fault.Fault {
 	return filter(faults, func(f *fault.Fault) bool { return !f.Slow && len(brokenBehaviors(f)) > 0 })
 }
@@ -66,19 +66,19 @@ func onlyQuick(checks []durations.Item) []durations.Item {
 	return filter(checks, func(i durations.Item) bool { return slices.Contains(quickChecks(), i.Name) })
 }
 
-func (s *session) conclude(ctx context.Context, t Trial) {
+func (s *session) recordTrial(ctx context.Context, t Trial) {
 	result := "holds"
 	if t.Problem != "" {
 		result = "BROKEN: " + t.Problem
 	} else if t.Exempt != "" {
 		result = "exempt: " + t.Exempt
 	}
-	s.note(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
+	s.recordResult(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
 }
 
-// blocksSetUp has the faults that break no MUST, but keep checks of MUSTs from setting up. Such a run is inconclusive, because
-// exit code 0 would turn that gap into a pass.
-var blocksSetUp = map[string]string{
+// faultsThatBlockSetup has the faults that break no MUST, but keep some checks of MUSTs from setting up, each with the reason. Their runs may be
+// inconclusive, because exit code 0 would report the untested MUSTs as passed.
+var faultsThatBlockSetup = map[string]string{
 	"external-ips-ipv4-only":      "dual-stack Services with external IPs are rejected",
 	"external-policy-not-cleared": "changes of the type are rejected",
 	"freed-address-taken-again":   "no other Service can get a released cluster IP",
@@ -89,40 +89,40 @@ var blocksSetUp = map[string]string{
 	"target-port-same-headless":   "the headless Services of the DNS checks are rejected",
 }
 
-// tryLenient tests law 2 with every check that the fault can change.
-func (s *session) tryLenient(ctx context.Context, f *fault.Fault) {
+// testNonMustFault tests law 2: a run with f, which breaks no MUST, must exit 0. It runs every check that f can affect.
+func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
 	j, t := s.jobOf(f), Trial{Law: 2, Faults: []string{f.Name}}
-	j.Only = keys(s.reached(f, s.checks))
-	if r := s.run(j).report(s.faultless().Results...); r.ExitCode() == report.ExitUnknown && blocksSetUp[f.Name] != "" {
-		t.Exempt = "exit 2, because " + blocksSetUp[f.Name]
+	j.Only = itemKeys(s.affectedChecks(f, s.checks))
+	if r := s.run(j).report(s.faultlessRun().Results...); r.ExitCode() == report.ExitUnknown && faultsThatBlockSetup[f.Name] != "" {
+		t.Exempt = "exit 2, because " + faultsThatBlockSetup[f.Name]
 	} else if r.ExitCode() != report.ExitConformant {
-		t.Problem = fmt.Sprintf("exit %d: %s", r.ExitCode(), firstFew(notPassed(r, true)))
+		t.Problem = fmt.Sprintf("exit %d: %s", r.ExitCode(), joinFirstFew(describeNotPassed(r, true)))
 	}
-	s.conclude(ctx, t)
+	s.recordTrial(ctx, t)
 }
 
-// partnersPerFault is the number of second faults that law 3 pairs with each first fault.
-const partnersPerFault = 2
+// secondFaultsPerFault is how many other faults each fault is paired with, to test that its baseline does not hide them (law 3).
+const secondFaultsPerFault = 2
 
-// tryStrict tests law 4 with the checks of --quick, and law 3 with the baseline of that run.
-func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
+// testMustFault runs --quick with f. Only the behaviors that f breaks may fail (law 4), and the baseline must hide no second fault (law 3).
+func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	j, checks := s.jobOf(f), onlyQuick(s.checks)
-	j.Only = keys(s.reached(f, checks))
-	alone := s.run(j).report(filter(s.faultless().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
-	s.conclude(ctx, Trial{Law: 4, Faults: j.Faults, Problem: wrongRows(f, alone)})
+	j.Only = itemKeys(s.affectedChecks(f, checks))
+	alone := s.run(j).report(filter(s.faultlessRun().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
+	s.recordTrial(ctx, Trial{Law: 4, Faults: j.Faults, Problem: wrongBehaviorVerdicts(f, alone)})
 	baseline, err := baselineOf(alone)
 	if err != nil {
-		s.conclude(ctx, Trial{Law: 3, Faults: j.Faults, Problem: "no baseline: " + err.Error()})
+		s.recordTrial(ctx, Trial{Law: 3, Faults: j.Faults, Problem: "no baseline: " + err.Error()})
 		return
 	}
 	inTraffic := func(g *fault.Fault) bool { return spec.Default().Get(g.Breaks[0]).Area == spec.Proxy }
 	others := filter(Shuffled(Strict(fault.All()), s.Seed<<32+uint64(crc32.ChecksumIEEE([]byte(f.Name)))), func(g *fault.Fault) bool {
 		return g != f && inTraffic(g) == inTraffic(f)
 	})
-	each(others[:partnersPerFault], func(second *fault.Fault) {
+	forEachConcurrently(others[:secondFaultsPerFault], func(second *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
-		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &goal{FailsRun: true}}
-		if id, both := s.search(pair, second, checks, s.catcher(second), true); id == "" {
+		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &stopCondition{FailsRun: true}}
+		if id, both := s.findCatchingCheck(pair, second, checks, s.catchingCheck(second), true); id == "" {
 			// The control run needs the baseline too, because a check continues past an expected failure.
 			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
 			t.Problem = hiddenFailures(s.run(control).Results, both.Results)
@@ -130,13 +130,13 @@ func (s *session) tryStrict(ctx context.Context, f *fault.Fault) {
 				t.Exempt = "the second adds no failed case to those of the first"
 			}
 		}
-		s.conclude(ctx, t)
+		s.recordTrial(ctx, t)
 	})
 }
 
-// wrongRows compares the behaviors that a report fails with those that the fault breaks. A behavior that the fault only needs
-// may fail too: the report lists another subject's failure under it only if that failure goes away without the behavior.
-func wrongRows(f *fault.Fault, r *report.Report) string {
+// wrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. It ignores failures that r lists under a
+// behavior although their requirement belongs to another, because r does so only if the failure needs that behavior to occur.
+func wrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
 		own := filter(b.Failed, func(id spec.ID) bool { return spec.BehaviorOf(id) == b.Name })
@@ -144,7 +144,7 @@ func wrongRows(f *fault.Fault, r *report.Report) string {
 			wrong = append(wrong, b.Name+" "+b.String())
 		}
 	}
-	return firstFew(wrong)
+	return joinFirstFew(wrong)
 }
 
 // baselineOf returns the expectations that `report baseline` would write for a report, as --expectations would read them.
@@ -161,13 +161,13 @@ func failedChecks(results []check.Result) []string {
 	names := []string{}
 	for i := range results {
 		if results[i].Verdict == check.NonConformant {
-			names = append(names, keyOf(&results[i]))
+			names = append(names, resultKey(&results[i]))
 		}
 	}
 	return names
 }
 
-// hiddenFailures names the failed cases of MUSTs that a second fault adds, even in a check that fails with the first alone.
+// hiddenFailures describes the failed MUST cases that occur with both faults but not with the first alone, even within the same check.
 func hiddenFailures(first, both []check.Result) string {
 	known := map[failedCase]int{}
 	for i := range first {
@@ -183,17 +183,17 @@ func hiddenFailures(first, both []check.Result) string {
 		}
 	}
 	slices.Sort(hidden)
-	return firstFew(slices.Compact(hidden))
+	return joinFirstFew(slices.Compact(hidden))
 }
 
-// failedCase is a kind of case in which a check fails a requirement.
+// failedCase identifies a kind of failure: the check, the requirement that it fails, and what it observed.
 type failedCase struct {
 	check       string
 	requirement spec.ID
 	facts       bug.Facts
 }
 
-// failedCases counts the cases in which a check fails a MUST. A kind counts once if the numbers differ between runs.
+// failedCases counts the cases in which r fails a MUST, by kind. If their number varies between runs, each kind counts only once.
 func failedCases(r *check.Result) map[failedCase]int {
 	cases := map[failedCase]int{}
 	for _, o := range r.Outcomes {
@@ -201,7 +201,7 @@ func failedCases(r *check.Result) map[failedCase]int {
 			continue
 		}
 		for _, facts := range o.Facts(false) {
-			if c := (failedCase{keyOf(r), o.Requirement, facts}); !o.Varies || cases[c] == 0 {
+			if c := (failedCase{resultKey(r), o.Requirement, facts}); !o.Varies || cases[c] == 0 {
 				cases[c]++
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-// Score says whether a fault is caught on the reference (law 1).
+// Score records whether a check catches a fault on the reference (law 1).
 type Score struct {
 	*fault.Fault
 	// CaughtBy has the first check that failed a requirement that the fault breaks. Red has all requirements that this check failed.
@@ -23,16 +23,16 @@ type Score struct {
 
 func breaksMust(f *fault.Fault) bool { return slices.ContainsFunc(f.Breaks, isMust) }
 
-func (s *session) score(ctx context.Context, f *fault.Fault) {
+func (s *session) scoreFault(ctx context.Context, f *fault.Fault) {
 	if i := slices.IndexFunc(s.Earlier.Faults, func(e Score) bool { return e.Fault != nil && e.Name == f.Name && e.Problem == "" }); i >= 0 {
-		s.note(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier.Faults[i]) })
+		s.recordResult(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier.Faults[i]) })
 		return
 	}
 	j, score := s.jobOf(f), Score{Fault: f, CaughtBy: []string{}}
-	j.Until = &goal{Violates: f.Breaks, FailsRun: breaksMust(f)}
-	id, found := s.search(j, f, s.checks, s.catcher(f), true)
+	j.Until = &stopCondition{Violates: f.Breaks, FailsRun: breaksMust(f)}
+	id, found := s.findCatchingCheck(j, f, s.checks, s.catchingCheck(f), true)
 	if id == "" {
-		score.Problem = "no check fails one of its requirements at its level; failed: " + cmp.Or(firstFew(notPassed(found.report(), false)), "nothing")
+		score.Problem = "no check fails one of its requirements at its level; failed: " + cmp.Or(joinFirstFew(describeNotPassed(found.report(), false)), "nothing")
 	} else {
 		last := &found.Results[len(found.Results)-1]
 		score.CaughtBy, score.Red = []string{last.Check}, filter(last.Requirements, func(id spec.ID) bool { return last.Violates(id) })
@@ -42,20 +42,20 @@ func (s *session) score(ctx context.Context, f *fault.Fault) {
 	if score.Problem != "" {
 		line = fmt.Sprintf("NOT CAUGHT  %-44s %s", f.Name, score.Problem)
 	}
-	s.note(ctx, line, func(c *Card) {
+	s.recordResult(ctx, line, func(c *Card) {
 		c.Faults, c.Table[catches.Key{Fault: f.Name, Setup: Reference}] = append(c.Faults, score), catches.Entry{Check: id, Escape: score.Problem}
 	})
 }
 
-// missedPublicBug names a bug that is classed as caught, although the fault that imitates it fails none of its requirements.
+// missedPublicBug describes a problem if f imitates a public bug that is listed as caught, but fails none of that bug's requirements.
 func (s *session) missedPublicBug(f *fault.Fault, caught *check.Result) string {
 	for _, public := range spec.AllRealBugs() {
 		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {
 			continue
 		}
 		j := s.jobOf(f)
-		j.Until = &goal{Violates: public.Requirements}
-		if id, _ := s.search(j, f, s.checks, "", true); id == "" {
+		j.Until = &stopCondition{Violates: public.Requirements}
+		if id, _ := s.findCatchingCheck(j, f, s.checks, "", true); id == "" {
 			return "it fails no requirement of " + public.Issue
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// byCost returns the checks of a selection, starting with those that take the least time on a cluster.
-func byCost(selection runner.Selection) []durations.Item {
+// checksByCost returns the checks of a selection, starting with those that take the least time on a cluster.
+func checksByCost(selection runner.Selection) []durations.Item {
 	return slices.SortedStableFunc(slices.Values(durations.Items(selection)), func(a, b durations.Item) int { return cmp.Compare(a.Cost(), b.Cost()) })
 }
 
@@ -25,8 +25,8 @@ func filter[T any](all []T, keep func(T) bool) (kept []T) {
 	return kept
 }
 
-// keys returns the keys of the items. It never returns nil, which in job.Only means all checks.
-func keys(items []durations.Item) []string {
+// itemKeys returns the keys of the items. It never returns nil, which in job.Only means all checks.
+func itemKeys(items []durations.Item) []string {
 	names := make([]string, len(items))
 	for i, item := range items {
 		names[i] = item.Key()
@@ -34,7 +34,7 @@ func keys(items []durations.Item) []string {
 	return names
 }
 
-func targets(f *fault.Fault, ids []spec.ID) bool {
+func breaksAny(f *fault.Fault, ids []spec.ID) bool {
 	return slices.ContainsFunc(ids, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
 }
 
@@ -42,26 +42,26 @@ func (s *session) jobOf(f *fault.Fault) job {
 	return job{Faults: []string{f.Name}, Lacks: s.Lacks, Slow: f.Slow}
 }
 
-// search runs checks until one meets the job's goal, and returns its ID or "". It tries the likely check first, then
-// the checks of the fault's requirements and, if thorough is set, all others that the fault can affect.
-func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely string, thorough bool) (id string, all *outcome) {
-	all = &outcome{}
+// findCatchingCheck runs checks until one meets j.Until, and returns its ID or "". It tries the check with the ID likely first, then the checks of
+// the requirements that f breaks and, if thorough is set, all others that f can affect.
+func (s *session) findCatchingCheck(j job, f *fault.Fault, checks []durations.Item, likely string, thorough bool) (id string, all *jobOutcome) {
+	all = &jobOutcome{}
 	try := func(some []durations.Item) bool {
 		if len(some) == 0 {
 			return false
 		}
-		j.Only = keys(some)
+		j.Only = itemKeys(some)
 		o := s.run(j)
 		all.Run, all.Results = o.Run, append(all.Results, o.Results...)
 		if o.Caught {
-			id = some[slices.Index(j.Only, keyOf(&o.Results[len(o.Results)-1]))].ID()
+			id = some[slices.Index(j.Only, resultKey(&o.Results[len(o.Results)-1]))].ID()
 		}
 		return o.Caught
 	}
-	about := func(i durations.Item) bool { return targets(f, i.Requirements) }
+	about := func(i durations.Item) bool { return breaksAny(f, i.Requirements) }
 	if !try(filter(checks, func(i durations.Item) bool { return likely != "" && i.ID() == likely })) && !try(filter(checks, about)) && thorough {
-		rest := s.reached(f, filter(checks, func(i durations.Item) bool { return !about(i) }))
-		mayFail := func(i durations.Item) bool { return targets(f, i.CanFail()) }
+		rest := s.affectedChecks(f, filter(checks, func(i durations.Item) bool { return !about(i) }))
+		mayFail := func(i durations.Item) bool { return breaksAny(f, i.CanFail()) }
 		try(append(filter(rest, mayFail), slices.DeleteFunc(rest, mayFail)...))
 	}
 	return id, all
@@ -70,8 +70,8 @@ func (s *session) search(j job, f *fault.Fault, checks []durations.Item, likely 
 // Reference is the name of the setup in which the reference has all its capabilities.
 const Reference = "reference"
 
-// catcher returns the ID of the check that catches a fault on the reference, or "" if none is known.
-func (s *session) catcher(f *fault.Fault) string {
+// catchingCheck returns the ID of the check that catches f on the plain reference, or "" if none is known.
+func (s *session) catchingCheck(f *fault.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := catches.Key{Fault: f.Name, Setup: Reference}

@@ -1,9 +1,9 @@
 // Package selftest tests the checks with the faults of the reference. It enforces four laws:
 //
-//  1. A fault that breaks a MUST exits 1.
-//  2. A fault that breaks none exits 0.
-//  3. Under the baseline of one fault, a second one exits 1, unless it adds no failed case to those of the first.
-//  4. A fault fails the rows of the behaviors that it breaks or needs, and no other.
+//  1. A run with a fault that breaks a MUST exits 1.
+//  2. A run with a fault that breaks no MUST exits 0.
+//  3. A run with two faults and the baseline of the first exits 1, unless the second adds no failed case.
+//  4. The summary of a run shows as failed the behaviors (spec.Behavior) that its fault breaks or depends on, and no others.
 //
 // A complete self-test also requires that every check fails with some fault. Start at Run.
 package selftest
@@ -32,28 +32,28 @@ type Options struct {
 	// Faults are injected one at a time, into the reference and into each of Setups.
 	Faults []*fault.Fault
 	Setups []Setup
-	// Search looks for the cheapest check again, in place of the stored one. Complete gives known escapes the full search too.
+	// Search looks for each fault's cheapest check again, ignoring catches.tsv. Complete tries all checks even on faults known to escape.
 	Search, Complete bool
 	// CanFail are the names of the checks that some fault must make fail. Hints has the fault to try first for each.
 	CanFail []string
 	Hints   map[string]string
 	// Audited are faults that also run against the checks that they were not recorded to affect, to verify the recording.
 	Audited []*fault.Fault
-	// Recheck tries the known escapes again, as Search does.
+	// Recheck retries the faults that catches.tsv lists as escaping. Search implies it.
 	Recheck bool
-	// Lenient are the faults for law 2, and Strict those for law 4. For law 3, Seed pairs each strict fault with two others.
+	// Lenient faults break no MUST, and test law 2. Strict faults break one, and test laws 3 and 4. Seed chooses the pairs for law 3.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
 	// Without are the features to disable in the reference, one at a time.
 	Without []string
-	// Lacks runs the checks as on a cluster without these spec.DataPlaneCapabilities.
+	// Lacks are spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
 	Lacks []spec.Capability
-	// Declarations are those for which each value is tried, to list the faults that it hides.
+	// Declarations lists the declarations to try with each of their values, to find the faults that a value hides.
 	Declarations []spec.Declarable
-	// Sharded says that no other shard has these Declarations, so they are tried with all faults and not only with Faults.
+	// Sharded is true if Faults and Declarations are one shard's part. The Declarations are then tried with all faults, not only Faults.
 	Sharded bool
-	// Earlier is the card of an earlier self-test by this program. A fault that it caught on the reference is not tried there again,
-	// nor is a check of CanFail that it settled.
+	// Earlier is the card of an earlier self-test by the same binary. Faults that it caught on the reference, and CanFail checks that it has a
+	// result for, are not tried again.
 	Earlier Card
 	// Out gets a line for each result.
 	Out io.Writer
@@ -65,53 +65,53 @@ var ErrUnsound = errors.New("the reference does not pass without a fault")
 // session is a running self-test.
 type session struct {
 	Options
-	*workers
+	*workerPool
 	// checks are all checks that can run on the reference, the cheapest first.
 	checks []durations.Item
-	// faultless is the run without a fault. recorded is the same run, but also records each fault's reach, which takes longer.
-	faultless, recorded func() *outcome
+	// faultlessRun returns the cached run without faults. reachRun is a slower variant that also records which checks each fault can affect.
+	faultlessRun, reachRun func() *jobOutcome
 
 	mu   sync.Mutex
 	card Card
 }
 
-func start(ctx context.Context, o Options) (_ context.Context, _ *session, stop func() error) {
-	s := &session{Options: o, checks: byCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, FailsWith: map[string]string{}, Table: catches.Table{}}}
-	ctx, s.workers, stop = startWorkers(ctx, o.Worker, o.Parallel)
-	s.recorded = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks, Record: true}, s.checks) })
-	s.faultless = s.recorded
+func startSession(ctx context.Context, o Options) (_ context.Context, _ *session, stop func() error) {
+	s := &session{Options: o, checks: checksByCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, FailsWith: map[string]string{}, Table: catches.Table{}}}
+	ctx, s.workerPool, stop = startWorkers(ctx, o.Worker, o.Parallel)
+	s.reachRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks, Record: true}, s.checks) })
+	s.faultlessRun = s.reachRun
 	if len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
-		s.faultless = sync.OnceValue(func() *outcome { return s.runInParts(job{Lacks: o.Lacks}, s.checks) })
+		s.faultlessRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks}, s.checks) })
 	}
 	return ctx, s, stop
 }
 
 // Run performs a self-test with the suites that the program imports. After an error, the card has the results so far.
 func Run(ctx context.Context, o Options) (*Card, error) {
-	ctx, s, stop := start(ctx, o)
-	s.CanFail = s.card.keepSettled(&o.Earlier, o.CanFail)
+	ctx, s, stop := startSession(ctx, o)
+	s.CanFail = s.card.reuseCanFailResults(&o.Earlier, o.CanFail)
 	if len(o.Faults)+len(o.Without)+len(o.Declarations) == 0 && len(o.CanFail) > 0 { // nothing needs the other checks
 		s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
 	}
-	if bad := notPassed(s.faultless().report(), false); len(bad) > 0 {
-		s.fail(fmt.Errorf("%w: %s", ErrUnsound, firstFew(bad)))
+	if bad := describeNotPassed(s.faultlessRun().report(), false); len(bad) > 0 {
+		s.fail(fmt.Errorf("%w: %s", ErrUnsound, joinFirstFew(bad)))
 	}
-	each(o.Faults, func(f *fault.Fault) { s.score(ctx, f) })
-	each(o.Setups, func(setup Setup) { s.trySetup(ctx, &setup) })
-	each([]func(){
-		func() { each(o.Lenient, func(f *fault.Fault) { s.tryLenient(ctx, f) }) },
-		func() { each(o.Strict, func(f *fault.Fault) { s.tryStrict(ctx, f) }) },
-		func() { each(o.Without, func(feature string) { s.tryWithout(ctx, feature) }) },
-		func() { each(o.Declarations, func(d spec.Declarable) { s.tryDeclaration(ctx, d) }) },
-		func() { each(o.Audited, func(f *fault.Fault) { s.auditReach(ctx, f) }) },
-		func() { s.findFailures(ctx) },
+	forEachConcurrently(o.Faults, func(f *fault.Fault) { s.scoreFault(ctx, f) })
+	forEachConcurrently(o.Setups, func(setup Setup) { s.testSetup(ctx, &setup) })
+	forEachConcurrently([]func(){
+		func() { forEachConcurrently(o.Lenient, func(f *fault.Fault) { s.testNonMustFault(ctx, f) }) },
+		func() { forEachConcurrently(o.Strict, func(f *fault.Fault) { s.testMustFault(ctx, f) }) },
+		func() { forEachConcurrently(o.Without, func(feature string) { s.testWithoutFeature(ctx, feature) }) },
+		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.tryDeclaration(ctx, d) }) },
+		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.auditReach(ctx, f) }) },
+		func() { s.verifyChecksCanFail(ctx) },
 	}, func(part func()) { part() })
 	s.card.finish(&o)
 	return &s.card, stop()
 }
 
-// note applies a result to the card and prints its line, unless the self-test has been canceled.
-func (s *session) note(ctx context.Context, line string, enter func(*Card)) {
+// recordResult calls enter to update the card, and prints line. It does nothing once the self-test has been canceled.
+func (s *session) recordResult(ctx context.Context, line string, enter func(*Card)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
@@ -123,14 +123,14 @@ func (s *session) note(ctx context.Context, line string, enter func(*Card)) {
 	}
 }
 
-// runInParts divides the checks of a job among the processors.
-func (s *session) runInParts(j job, checks []durations.Item) *outcome {
+// runInParallel splits checks over several concurrent copies of j, at most one for each CPU, and merges their outcomes.
+func (s *session) runInParallel(j job, checks []durations.Item) *jobOutcome {
 	parts := make([][]string, min(s.Parallel, runtime.NumCPU(), len(checks)))
 	for i, item := range checks {
 		parts[i%len(parts)] = append(parts[i%len(parts)], item.Key())
 	}
-	whole := &outcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}
-	each(parts, func(names []string) {
+	whole := &jobOutcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}
+	forEachConcurrently(parts, func(names []string) {
 		part := j
 		part.Only = names
 		o := s.run(part)

@@ -22,34 +22,34 @@ import (
 // Setup is a way in which users run the checks. The reference imitates it with the same claim, capabilities and known deviations.
 type Setup struct {
 	Name, Title string
-	// ServiceCIDR is that of the only cluster, or empty for the default matrix.
+	// ServiceCIDR is the Service CIDR of the setup's only cluster, or empty for the default set of kind clusters.
 	ServiceCIDR string
 	// Without are the capabilities of the reference that the cluster lacks.
 	Without []spec.Capability
-	// Existing means that the run did not create the cluster. Certificate means that the cluster is disposable and claims distribution.
+	// Existing is true if the run did not create the cluster. Certificate is true for a certification run on a disposable cluster.
 	Existing, Certificate bool
-	// Quick and Slow are the flags of those names. A certificate implies Slow.
+	// Quick and Slow stand for --quick and --slow. Certificate implies Slow.
 	Quick, Slow bool
 }
 
 var (
-	notOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS, spec.RawSockets}
-	// notOnTwoWorkers describes a single-stack cluster with the testing machine as the external client.
-	notOnTwoWorkers = slices.Concat(notOnKind, []spec.Capability{
+	missingOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS, spec.RawSockets}
+	// missingOnTwoWorkers is what an existing single-stack cluster with two workers lacks if the testing machine is its external client.
+	missingOnTwoWorkers = slices.Concat(missingOnKind, []spec.Capability{
 		spec.ChosenServiceCIDR, spec.DualStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.RestartControllers, spec.ServiceCIDRController,
 		spec.NarrowLinks, spec.OutsideBackends, spec.OwnNodes, spec.ProxyConfiguration, spec.ThreeNodes, spec.RoutedClient,
 	})
 )
 
-// Setups are the columns of the scorecard. A test compares their capabilities with the published reports.
+// Setups returns the setups that the self-test covers, one for each column of the scorecard. A test compares them with published reports.
 var Setups = sync.OnceValue(func() []Setup { // lazy, so that other commands do not pay for it
 	return []Setup{
-		{Name: "kind", Title: "default kind matrix", Without: notOnKind},
-		{Name: "quick", Title: "kind with `--quick`", Without: notOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
+		{Name: "kind", Title: "default kind matrix", Without: missingOnKind},
+		{Name: "quick", Title: "kind with `--quick`", Without: missingOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
 		{Name: "in-use", Title: "cluster in use, /16", ServiceCIDR: "10.96.0.0/16", Existing: true,
-			Without: slices.Concat(notOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
-		{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: notOnTwoWorkers, Existing: true, Certificate: true},
-		{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: notOnTwoWorkers, Existing: true, Certificate: true},
+			Without: slices.Concat(missingOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
+		{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: missingOnTwoWorkers, Existing: true, Certificate: true},
+		{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: missingOnTwoWorkers, Existing: true, Certificate: true},
 	}
 })
 
@@ -64,7 +64,7 @@ func (s *Setup) selection() runner.Selection {
 	return selection
 }
 
-// run describes a run in the setup, with the known deviations of Kubernetes.
+// run returns the report metadata of a run in this setup, including the known deviations of Kubernetes.
 func (s *Setup) run(what candidate.Description) (report.Run, error) {
 	expectations, err := report.RunExpectations(&what)
 	if !s.Existing { // as on kind, where the API servers that checks start have no nodes
@@ -76,8 +76,8 @@ func (s *Setup) run(what candidate.Description) (report.Run, error) {
 	}}, err
 }
 
-// concerns reports whether a fault breaks a MUST that the setup claims. A quick run covers only the six behaviors.
-func (s *Setup) concerns(f *fault.Fault) bool {
+// shouldCatch reports whether f breaks a MUST that the setup claims. For --quick, f must also fail one of spec.Behaviors.
+func (s *Setup) shouldCatch(f *fault.Fault) bool {
 	failsBehavior := func(id spec.ID) bool {
 		return slices.ContainsFunc(spec.Behaviors(), func(b spec.Behavior) bool { return b.Includes(id) || b.FailedByRefusal(id) })
 	}
@@ -91,8 +91,8 @@ func (s *Setup) concerns(f *fault.Fault) bool {
 	})
 }
 
-// imitation is the reference, restricted to behave like the cluster of a Setup.
-type imitation struct {
+// imitatedCluster is the reference, restricted to behave like the cluster of a Setup.
+type imitatedCluster struct {
 	*Setup
 	api, nodes  *reference.Reference
 	cidrs       []netip.Prefix
@@ -101,7 +101,7 @@ type imitation struct {
 
 // Imitate returns a reference that behaves like the setup's cluster.
 func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) {
-	c := &imitation{Setup: s}
+	c := &imitatedCluster{Setup: s}
 	if c.api, err = reference.New(o); err != nil {
 		return nil, err
 	}
@@ -121,13 +121,13 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 		return nil, err
 	}
 	selection := s.selection()
-	c.description.Unserved, _ = selection.Unserved(context.Background(), c) // as in a run, a failed probe leaves nothing out
+	c.description.Unserved, _ = selection.Unserved(context.Background(), c) // as in a real run, all features are tested if the probe fails
 	return c, nil
 }
 
-func (c *imitation) Describe() candidate.Description { return c.description }
+func (c *imitatedCluster) Describe() candidate.Description { return c.description }
 
-func (c *imitation) ControlPlane(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
+func (c *imitatedCluster) ControlPlane(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
 	if c.Existing {
 		if len(request.ServiceCIDRs) > 0 && !slices.Equal(request.ServiceCIDRs, c.cidrs) {
 			return nil, candidate.Unavailable("the cluster has another Service CIDR")
@@ -140,7 +140,7 @@ func (c *imitation) ControlPlane(ctx context.Context, request candidate.Request)
 	return c.api.ControlPlane(ctx, request)
 }
 
-func (c *imitation) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (c *imitatedCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	plane, err := c.nodes.DataPlane(ctx, request)
 	switch {
 	case err != nil:
@@ -148,7 +148,7 @@ func (c *imitation) DataPlane(ctx context.Context, request candidate.DataPlaneRe
 	case c.Existing:
 		return struct{ candidate.DataPlane }{plane}, nil
 	}
-	// On kind, checks control nodes and controllers, but not the API server that the nodes use.
+	// On kind, checks may control nodes and controllers but not the nodes' API server, so expose only these interfaces.
 	return struct {
 		candidate.DataPlane
 		candidate.NodeOwner
@@ -156,6 +156,6 @@ func (c *imitation) DataPlane(ctx context.Context, request candidate.DataPlaneRe
 	}{plane, plane.(candidate.NodeOwner), plane.(candidate.ControllerOwner)}, nil
 }
 
-func (c *imitation) Close(ctx context.Context) error {
+func (c *imitatedCluster) Close(ctx context.Context) error {
 	return errors.Join(c.api.Close(ctx), c.nodes.Close(ctx))
 }

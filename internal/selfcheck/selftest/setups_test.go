@@ -17,10 +17,11 @@ import (
 func TestTheTableAndTheEvidenceCoverEveryFault(t *testing.T) {
 	want := catches.Table{}
 	for _, f := range fault.All() {
-		setups := append(filter(Setups(), func(s Setup) bool { return s.concerns(f) }), Setup{Name: Reference})
+		setups := append(filter(Setups(), func(s Setup) bool { return s.shouldCatch(f) }), Setup{Name: Reference})
 		for _, s := range setups {
 			key := catches.Key{Fault: f.Name, Setup: s.Name}
-			if want[key] = catches.Stored()[key]; want[key] == (catches.Entry{}) {
+			want[key] = catches.Stored()[key]
+			if want[key] == (catches.Entry{}) {
 				t.Errorf("no entry for %s; run make catches FAULTS=%s", s.Name, f.Name)
 			}
 		}

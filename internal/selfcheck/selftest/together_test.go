@@ -19,10 +19,10 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-// likeIPVS are the faults that match the known deviations of kube-proxy in IPVS mode.
-const likeIPVS = "external-local-falls-back internal-local-falls-back external-local-from-inside affinity-never-expires"
+// ipvsLikeFaults are the faults that match the known deviations of kube-proxy in IPVS mode.
+const ipvsLikeFaults = "external-local-falls-back internal-local-falls-back external-local-from-inside affinity-never-expires"
 
-// The checks can run only once in a process, so this test has all cases.
+// All cases are in this one test, because a process can run the checks only once.
 func TestFaultsTogetherHideNoOther(t *testing.T) {
 	effort.Sweep(t)
 	const externalLocal = "*generated: applies externalTrafficPolicy Local*"
@@ -30,10 +30,10 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		setup, mode, faults, focus string
 		fails                      []spec.ID // none means that the run must exit 0
 	}{
-		{"kind", candidate.IPVS, likeIPVS, "proxy-*: *", nil},
+		{"kind", candidate.IPVS, ipvsLikeFaults, "proxy-*: *", nil},
 		{"kind", candidate.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
-		{"kind", candidate.IPVS, likeIPVS + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
-		{"kind", candidate.IPVS, likeIPVS + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
+		{"kind", candidate.IPVS, ipvsLikeFaults + " external-local-ignored-on-third-port", externalLocal, []spec.ID{spec.ProxyExternalLocalNodeEndpoints}},
+		{"kind", candidate.IPVS, ipvsLikeFaults + " terminating-mixed-with-ready", "proxy-terminating-avoided: *", []spec.ID{spec.ProxyTerminatingAvoided}},
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-kept", "*divides added ServiceCIDRs*", []spec.ID{spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst}},
 		{"certificate-16", candidate.DefaultProxyMode, "band-offset-no-maximum lower-band-recycled node-port-lower-band-recycled", "*to Services that come and go*", []spec.ID{spec.AllocUpperBandFirst, spec.AllocNodePortUpperBandFirst}},
 	}
@@ -43,7 +43,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		setup := &Setups()[slices.IndexFunc(Setups(), func(s Setup) bool { return s.Name == c.setup })]
 		cluster := imitateWith(t, setup, c.faults)
 		what := cluster.Describe()
-		what.ProxyMode = c.mode // only for the known deviations
+		what.ProxyMode = c.mode // this only selects which known deviations apply
 		expectations, err := report.RunExpectations(&what)
 		if err != nil {
 			t.Fatal(err)
@@ -69,7 +69,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 		var broken []spec.ID
 		for k := range r.Checks {
 			broken = append(broken, r.Checks[k].BrokenMusts()...)
-			for id := range r.Checks[k].BlockedBy { // the summary lists these with another failure
+			for id := range r.Checks[k].BlockedBy { // BrokenMusts omits failures that are attributed to another failure
 				if r.Checks[k].Result.VerdictOn(id) == check.NonConformant {
 					broken = append(broken, id)
 				}

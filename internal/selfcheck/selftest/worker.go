@@ -22,7 +22,7 @@ import (
 // seed is the same in every job, so that scorecards are reproducible.
 const seed = 1
 
-// RunID is in the names of the namespaces of every job, so that failures can be compared with golden files.
+// RunID is part of every job's namespace names. It is fixed, so that failure messages can be compared with golden files.
 const RunID = "golden"
 
 // Work runs the jobs of its input one after another, and writes the outcome of each. It may be called once per process.
@@ -38,7 +38,7 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 		}
 	}
 	for i := range jobs {
-		if running[i], err = prepare(&jobs[i]); err != nil {
+		if running[i], err = prepareJob(&jobs[i]); err != nil {
 			return err
 		}
 		turns[i] = running[i].turn
@@ -56,20 +56,20 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 
 // runningJob is the state of a job in a worker.
 type runningJob struct {
-	outcome
-	until *goal
+	jobOutcome
+	until *stopCondition
 	turn  runner.Turn
 	reach *fault.Reach
 }
 
-// prepare builds the reference for a job. The reference starts lazily, when the first check uses it.
-func prepare(j *job) (*runningJob, error) {
+// prepareJob builds the reference for a job. The reference starts lazily, when the first check uses it.
+func prepareJob(j *job) (*runningJob, error) {
 	faults, err := fault.Parse(j.Faults...)
 	without, unknown := absent.Parse(j.Without...)
 	if err = errors.Join(err, unknown); err != nil {
 		return nil, err
 	}
-	w := &runningJob{until: j.Until, outcome: outcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
+	w := &runningJob{until: j.Until, jobOutcome: jobOutcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
 	if j.Record {
 		w.reach = fault.NewReach()
 		faults = faults.RecordedBy(w.reach)
@@ -95,7 +95,7 @@ func prepare(j *job) (*runningJob, error) {
 	known, what := &w.Run.Expectations, &w.Run.Candidate
 	selection.KnownBugs, selection.KnownDeviations = known.KnownBugs(what, time.Now()), known.Known(what, time.Now())
 	w.turn = runner.Turn{
-		Options: runner.Options{Selection: selection, Candidate: declaring{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
+		Options: runner.Options{Selection: selection, Candidate: overriddenDeclarations{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
 		Take:    func() bool { return !w.Caught },
 	}
 	if j.Only != nil {
@@ -126,7 +126,7 @@ func (w *runningJob) finish(ctx context.Context, out io.Writer) error {
 			w.Reach[f.Name] = w.reach.Checks(f)
 		}
 	}
-	err := json.NewEncoder(out).Encode(&w.outcome)
+	err := json.NewEncoder(out).Encode(&w.jobOutcome)
 	w.Results = nil
 	return errors.Join(err, w.turn.Candidate.Close(ctx))
 }

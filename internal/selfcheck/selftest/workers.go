@@ -11,33 +11,33 @@ import (
 	"sync"
 )
 
-// A worker process runs at most batchJobs jobs, and accepts no more once it has batchChecks checks.
+// Jobs are added to the batch of one worker process until it has maxJobsPerBatch jobs or maxChecksPerBatch checks.
 const (
-	batchJobs   = 50
-	batchChecks = 800
+	maxJobsPerBatch   = 50
+	maxChecksPerBatch = 800
 )
 
-// workers runs jobs in child processes, because Ginkgo runs only once in each. Jobs that wait at the same time share a process.
-type workers struct {
-	queue chan request
-	// fail ends the self-test.
+// workerPool runs jobs in child processes, because a process can run Ginkgo only once. Jobs that are queued together share a process.
+type workerPool struct {
+	queue chan jobRequest
+	// fail cancels the whole self-test with the given cause.
 	fail context.CancelCauseFunc
 }
 
-type request struct {
+type jobRequest struct {
 	job
-	done chan *outcome
+	done chan *jobOutcome
 }
 
 // startWorkers returns a context that is canceled if a worker fails. stop stops all workers, and returns the cause of any early end.
-func startWorkers(parent context.Context, program []string, parallel int) (_ context.Context, _ *workers, stop func() error) {
+func startWorkers(parent context.Context, program []string, parallel int) (_ context.Context, _ *workerPool, stop func() error) {
 	ctx, fail := context.WithCancelCause(parent)
-	w := &workers{make(chan request), fail}
+	w := &workerPool{make(chan jobRequest), fail}
 	var running sync.WaitGroup
 	for range parallel {
 		running.Go(func() {
 			for first := range w.queue {
-				w.process(ctx, program, w.batch(first))
+				w.runBatch(ctx, program, w.collectBatch(first))
 			}
 		})
 	}
@@ -50,18 +50,18 @@ func startWorkers(parent context.Context, program []string, parallel int) (_ con
 }
 
 // run returns the outcome of a job, which is empty if the self-test has ended.
-func (w *workers) run(j job) *outcome {
-	r := request{j, make(chan *outcome, 1)}
+func (w *workerPool) run(j job) *jobOutcome {
+	r := jobRequest{j, make(chan *jobOutcome, 1)}
 	w.queue <- r
 	return <-r.done
 }
 
-func (w *workers) batch(first request) []request {
-	batch := []request{first}
-	for checks := cmp.Or(len(first.Only), batchChecks); len(batch) < batchJobs && checks < batchChecks; {
+func (w *workerPool) collectBatch(first jobRequest) []jobRequest {
+	batch := []jobRequest{first}
+	for checks := cmp.Or(len(first.Only), maxChecksPerBatch); len(batch) < maxJobsPerBatch && checks < maxChecksPerBatch; {
 		select {
 		case r := <-w.queue:
-			batch, checks = append(batch, r), checks+cmp.Or(len(r.Only), batchChecks)
+			batch, checks = append(batch, r), checks+cmp.Or(len(r.Only), maxChecksPerBatch)
 		default:
 			return batch
 		}
@@ -69,7 +69,7 @@ func (w *workers) batch(first request) []request {
 	return batch
 }
 
-func (w *workers) process(ctx context.Context, program []string, batch []request) {
+func (w *workerPool) runBatch(ctx context.Context, program []string, batch []jobRequest) {
 	jobs := make([]job, len(batch))
 	for i := range batch {
 		jobs[i] = batch[i].job
@@ -80,7 +80,7 @@ func (w *workers) process(ctx context.Context, program []string, batch []request
 	ended := errors.Join(json.NewEncoder(&input).Encode(jobs), cmd.Run())
 	outcomes := json.NewDecoder(&output)
 	for _, r := range batch {
-		o := &outcome{}
+		o := &jobOutcome{}
 		if err := outcomes.Decode(o); err != nil {
 			w.fail(fmt.Errorf("the worker for the faults %v ended: %w\n%.2000s", r.Faults, cmp.Or(ended, err), &stderr))
 		}
@@ -88,8 +88,8 @@ func (w *workers) process(ctx context.Context, program []string, batch []request
 	}
 }
 
-// each calls f for all items concurrently, and waits for the calls to return.
-func each[T any](items []T, f func(T)) {
+// forEachConcurrently calls f for each item in a separate goroutine, and waits for all calls to return.
+func forEachConcurrently[T any](items []T, f func(T)) {
 	var calls sync.WaitGroup
 	for _, item := range items {
 		calls.Go(func() { f(item) })
