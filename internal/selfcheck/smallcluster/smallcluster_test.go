@@ -1,4 +1,4 @@
-// Package smallcluster runs a certificate's traffic checks on the reference, as a two-node cluster with every admission restriction.
+// Package smallcluster tests that certification works on a small cluster: a reference with two nodes and every admission restriction.
 package smallcluster
 
 import (
@@ -20,42 +20,42 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-type cluster struct {
+type restrictedCluster struct {
 	candidate.Candidate
-	t         *testing.T
-	admission *candidate.Admission
-	running   string
-	results   []check.Result
+	t            *testing.T
+	admission    *candidate.Admission
+	runningCheck string
+	results      []check.Result
 }
 
-func (c *cluster) Describe() candidate.Description {
+func (c *restrictedCluster) Describe() candidate.Description {
 	what := c.Candidate.Describe()
 	what.Admission = c.admission
 	return what
 }
 
-func (c *cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (c *restrictedCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	plane, err := c.Candidate.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
 	}
 	declared := min(cmp.Or(request.Backends, candidate.UsualBackends), candidate.MostBackends)
-	return &lease{DataPlane: plane, c: c, declared: declared, backends: map[candidate.PodName]string{}, clients: map[candidate.PodName]string{}}, nil
+	return &podCountingPlane{DataPlane: plane, c: c, backendLimit: declared, backends: map[candidate.PodName]string{}, clients: map[candidate.PodName]string{}}, nil
 }
 
-type lease struct {
+type podCountingPlane struct {
 	candidate.DataPlane
-	c                 *cluster
-	declared          int
+	c                 *restrictedCluster
+	backendLimit      int
 	mu                sync.Mutex
 	backends, clients map[candidate.PodName]string
 }
 
-func (l *lease) Nodes() []candidate.Node {
+func (l *podCountingPlane) Nodes() []candidate.Node {
 	return l.DataPlane.Nodes()[:2]
 }
 
-func (l *lease) count(pods map[candidate.PodName]string, added candidate.Pod, limit int) {
+func (l *podCountingPlane) addPodWithinLimit(pods map[candidate.PodName]string, added candidate.Pod, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := 0
@@ -66,33 +66,33 @@ func (l *lease) count(pods map[candidate.PodName]string, added candidate.Pod, li
 		}
 	}
 	if n > limit && len(l.c.Describe().Faults) == 0 {
-		l.c.t.Errorf("%s: %s is pod %d of its kind on the node; use fewer, or declare check.Backends", l.c.running, added.Name, n)
+		l.c.t.Errorf("%s: %s is pod %d of its kind on the node; use fewer, or declare check.Backends", l.c.runningCheck, added.Name, n)
 	}
 }
 
-func (l *lease) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
+func (l *podCountingPlane) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
 	if as.HostNetwork && l.c.admission != nil {
 		return as, candidate.NoHostNetwork.Err()
 	}
 	pod, err := l.DataPlane.StartPod(ctx, as)
-	l.count(l.backends, pod, l.declared)
+	l.addPodWithinLimit(l.backends, pod, l.backendLimit)
 	return pod, err
 }
 
-func (l *lease) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+func (l *podCountingPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	pod, err := l.DataPlane.LendPod(ctx, node, ports)
-	l.count(l.clients, pod, candidate.MostClients)
+	l.addPodWithinLimit(l.clients, pod, candidate.MostClients)
 	return pod, err
 }
 
-func (l *lease) Remove(ctx context.Context, name candidate.PodName) error {
+func (l *podCountingPlane) Remove(ctx context.Context, name candidate.PodName) error {
 	l.mu.Lock()
 	delete(l.backends, name)
 	l.mu.Unlock()
 	return l.DataPlane.Remove(ctx, name)
 }
 
-func (l *lease) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+func (l *podCountingPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	if l.c.admission != nil && slices.ContainsFunc(probes, func(p candidate.Probe) bool { return p.From.Node != "" }) {
 		return nil, candidate.NoHostNetwork.Err()
 	}
@@ -129,9 +129,9 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer imitation.Close(t.Context())
-		c := &cluster{Candidate: imitation, t: t, admission: x.admission}
+		c := &restrictedCluster{Candidate: imitation, t: t, admission: x.admission}
 		turns = append(turns, runner.Turn{Options: runner.Options{Selection: selection, Candidate: c, Seed: 1, Sink: func(e check.Event) {
-			c.running = e.Check
+			c.runningCheck = e.Check
 			if e.Result != nil {
 				c.results = append(c.results, *e.Result)
 			}
@@ -139,7 +139,7 @@ func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
 	}
 	runner.InTurn(t.Context(), turns)
 	for i, x := range cases {
-		c := turns[i].Options.Candidate.(*cluster)
+		c := turns[i].Options.Candidate.(*restrictedCluster)
 		r := report.Build(report.Run{Candidate: c.Describe(), Selection: &report.Selection{Profiles: profiles, Slow: true}}, c.results)
 		if x.fault != "" {
 			if got := r.ByID()[x.fails].Verdict; got != check.NonConformant {
