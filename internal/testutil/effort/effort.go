@@ -3,7 +3,7 @@ package effort
 
 import "testing"
 
-// Sweep skips a test that runs whole suites, many faults or many shards, or reads whole plans or all bundles.
+// Sweep skips the test under -short. Call it in expensive tests, such as those that run whole suites or many faults, or read all bundles.
 func Sweep(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
@@ -11,7 +11,7 @@ func Sweep(t testing.TB) {
 	}
 }
 
-// Samples returns how many of n seeded inputs a test tries.
+// Samples returns how many random inputs a test should try: n, or an eighth of n under -short.
 func Samples[N int | uint64](n N) N {
 	if testing.Short() {
 		return max(1, n/8)
@@ -19,7 +19,7 @@ func Samples[N int | uint64](n N) N {
 	return n
 }
 
-// Cases returns the rows of a table that a test tries, if each starts the program. Under -short, that is every eighth.
+// Cases returns all rows of a test table, or every eighth row under -short. Use it if each row starts the conformance binary.
 func Cases[T any](rows []T) (tried []T) {
 	for i, row := range rows {
 		if !testing.Short() || i%8 == 0 {
