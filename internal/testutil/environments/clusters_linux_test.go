@@ -32,24 +32,24 @@ func newUserCluster(t *testing.T, proxyMode string) *userCluster {
 	c := &userCluster{dir: t.TempDir(), binary: os.Getenv("CONFORMANCE_BINARY")}
 	if c.binary == "" {
 		c.binary = filepath.Join(c.dir, "conformance")
-		shell(t, `make build BIN="$1"`, c.binary)
+		runShell(t, `make build BIN="$1"`, c.binary)
 	}
 	var err error
 	c.Cluster, err = kindcluster.Create(t.Context(), kindcluster.Options{
-		Name: "conformance-user-" + proxyMode, NodeImage: nodeImage, ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix(ipv4)}, Workers: 2, ProxyMode: proxyMode, Isolated: true,
+		Name: "conformance-user-" + proxyMode, NodeImage: nodeImage, ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix(ipv4ServiceCIDR)}, Workers: 2, ProxyMode: proxyMode, Isolated: true,
 	}, c.dir, c.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Delete(context.Background()) })
 	archive := filepath.Join(c.dir, "agent.tar")
-	shell(t, `"$1" image build --agent --tag $2 --output "$3"`, c.binary, agentImage, archive)
+	runShell(t, `"$1" image build --agent --tag $2 --output "$3"`, c.binary, agentImage, archive)
 	if err := c.LoadImageArchive(t.Context(), archive); err != nil {
 		t.Fatal(err)
 	}
 	// The context "limited" has only the published permissions, and gets its token from a credential plugin.
-	shell(t, `docker exec -i $1-control-plane kubectl apply -f - <fixtures/rbac.yaml`, c.Name)
-	token := strings.TrimSpace(c.admin(t, `kubectl -n conformance create token conformance`))
+	runShell(t, `docker exec -i $1-control-plane kubectl apply -f - <fixtures/rbac.yaml`, c.Name)
+	token := strings.TrimSpace(c.runAsAdmin(t, `kubectl -n conformance create token conformance`))
 	const credentialAPI = "client.authentication.k8s.io/v1"
 	config := clientcmd.GetConfigFromFileOrDie(c.Kubeconfig)
 	config.AuthInfos["limited"] = &clientcmdapi.AuthInfo{Exec: &clientcmdapi.ExecConfig{
@@ -63,20 +63,20 @@ func newUserCluster(t *testing.T, proxyMode string) *userCluster {
 	return c
 }
 
-// admin runs a script on the control plane node. In it, k is kubectl for kube-system.
-func (c *userCluster) admin(t *testing.T, script string) string {
+// runAsAdmin runs a shell script on the control plane node. The script can use k as short for `kubectl -n kube-system`.
+func (c *userCluster) runAsAdmin(t *testing.T, script string) string {
 	t.Helper()
-	return shell(t, `docker exec $1-control-plane timeout 300 sh -ec 'k() { kubectl -n kube-system "$@"; }; '"$2"`, c.Name, script)
+	return runShell(t, `docker exec $1-control-plane timeout 300 sh -ec 'k() { kubectl -n kube-system "$@"; }; '"$2"`, c.Name, script)
 }
 
-// onNodes runs a script on this machine once for each $node. Its argument is $2.
+// onNodes runs a shell script on the host once for each node, with the node's container name in $node and arg in $2.
 func (c *userCluster) onNodes(t *testing.T, script, arg string) {
 	t.Helper()
-	shell(t, `for node in $1-control-plane $1-worker $1-worker2; do `+script+`; done`, c.Name, arg)
+	runShell(t, `for node in $1-control-plane $1-worker $1-worker2; do `+script+`; done`, c.Name, arg)
 }
 
-// conformance runs a command against the cluster, requires a text in its output, and returns its exit code.
-func (c *userCluster) conformance(t *testing.T, args, want string) int {
+// runConformance runs the binary against the cluster, fails the test unless the output contains want, and returns the exit code.
+func (c *userCluster) runConformance(t *testing.T, args, want string) int {
 	t.Helper()
 	var out bytes.Buffer
 	cmd := exec.Command(c.binary, strings.Fields(args+" --tier=cluster --toleration=node-role.kubernetes.io/control-plane --agent-image="+agentImage)...)
@@ -88,9 +88,9 @@ func (c *userCluster) conformance(t *testing.T, args, want string) int {
 	return cmd.ProcessState.ExitCode()
 }
 
-func (c *userCluster) expect(t *testing.T, args, want string, code int) {
+func (c *userCluster) expectConformance(t *testing.T, args, want string, code int) {
 	t.Helper()
-	if got := c.conformance(t, args, want); got != code {
+	if got := c.runConformance(t, args, want); got != code {
 		t.Errorf("%s: exit code %d, want %d", args, got, code)
 	}
 }
@@ -99,7 +99,7 @@ func (c *userCluster) expect(t *testing.T, args, want string, code int) {
 // Pod Security level, on nodes that rate-limit ICMP errors as Linux does by default. It then adds a firewall, and takes a permission away.
 func TestManagedCluster(t *testing.T) {
 	c := newUserCluster(t, "nftables")
-	c.admin(t, `
+	c.runAsAdmin(t, `
 k create configmap kube-proxy-config --from-literal=config="$(k get configmap kube-proxy -o jsonpath='{.data.config\.conf}')"
 k patch daemonset kube-proxy -p '{"spec":{"template":{"spec":{"volumes":[{"name":"config","configMap":{"name":"kube-proxy-config"}}],"containers":[{"name":"kube-proxy",
   "command":["/usr/local/bin/kube-proxy","--config=/config/config","--hostname-override=$(NODE_NAME)"],"volumeMounts":[{"name":"config","mountPath":"/config"}]}]}}}}'
@@ -113,17 +113,17 @@ echo '{"apiVersion":"apiserver.config.k8s.io/v1","kind":"AdmissionConfiguration"
 sed -i 's#- kube-apiserver$#&\n    - --admission-control-config-file=/etc/kubernetes/pki/admission.json#' /etc/kubernetes/manifests/kube-apiserver.yaml
 until kubectl run probe --image=none --privileged --dry-run=server 2>&1 | grep -q baseline; do sleep 1; done`)
 	c.onNodes(t, `docker exec $node sh -c "$2"`, `echo 'maxPods: 17' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet`)
-	c.admin(t, `kubectl wait nodes --all --timeout=2m --for=jsonpath='{.status.allocatable.pods}'=17; kubectl wait nodes --all --for=condition=Ready; k wait pods --all --timeout=2m --for=condition=Ready`)
+	c.runAsAdmin(t, `kubectl wait nodes --all --timeout=2m --for=jsonpath='{.status.allocatable.pods}'=17; kubectl wait nodes --all --for=condition=Ready; k wait pods --all --timeout=2m --for=condition=Ready`)
 
 	const selection = " --context=limited --focus=proxy-node-port-loopback-declared,proxy-dns-unnamed-port,proxy-captures-port --skip=proxy-target-port-number"
-	c.expect(t, "doctor"+selection, "all permissions are granted", 0)
-	c.expect(t, "run --require-complete"+selection, "kube-proxy: nftables", 0)
-	c.admin(t, `iptables -I OUTPUT -p tcp --dport 20000:28999 -j REJECT`)
-	c.expect(t, "doctor"+selection, "nodes on TCP ports 20000-28999", 0)
-	c.admin(t, `iptables -I OUTPUT -p tcp --dport 9599 -j DROP`)
-	c.expect(t, "run"+selection, "pods on TCP port 9599", 2)
-	c.admin(t, `kubectl patch clusterrole conformance --type=json -p '[{"op":"remove","path":"/rules/0"}]'`)
-	c.expect(t, "doctor"+selection, "not allowed to create namespaces", 2)
+	c.expectConformance(t, "doctor"+selection, "all permissions are granted", 0)
+	c.expectConformance(t, "run --require-complete"+selection, "kube-proxy: nftables", 0)
+	c.runAsAdmin(t, `iptables -I OUTPUT -p tcp --dport 20000:28999 -j REJECT`)
+	c.expectConformance(t, "doctor"+selection, "nodes on TCP ports 20000-28999", 0)
+	c.runAsAdmin(t, `iptables -I OUTPUT -p tcp --dport 9599 -j DROP`)
+	c.expectConformance(t, "run"+selection, "pods on TCP port 9599", 2)
+	c.runAsAdmin(t, `kubectl patch clusterrole conformance --type=json -p '[{"op":"remove","path":"/rules/0"}]'`)
+	c.expectConformance(t, "doctor"+selection, "not allowed to create namespaces", 2)
 }
 
 // TestFragileProxy runs against a kube-proxy that crashes on an EndpointSlice port without a number.
@@ -134,18 +134,18 @@ func TestFragileProxy(t *testing.T) {
 	}
 	c := newUserCluster(t, "iptables")
 	c.onNodes(t, `docker cp -L "$2" $node:/opt/kube-proxy`, binary)
-	c.admin(t, `k patch daemonset kube-proxy -p '{"spec":{"template":{"spec":{"volumes":[{"name":"old","hostPath":{"path":"/opt/kube-proxy"}}],
+	c.runAsAdmin(t, `k patch daemonset kube-proxy -p '{"spec":{"template":{"spec":{"volumes":[{"name":"old","hostPath":{"path":"/opt/kube-proxy"}}],
   "containers":[{"name":"kube-proxy","volumeMounts":[{"name":"old","mountPath":"/usr/local/bin/kube-proxy"}]}]}}}}'; k rollout status daemonset kube-proxy`)
 
 	const selection = " --focus=proxy-endpoint-unusable-ignored,proxy-tcp-forwarded"
-	args := "run --context=limited" // its verdict does not matter: this proxy lacks features of the newer API server
+	args := "run --context=limited" // the exit code is ignored, because this old kube-proxy lacks features of the newer API server
 	if testing.Short() {
 		args += selection
 	}
-	c.conformance(t, args, "reports:")
-	if restarts := c.admin(t, `k get pods -l k8s-app=kube-proxy -o jsonpath='{..restartCount}'`); restarts != "0 0 0" {
+	c.runConformance(t, args, "reports:")
+	if restarts := c.runAsAdmin(t, `k get pods -l k8s-app=kube-proxy -o jsonpath='{..restartCount}'`); restarts != "0 0 0" {
 		t.Errorf("a default run restarted kube-proxy: %s", restarts)
 	}
-	c.expect(t, "run --disposable --context=kind-"+c.Name+selection, "again when the check ran alone", 0) // the requirement is a SHOULD
-	c.expect(t, "run --allow-disruptive --context=limited"+selection, "running at the time: proxy-endpoint-unusable-ignored", 2)
+	c.expectConformance(t, "run --disposable --context=kind-"+c.Name+selection, "again when the check ran alone", 0) // the requirement is only a SHOULD
+	c.expectConformance(t, "run --allow-disruptive --context=limited"+selection, "running at the time: proxy-endpoint-unusable-ignored", 2)
 }

@@ -19,26 +19,26 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// The selected checks use everything that the tier sets up. All must run and pass in every environment.
+// Together, these checks use everything that the kind tier sets up. All must run and pass in every environment.
 var (
-	// per-check API servers of both families, and their controller
+	// These need extra API servers of both IP families, and the ServiceCIDR controller.
 	apiChecks = []string{"alloc-range-ipv4-29", "alloc-range-ipv6-124", "alloc-service-cidr-deletion-waits"}
-	// the external client, upstream DNS, and a spare node
+	// These need the external client, upstream DNS and a spare node.
 	trafficChecks = []string{"proxy-nodeport-reachable", "proxy-dns-externalname", "proxy-neighbours-untouched"}
 )
 
 const (
-	ipv4, ipv6 = "10.96.0.0/16", "fd00:10:96::/112"
-	// network names the tests' Docker network, its bridge, and their nftables table.
-	network = "conformancetest"
-	// noRouteGroup is a group ID whose processes cannot send to the network.
-	noRouteGroup = 64999
+	ipv4ServiceCIDR, ipv6ServiceCIDR = "10.96.0.0/16", "fd00:10:96::/112"
+	// networkName names the tests' Docker network, its bridge, and their nftables table.
+	networkName = "conformancetest"
+	// blockedGroupID is a Unix group ID. An nftables rule rejects packets from its processes to the Docker network.
+	blockedGroupID = 64999
 )
 
 var nodeImage = cmp.Or(os.Getenv("NODE_IMAGE"), defaults.Image)
 
-// shell runs a script in the root of the repository.
-func shell(t *testing.T, script string, args ...string) string {
+// runShell runs a script in the root of the repository.
+func runShell(t *testing.T, script string, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
 	cmd.Dir = "../../.."
@@ -49,31 +49,32 @@ func shell(t *testing.T, script string, args ...string) string {
 	return string(out)
 }
 
-// environment differs from a plain IPv4 run in its non-zero fields.
+// environment describes a user's machine to test on. Fields that are zero take the values of a plain IPv4 run.
 type environment struct {
 	binary, image, serviceCIDR string
 	group                      uint32
 }
 
-// test runs the selection outside the checkout, on a network that drops and counts whatever would leave it. It returns the state of the nftables table.
-func (e environment) test(t *testing.T) string {
+// runChecks runs apiChecks and trafficChecks on a Docker network that drops and counts outgoing packets. It returns the nftables listing.
+func (e environment) runChecks(t *testing.T) string {
 	if os.Geteuid() != 0 {
 		t.Fatal("counting forwarded packets requires root")
 	}
 	dir := t.TempDir()
-	if e.binary = cmp.Or(e.binary, os.Getenv("CONFORMANCE_BINARY")); e.binary == "" {
+	e.binary = cmp.Or(e.binary, os.Getenv("CONFORMANCE_BINARY"))
+	if e.binary == "" {
 		e.binary = filepath.Join(dir, "conformance")
-		shell(t, `make build BIN="$1"`, e.binary)
+		runShell(t, `make build BIN="$1"`, e.binary)
 	}
-	shell(t, `docker network create --ipv6 --subnet fd00:c0f:7e57::/64 -o com.docker.network.bridge.name=$1 $1`, network)
-	t.Cleanup(func() { shell(t, `docker network rm $1`, network) })
-	shell(t, `echo "$1" | nft -f -`, fmt.Sprintf(`table inet %[1]s {
+	runShell(t, `docker network create --ipv6 --subnet fd00:c0f:7e57::/64 -o com.docker.network.bridge.name=$1 $1`, networkName)
+	t.Cleanup(func() { runShell(t, `docker network rm $1`, networkName) })
+	runShell(t, `echo "$1" | nft -f -`, fmt.Sprintf(`table inet %[1]s {
 		chain forward { type filter hook forward priority -15; iifname %[1]s oifname != %[1]s counter drop; }
 		chain output { type filter hook output priority 0; meta skgid %[2]d oifname %[1]s counter reject; }
-	}`, network, noRouteGroup))
-	t.Cleanup(func() { shell(t, `nft delete table inet $1`, network) })
+	}`, networkName, blockedGroupID))
+	t.Cleanup(func() { runShell(t, `nft delete table inet $1`, networkName) })
 
-	cmd := exec.Command(e.binary, "run", "--tier=kind", "--report-dir=report", "--node-image="+cmp.Or(e.image, nodeImage), "--service-cidr="+cmp.Or(e.serviceCIDR, ipv4))
+	cmd := exec.Command(e.binary, "run", "--tier=kind", "--report-dir=report", "--node-image="+cmp.Or(e.image, nodeImage), "--service-cidr="+cmp.Or(e.serviceCIDR, ipv4ServiceCIDR))
 	selection := slices.Concat(apiChecks, trafficChecks)
 	if testing.Short() {
 		selection, cmd.Args = apiChecks, append(cmd.Args, "--workers=0")
@@ -82,13 +83,13 @@ func (e environment) test(t *testing.T) string {
 		cmd.Args = append(cmd.Args, "--focus="+id)
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, t.Output(), t.Output()
-	cmd.Env = append(cmd.Environ(), "KIND_EXPERIMENTAL_PROVIDER=docker", "KIND_EXPERIMENTAL_DOCKER_NETWORK="+network)
+	cmd.Env = append(cmd.Environ(), "KIND_EXPERIMENTAL_PROVIDER=docker", "KIND_EXPERIMENTAL_DOCKER_NETWORK="+networkName)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: e.group}}
 	if err := cmd.Run(); err != nil {
 		t.Errorf("run: %v", err)
 	}
 
-	table := shell(t, `nft list table inet $1`, network)
+	table := runShell(t, `nft list table inet $1`, networkName)
 	if !strings.Contains(table, "packets 0 bytes 0 drop") {
 		t.Errorf("packets left the cluster:\n%s", table)
 	}
@@ -115,13 +116,15 @@ func (e environment) test(t *testing.T) string {
 	return table
 }
 
-func TestIPv4(t *testing.T)      { environment{}.test(t) }
-func TestIPv6Only(t *testing.T)  { environment{serviceCIDR: ipv6}.test(t) }
-func TestIPv6First(t *testing.T) { environment{serviceCIDR: ipv6 + "," + ipv4}.test(t) }
+func TestIPv4(t *testing.T)     { environment{}.runChecks(t) }
+func TestIPv6Only(t *testing.T) { environment{serviceCIDR: ipv6ServiceCIDR}.runChecks(t) }
+func TestIPv6First(t *testing.T) {
+	environment{serviceCIDR: ipv6ServiceCIDR + "," + ipv4ServiceCIDR}.runChecks(t)
+}
 
-// As with Docker Desktop, only published ports are reachable.
+// This imitates Docker Desktop, where the host can reach only the published ports of containers.
 func TestUnreachableNodes(t *testing.T) {
-	if table := (environment{group: noRouteGroup}).test(t); strings.Contains(table, "packets 0 bytes 0 reject") {
+	if table := (environment{group: blockedGroupID}).runChecks(t); strings.Contains(table, "packets 0 bytes 0 reject") {
 		t.Errorf("no connection to a node was rejected:\n%s", table)
 	}
 }
@@ -129,9 +132,9 @@ func TestUnreachableNodes(t *testing.T) {
 // The purged packages are the network tools that kind's images/base/Dockerfile does not install.
 func TestOfficialImagePrograms(t *testing.T) {
 	const image = "conformance-test-node:official-programs"
-	shell(t, `printf 'FROM %s\nRUN dpkg --purge ipset ipvsadm socat tcpdump iputils-ping\n' "$1" | docker build --network none -t $2 -`, nodeImage, image)
-	t.Cleanup(func() { shell(t, `docker rmi $1`, image) })
-	environment{image: image}.test(t)
+	runShell(t, `printf 'FROM %s\nRUN dpkg --purge ipset ipvsadm socat tcpdump iputils-ping\n' "$1" | docker build --network none -t $2 -`, nodeImage, image)
+	t.Cleanup(func() { runShell(t, `docker rmi $1`, image) })
+	environment{image: image}.runChecks(t)
 }
 
 func TestInstallMethods(t *testing.T) {
@@ -143,8 +146,8 @@ func TestInstallMethods(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			shell(t, script, dir)
-			environment{binary: filepath.Join(dir, "conformance")}.test(t)
+			runShell(t, script, dir)
+			environment{binary: filepath.Join(dir, "conformance")}.runChecks(t)
 		})
 	}
 }

@@ -23,11 +23,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 )
 
-// openSingleNode creates a kind cluster with the agent image.
+// openSingleNode creates a single-node kind cluster, loads the agent image into it, and connects to it.
 func openSingleNode(t *testing.T) *cluster.Cluster {
 	g, ctx, dir, tag := gomega.NewWithT(t), t.Context(), t.TempDir(), image.Reference("test")
 	program := filepath.Join(dir, "agent")
-	shell(t, `CGO_ENABLED=0 go build -o "$1" ./cmd/conformance-agent`, program)
+	runShell(t, `CGO_ENABLED=0 go build -o "$1" ./cmd/conformance-agent`, program)
 	agent, err := image.FromExecutable(program)
 	g.Expect(err).To(gomega.Succeed())
 	archive, err := os.Create(filepath.Join(dir, "agent.tar"))
@@ -35,7 +35,7 @@ func openSingleNode(t *testing.T) *cluster.Cluster {
 	defer archive.Close()
 	g.Expect(image.WriteArchive(archive, tag, []v1.Image{agent})).To(gomega.Succeed())
 
-	k, err := kindcluster.Create(ctx, kindcluster.Options{Name: network, NodeImage: nodeImage, ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix(ipv4)}, Isolated: true}, dir, dir)
+	k, err := kindcluster.Create(ctx, kindcluster.Options{Name: networkName, NodeImage: nodeImage, ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix(ipv4ServiceCIDR)}, Isolated: true}, dir, dir)
 	g.Expect(err).To(gomega.Succeed())
 	t.Cleanup(func() { g.Expect(k.Delete(context.Background())).To(gomega.Succeed()) })
 	g.Expect(k.LoadImageArchive(ctx, archive.Name())).To(gomega.Succeed())
@@ -44,19 +44,19 @@ func openSingleNode(t *testing.T) *cluster.Cluster {
 	return c
 }
 
-// tenant uses a cluster as a check does: it has a client, two backends and a Service named app.
-type tenant struct {
+// simulatedCheck uses a cluster as a real check does: it has a client pod, two backends and a Service named app.
+type simulatedCheck struct {
 	gomega.Gomega
 	candidate.DataPlane
-	namespace string
-	client    candidate.Pod
-	backends  []candidate.PodName
-	address   netip.AddrPort
-	used      []netip.AddrPort // the sources that its backends have seen
+	namespace   string
+	client      candidate.Pod
+	backends    []candidate.PodName
+	address     netip.AddrPort
+	seenSources []netip.AddrPort // the source addresses and ports that the backends have seen
 }
 
-func newTenant(t *testing.T, c *cluster.Cluster, clusterIP string, affinity corev1.ServiceAffinity) *tenant {
-	n, ctx := &tenant{Gomega: gomega.NewWithT(t), address: netip.AddrPortFrom(netip.MustParseAddr(clusterIP), check.BackendPort)}, t.Context()
+func newSimulatedCheck(t *testing.T, c *cluster.Cluster, clusterIP string, affinity corev1.ServiceAffinity) *simulatedCheck {
+	n, ctx := &simulatedCheck{Gomega: gomega.NewWithT(t), address: netip.AddrPortFrom(netip.MustParseAddr(clusterIP), check.BackendPort)}, t.Context()
 	var err error
 	n.DataPlane, err = c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 	n.Expect(err).To(gomega.Succeed())
@@ -77,8 +77,8 @@ func newTenant(t *testing.T, c *cluster.Cluster, clusterIP string, affinity core
 	return n
 }
 
-// reached returns who responds to enough requests to find both backends. An empty name stands for no response.
-func (n *tenant) reached(ctx context.Context, protocol corev1.Protocol, connection string) (pods []candidate.PodName) {
+// reachedPods sends enough requests to reach both backends, and returns the pods that responded. An empty name stands for no response.
+func (n *simulatedCheck) reachedPods(ctx context.Context, protocol corev1.Protocol, connection string) (pods []candidate.PodName) {
 	outcomes, err := n.Send(ctx, []candidate.Probe{{
 		From: check.FromPod(n.client), To: n.address, Protocol: protocol, Connection: connection, Count: 1 + check.TrialsUntil(0.5), Timeout: 200 * time.Millisecond,
 	}})
@@ -88,48 +88,48 @@ func (n *tenant) reached(ctx context.Context, protocol corev1.Protocol, connecti
 			pods = append(pods, o.Pod)
 		}
 		if o.Source.IsValid() {
-			n.used = append(n.used, o.Source)
+			n.seenSources = append(n.seenSources, o.Source)
 		}
 	}
 	return pods
 }
 
-// Three checks share a client. The second runs alongside the first, and the third inherits everything that the first had.
+// Three checks share a client pod. The second runs alongside the first, and the third reuses the first one's backends and cluster IP.
 func TestChecksThatSharePodsShareNoTrafficState(t *testing.T) {
 	g, ctx, c := gomega.NewWithT(t), t.Context(), openSingleNode(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)
 	protocols := []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP}
 	const held = "held"
 
-	first := newTenant(t, c, "10.96.0.20", corev1.ServiceAffinityClientIP)
+	first := newSimulatedCheck(t, c, "10.96.0.20", corev1.ServiceAffinityClientIP)
 	for _, protocol := range protocols {
-		g.Eventually(first.reached).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(gomega.BeElementOf(first.backends)))
-		g.Expect(first.reached(ctx, protocol, held)).To(gomega.ConsistOf(gomega.BeElementOf(first.backends)))
+		g.Eventually(first.reachedPods).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(gomega.BeElementOf(first.backends)))
+		g.Expect(first.reachedPods(ctx, protocol, held)).To(gomega.ConsistOf(gomega.BeElementOf(first.backends)))
 	}
-	flow := first.used[len(first.used)-1]
+	flow := first.seenSources[len(first.seenSources)-1]
 
-	second := newTenant(t, c, "10.96.0.21", corev1.ServiceAffinityNone)
+	second := newSimulatedCheck(t, c, "10.96.0.21", corev1.ServiceAffinityNone)
 	g.Expect(second.client).To(gomega.Equal(first.client))
 	for _, protocol := range protocols {
-		g.Eventually(second.reached).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(second.backends), "the first check's affinity must not apply")
-		g.Expect(second.reached(ctx, protocol, held)).To(gomega.ConsistOf(gomega.BeElementOf(second.backends)), "connections of one name must stay apart")
+		g.Eventually(second.reachedPods).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(second.backends), "the first check's affinity must not apply")
+		g.Expect(second.reachedPods(ctx, protocol, held)).To(gomega.ConsistOf(gomega.BeElementOf(second.backends)), "connections of one name must stay apart")
 	}
 	g.Expect(c.Client().CoreV1().Services(second.namespace).Delete(ctx, "app", metav1.DeleteOptions{})).To(gomega.Succeed())
 	second.Release()
-	g.Expect(first.reached(ctx, corev1.ProtocolUDP, held)).To(gomega.HaveLen(1))
-	g.Expect(first.used[len(first.used)-1]).To(gomega.Equal(flow), "the end of a check must not close another one's socket")
+	g.Expect(first.reachedPods(ctx, corev1.ProtocolUDP, held)).To(gomega.HaveLen(1))
+	g.Expect(first.seenSources[len(first.seenSources)-1]).To(gomega.Equal(flow), "the end of a check must not close another one's socket")
 
 	g.Expect(first.SetReady(ctx, first.backends[0], false)).To(gomega.Succeed())
 	g.Expect(c.Client().CoreV1().Services(first.namespace).Delete(ctx, "app", metav1.DeleteOptions{})).To(gomega.Succeed())
 	first.Release()
 
-	third := newTenant(t, c, "10.96.0.20", corev1.ServiceAffinityNone)
+	third := newSimulatedCheck(t, c, "10.96.0.20", corev1.ServiceAffinityNone)
 	defer third.Release()
 	g.Expect(third.client).To(gomega.Equal(first.client))
 	g.Expect(third.backends).To(gomega.ConsistOf(first.backends))
 	for _, protocol := range protocols {
-		g.Eventually(third.reached).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(third.backends), "neither affinity nor readiness may stay")
-		third.reached(ctx, protocol, held)
+		g.Eventually(third.reachedPods).WithArguments(ctx, protocol, "").Should(gomega.ConsistOf(third.backends), "neither affinity nor readiness may stay")
+		third.reachedPods(ctx, protocol, held)
 	}
-	g.Expect(third.used).NotTo(gomega.ContainElement(gomega.BeElementOf(first.used)), "a request must not match an earlier conntrack entry")
+	g.Expect(third.seenSources).NotTo(gomega.ContainElement(gomega.BeElementOf(first.seenSources)), "a request must not match an earlier conntrack entry")
 }
