@@ -1,5 +1,5 @@
-// Package fakes has programs that stand in for the real ones in tests of the lab. The test binary behaves as etcd,
-// kube-apiserver or go under their names.
+// Package fakes has fake programs for tests of the lab. When the test binary is run under the name etcd, kube-apiserver or go, it imitates that
+// program.
 package fakes
 
 import (
@@ -40,18 +40,18 @@ func Main(m *testing.M, version string, prepare func() error) {
 	}
 	switch name {
 	case "go":
-		goTool(os.Args[1:])
+		fakeGo(os.Args[1:])
 	case "etcd":
-		etcd(os.Args[1:])
+		fakeEtcd(os.Args[1:])
 	case "kube-apiserver":
-		apiServer(version, os.Args[1:])
+		fakeAPIServer(version, os.Args[1:])
 	case "forever":
 		fmt.Println("running")
 		io.Copy(io.Discard, os.Stdin)
 		<-time.After(math.MaxInt64) // without cgo, the runtime reports an empty select as a deadlock
 	default:
 		Check(prepare())
-		os.Setenv("GORACE", "atexit_sleep_ms=0") // or every fake program lives a second longer under the race detector
+		os.Setenv("GORACE", "atexit_sleep_ms=0") // otherwise the race detector delays the exit of every fake program by a second
 		os.Exit(leaktest.Run(m, "github.com/service-conformance/conformance/internal/tier/lab/process.spawnForEver"))
 	}
 }
@@ -93,7 +93,7 @@ func Copy(t *testing.T, from, to string) {
 	}
 }
 
-// UpstreamGoMod is what the fake go command downloads as the go.mod of Kubernetes.
+// UpstreamGoMod is the go.mod of Kubernetes that the fake `go mod download` returns.
 const UpstreamGoMod = `module k8s.io/kubernetes
 
 go 1.26.0
@@ -115,8 +115,8 @@ replace (
 )
 `
 
-// goTool is a go command that needs no network and compiles nothing.
-func goTool(args []string) {
+// fakeGo imitates the go command, without using the network or compiling anything.
+func fakeGo(args []string) {
 	if calls := os.Getenv("FAKE_GO_CALLS"); calls != "" {
 		f, err := os.OpenFile(calls, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		Check(err)
@@ -177,7 +177,7 @@ func goTool(args []string) {
 	}
 }
 
-// ServerFlags reads --name=value arguments.
+// ServerFlags parses --name=value arguments into a map.
 func ServerFlags(args []string) map[string]string {
 	flags := map[string]string{}
 	for _, a := range args {
@@ -187,7 +187,7 @@ func ServerFlags(args []string) map[string]string {
 	return flags
 }
 
-func etcd(args []string) {
+func fakeEtcd(args []string) {
 	flags := ServerFlags(args)
 	if _, ok := flags["version"]; ok {
 		fmt.Println("etcd Version: 3.7.0")
@@ -206,7 +206,7 @@ func etcd(args []string) {
 	}
 }
 
-func apiServer(version string, args []string) {
+func fakeAPIServer(version string, args []string) {
 	fs := ServerFlags(args)
 	if _, ok := fs["version"]; ok {
 		v := os.Getenv("FAKE_VERSION")
@@ -246,7 +246,7 @@ func apiServer(version string, args []string) {
 	answer("GET /api/v1/services", `{"items":[`+kubernetes+`]}`)
 	answer("GET "+serviceCIDRs+"/kubernetes", `{"status":{"conditions":[{"type":"Ready","status":"True"}]}}`)
 	answer("GET "+serviceCIDRs, `{"items":[{"metadata":{"name":"kubernetes"}}]}`)
-	// Like the real server, the fake starts to allocate only after it reports ready.
+	// Like the real server, the fake reports ready before its IP allocator is, so the first create fails.
 	var trials atomic.Int64
 	mux.HandleFunc("POST "+services, func(w http.ResponseWriter, r *http.Request) {
 		if trials.Add(1) == 1 {
@@ -299,7 +299,7 @@ func Prefixes(cidrs ...string) []netip.Prefix {
 	return ps
 }
 
-// Exists reports whether there is something at a path.
+// Exists reports whether path exists.
 func Exists(t *testing.T, path string) bool {
 	t.Helper()
 	_, err := os.Stat(path)
@@ -309,7 +309,7 @@ func Exists(t *testing.T, path string) bool {
 	return err == nil
 }
 
-// fakeBuildOutput returns a program that runs this binary under another name. A script is much faster to write and hash than a copy.
+// fakeBuildOutput returns an executable that runs this test binary under name. Except on Windows it is a script, which is faster than a copy.
 func fakeBuildOutput(name string) []byte {
 	self, err := os.Executable()
 	Check(err)
