@@ -11,16 +11,15 @@ import (
 	"github.com/onsi/gomega/gleak"
 )
 
-// patience is how long goroutines may take to end once all tests are over.
-const patience = 10 * time.Second
+// gracePeriod is how long goroutines may take to end once all tests are over.
+const gracePeriod = 10 * time.Second
 
-// Run runs a package's tests from its TestMain, and returns the exit code. Passing tests still fail if goroutines that
-// they started remain ten seconds later; those are printed to standard error. The default HTTP client's idle
-// connections are closed first. lasting names functions, with their package path, whose goroutines may run for the life
-// of the process.
-func Run(m interface{ Run() int }, lasting ...string) int { return run(m, patience, lasting) }
+// Run runs a package's tests from its TestMain, and returns the exit code. Even if all tests pass, it fails if goroutines that they started remain
+// ten seconds later, and prints those to standard error. It first closes the default HTTP client's idle connections. lasting has the fully qualified
+// names of functions whose goroutines may keep running.
+func Run(m interface{ Run() int }, lasting ...string) int { return run(m, gracePeriod, lasting) }
 
-func run(m interface{ Run() int }, patience time.Duration, lasting []string) int {
+func run(m interface{ Run() int }, gracePeriod time.Duration, lasting []string) int {
 	before := gleak.Goroutines()
 	code := m.Run()
 	if code != 0 {
@@ -35,6 +34,6 @@ func run(m interface{ Run() int }, patience time.Duration, lasting []string) int
 		fmt.Fprintln(os.Stderr, "goroutines are left:", message)
 		code = 1
 	})
-	g.Eventually(gleak.Goroutines).WithTimeout(patience).WithPolling(20 * time.Millisecond).ShouldNot(gleak.HaveLeaked(known...))
+	g.Eventually(gleak.Goroutines).WithTimeout(gracePeriod).WithPolling(20 * time.Millisecond).ShouldNot(gleak.HaveLeaked(known...))
 	return code
 }

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-type tests func() int
+type fakeTestMain func() int
 
-func (t tests) Run() int { return t() }
+func (t fakeTestMain) Run() int { return t() }
 
 func TestLeftGoroutinesFail(t *testing.T) {
 	end := make(chan struct{})
-	if code := run(tests(func() int { go func() { <-end }(); return 0 }), 100*time.Millisecond, nil); code != 1 {
+	if code := run(fakeTestMain(func() int { go func() { <-end }(); return 0 }), 100*time.Millisecond, nil); code != 1 {
 		t.Errorf("a goroutine is left: exit code %d", code)
 	}
 	close(end)
-	if code := Run(tests(func() int { go func() {}(); return 0 })); code != 0 {
+	if code := Run(fakeTestMain(func() int { go func() {}(); return 0 })); code != 0 {
 		t.Errorf("a goroutine that ends: exit code %d", code)
 	}
-	if code := Run(tests(func() int { return 3 })); code != 3 {
+	if code := Run(fakeTestMain(func() int { return 3 })); code != 3 {
 		t.Errorf("tests that failed: exit code %d", code)
 	}
 }
@@ -28,7 +28,7 @@ func lasts(end <-chan struct{}) { <-end }
 func TestLastingGoroutinesAreNamed(t *testing.T) {
 	end := make(chan struct{})
 	defer close(end)
-	start := tests(func() int { go lasts(end); return 0 })
+	start := fakeTestMain(func() int { go lasts(end); return 0 })
 	if code := run(start, 100*time.Millisecond, []string{"github.com/service-conformance/conformance/internal/testutil/leaktest.lasts"}); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
