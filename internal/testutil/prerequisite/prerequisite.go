@@ -1,4 +1,4 @@
-// Package prerequisite skips tests that this machine cannot run, without hiding them: make test lists them, and CI fails on them.
+// Package prerequisite skips tests that lack a prerequisite, such as a program. `make test` lists the skipped tests, and CI fails them.
 package prerequisite
 
 import (
@@ -13,7 +13,7 @@ const (
 	listVariable    = "CONFORMANCE_SKIPPED_TESTS"     // a file that collects the skipped tests
 )
 
-// Require ends the test if missing is not nil.
+// Require skips the test if missing is not nil. If $CONFORMANCE_REQUIRE_ALL_TESTS is set, it fails the test instead.
 func Require(t testing.TB, missing error) {
 	t.Helper()
 	if missing == nil {
