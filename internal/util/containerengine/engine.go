@@ -15,25 +15,25 @@ import (
 	"time"
 )
 
-// Variable is the environment variable that selects an engine. The kind library leaves it to its callers.
+// Variable is the environment variable that selects an engine. The kind command reads it, but the kind library does not.
 const Variable = "KIND_EXPERIMENTAL_PROVIDER"
 
-// Engine is the command of a container engine.
+// Engine is the command name of a container engine, such as "docker".
 type Engine string
 
-// Every other engine is a variant of nerdctl.
+// Any Engine other than Docker and Podman is a variant of nerdctl.
 const (
 	Docker Engine = "docker"
 	Podman Engine = "podman"
 )
 
-// detected is kind's order of preference.
-var detected = []Engine{Docker, "nerdctl", "finch", Podman}
+// detectionOrder lists the engines in the order in which kind looks for them.
+var detectionOrder = []Engine{Docker, "nerdctl", "finch", Podman}
 
 // Detect returns the engine that Variable names, or else the first one that is installed.
 func Detect() (Engine, error) {
 	if e := Engine(os.Getenv(Variable)); e != "" {
-		if !slices.Contains(detected, e) && e != "nerdctl.lima" {
+		if !slices.Contains(detectionOrder, e) && e != "nerdctl.lima" {
 			return "", fmt.Errorf("%s=%q is not supported: set it to docker, podman, nerdctl, finch or nerdctl.lima, or unset it", Variable, e)
 		}
 		if _, err := exec.LookPath(string(e)); err != nil {
@@ -41,7 +41,7 @@ func Detect() (Engine, error) {
 		}
 		return e, nil
 	}
-	for _, e := range detected {
+	for _, e := range detectionOrder {
 		// The output matters: "docker" may be a wrapper around Podman.
 		if version, err := e.Run(context.Background(), "-v"); err == nil && strings.HasPrefix(strings.ToLower(version), string(e)+" version") {
 			return e, nil
@@ -50,14 +50,14 @@ func Detect() (Engine, error) {
 	return "", errors.New("tier kind needs a Docker engine (or Podman or nerdctl), but none is installed: install one, or test an existing cluster with --tier cluster")
 }
 
-// Command returns a command of the engine that has not been started.
+// Command returns an exec.Cmd that runs the engine with args. The caller starts it.
 func (e Engine) Command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, string(e), args...)
 	cmd.WaitDelay = 5 * time.Second // a child process, such as ssh, may keep the pipes open
 	return cmd
 }
 
-// Run runs a command of the engine and returns its trimmed standard output.
+// Run runs a command XXand returns its trimmed standard output.
 func (e Engine) Run(ctx context.Context, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := e.Command(ctx, args...)
@@ -71,15 +71,15 @@ func (e Engine) Run(ctx context.Context, args ...string) (string, error) {
 
 // Info describes the machine that runs the containers, which may be a virtual or remote one. Fields that the engine does not report are zero.
 type Info struct {
-	Version  string // of the engine
+	Version  string // engine version
 	OS, Arch string // as in GOOS and GOARCH
-	Kernel   string // release
+	Kernel   string // kernel release, as from uname -r
 	Memory   int64  // total, in bytes
 	CPUs     int
 	Rootless bool
-	NFTables bool // Docker's firewall backend
+	NFTables bool // Docker uses its nftables firewall backend
 	CgroupV1 bool
-	Desktop  bool // Docker Desktop
+	Desktop  bool // the engine is Docker Desktop
 }
 
 // Info queries the engine. It fails if the engine is not running.
@@ -107,7 +107,7 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 	if err := json.Unmarshal([]byte(out), &raw); err != nil {
 		return Info{}, fmt.Errorf("parse the output of %s info: %w", e, err)
 	}
-	if len(raw.ServerErrors) > 0 { // some Docker clients exit with 0 regardless
+	if len(raw.ServerErrors) > 0 { // some Docker clients exit 0 even if they cannot reach the server
 		return Info{}, fmt.Errorf("%s info: %s", e, strings.Join(raw.ServerErrors, "; "))
 	}
 	return Info{

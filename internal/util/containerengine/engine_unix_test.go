@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// install replaces PATH with commands that print a fixed text.
-func install(t *testing.T, outputs map[string]string) {
+// installFakeCommands sets PATH to a directory with a command for each key of outputs. Each command prints its value.
+func installFakeCommands(t *testing.T, outputs map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
 	for name, out := range outputs {
@@ -29,7 +29,7 @@ func TestDetect(t *testing.T) {
 		{"Docker version 28", "finch", "", "not in PATH"},
 		{"Docker version 28", "lxc", "", "not supported"},
 	} {
-		install(t, map[string]string{"docker": c.docker, "podman": "podman version 5"})
+		installFakeCommands(t, map[string]string{"docker": c.docker, "podman": "podman version 5"})
 		t.Setenv(Variable, c.variable)
 		if got, err := Detect(); string(got) != c.want || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("%+v: got %q, %v", c, got, err)
@@ -38,7 +38,7 @@ func TestDetect(t *testing.T) {
 }
 
 func TestInfo(t *testing.T) {
-	install(t, map[string]string{
+	installFakeCommands(t, map[string]string{
 		"docker":  `{"ServerVersion":"5","OSType":"linux","Architecture":"aarch64","KernelVersion":"6.1","MemTotal":7,"NCPU":3,"SecurityOptions":["name=rootless"],"CgroupVersion":"1"}`,
 		"podman":  `{"version":{"Version":"5"},"host":{"os":"linux","arch":"arm64","kernel":"6.1","memTotal":7,"cpus":3,"security":{"rootless":true},"cgroupVersion":"v1"}}`,
 		"stopped": `{"ServerErrors":["cannot connect"]}`,
