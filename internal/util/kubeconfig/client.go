@@ -6,21 +6,21 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// HTTPClient is rest.HTTPClientFor, with a client that repeats a request once after a 401 if its credentials come from a
-// plugin. client-go refreshes them on that response, but still returns it. The server has not acted on such a request,
-// so repeating it is safe for writes too.
+// HTTPClient is like rest.HTTPClientFor. If the credentials come from a plugin, the client also retries a request once after a 401, because
+// client-go refreshes the credentials on that response but does not retry. The server has not acted on such a request, so retrying is safe for
+// writes too.
 func HTTPClient(config *rest.Config) (*http.Client, error) {
 	client, err := rest.HTTPClientFor(config)
 	if err != nil || config.ExecProvider == nil && config.AuthProvider == nil {
 		return client, err
 	}
-	return &http.Client{Transport: reauthenticating{client.Transport}, Timeout: client.Timeout}, nil
+	return &http.Client{Transport: retryOn401Transport{client.Transport}, Timeout: client.Timeout}, nil
 }
 
-type reauthenticating struct{ next http.RoundTripper }
+type retryOn401Transport struct{ next http.RoundTripper }
 
-func (r reauthenticating) RoundTrip(request *http.Request) (*http.Response, error) {
-	// The exec plugin's transport writes the token into the request that it is given, and keeps one that is already there.
+func (r retryOn401Transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	// Send a clone. The exec plugin's transport adds its token to the request, and would not replace the stale token on a retry.
 	response, err := r.next.RoundTrip(request.Clone(request.Context()))
 	if err != nil || response.StatusCode != http.StatusUnauthorized {
 		return response, err

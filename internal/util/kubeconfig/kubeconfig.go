@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// Default returns the existing files of $KUBECONFIG, or else ~/.kube/config, as a path list. It is empty if there are none.
+// Default returns the files of $KUBECONFIG, or else ~/.kube/config, as a path list. It omits files that do not exist, so it may be empty.
 func Default() string {
 	files := slices.DeleteFunc(clientcmd.NewDefaultClientConfigLoadingRules().Precedence, func(file string) bool {
 		_, err := os.Stat(file)
