@@ -13,23 +13,23 @@ import (
 // Stalled returns the total time since boot during which some process waited for memory (Linux pressure stall information). A
 // machine with enough memory has almost none, however busy it is. ok is false if the system does not report it.
 func Stalled() (total time.Duration, ok bool) {
-	pressure, err := os.ReadFile(cmp.Or(os.Getenv(mirrorVariable), "/proc/pressure/memory"))
+	pressure, err := os.ReadFile(cmp.Or(os.Getenv(pressureFileVariable), "/proc/pressure/memory"))
 	if err != nil {
 		return 0, false
 	}
 	return parsePressure(pressure)
 }
 
-const mirrorVariable = "CONFORMANCE_MEMORY_PRESSURE"
+const pressureFileVariable = "CONFORMANCE_MEMORY_PRESSURE"
 
-// MirrorPressure makes Stalled describe another machine, in this process and those that it starts. Until the context ends, it
-// copies that machine's pressure to a file every second. It does nothing if that cannot be read at first.
+// MirrorPressure makes Stalled report on another machine, in this process and its children. read returns that machine's /proc/pressure/memory, which
+// is copied to file every second until ctx ends. If the first copy fails, MirrorPressure does nothing.
 func MirrorPressure(ctx context.Context, file string, read func(context.Context) (string, error)) {
 	update := func() bool {
 		text, err := read(ctx)
 		return err == nil && os.WriteFile(file+".new", []byte(text), 0o600) == nil && os.Rename(file+".new", file) == nil
 	}
-	if !update() || os.Setenv(mirrorVariable, file) != nil {
+	if !update() || os.Setenv(pressureFileVariable, file) != nil {
 		return
 	}
 	go func() {
@@ -44,7 +44,7 @@ func MirrorPressure(ctx context.Context, file string, read func(context.Context)
 	}()
 }
 
-// parsePressure finds the total, in microseconds, of the line "some avg10=0.00 avg60=0.00 avg300=0.00 total=0".
+// parsePressure returns the total from a line such as "some avg10=0.00 avg60=0.00 avg300=0.00 total=0", which gives it in microseconds.
 func parsePressure(text []byte) (time.Duration, bool) {
 	for line := range bytes.Lines(text) {
 		if !bytes.HasPrefix(line, []byte("some ")) {
