@@ -17,23 +17,23 @@ import (
 // Dir is an output directory that may be shared with other tools. Names are slash-separated and relative to it. Symbolic links inside
 // it are never followed or replaced.
 type Dir struct {
-	root   string
-	layout Layout
-	sums   map[string]string
+	root      string
+	layout    Layout
+	checksums map[string]string
 }
 
-// Update calls change with the directory, which need not exist, and then saves its record, even if change fails.
+// Update calls change with a Dir for root, which need not exist. It then saves the checksums in RecordFile, even if change fails.
 func (l Layout) Update(root string, change func(*Dir) error) error {
 	before, err := readRecord(root)
 	if err != nil {
 		return err
 	}
 	d := &Dir{filepath.Clean(root), l, maps.Clone(before)}
-	maps.DeleteFunc(d.sums, func(name, _ string) bool { return !exists(d.path(name)) })
-	if err = change(d); maps.Equal(before, d.sums) {
+	maps.DeleteFunc(d.checksums, func(name, _ string) bool { return !exists(d.path(name)) })
+	if err = change(d); maps.Equal(before, d.checksums) {
 		return err
 	}
-	return errors.Join(err, writeRecord(root, d.sums))
+	return errors.Join(err, writeRecord(root, d.checksums))
 }
 
 func (d *Dir) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
@@ -52,7 +52,7 @@ func (d *Dir) checkParents(name string) error {
 }
 
 func (d *Dir) unchanged(name string) bool {
-	return d.sums[name] != "" && d.sums[name] == checksum(d.path(name))
+	return d.checksums[name] != "" && d.checksums[name] == checksum(d.path(name))
 }
 
 func (d *Dir) owns(name string) bool {
@@ -61,19 +61,19 @@ func (d *Dir) owns(name string) bool {
 
 // Files lists the files that this program wrote and whose names start with prefix.
 func (d *Dir) Files(prefix string) []string {
-	names := slices.Collect(maps.Keys(d.sums))
+	names := slices.Collect(maps.Keys(d.checksums))
 	for pattern := range d.layout {
-		if len(d.sums) > 0 && strings.Contains(pattern, "*") {
-			continue // there is a record, so any other match is a copy that the user made
+		if len(d.checksums) > 0 && strings.Contains(pattern, "*") {
+			continue // RecordFile lists our files, so any other match of a wildcard is the user's copy
 		}
-		matches, _ := fs.Glob(os.DirFS(d.root), pattern) // the patterns are constants
+		matches, _ := fs.Glob(os.DirFS(d.root), pattern) // cannot fail: the patterns are valid constants
 		names = append(names, matches...)
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !strings.HasPrefix(name, prefix) || !d.owns(name) })
 }
 
-// Check returns an error if somebody else's file is in the way of one of the names.
+// Check returns an error if writing one of the named files would replace something that this program did not write.
 func (d *Dir) Check(names ...string) error {
 	for _, name := range names {
 		if err := d.checkParents(name); err != nil {
@@ -86,38 +86,37 @@ func (d *Dir) Check(names ...string) error {
 	return nil
 }
 
-// release drops one of our files from the record. If it was edited since we wrote it, it is renamed to NAME.edited and left to the
-// user.
-func (d *Dir) release(name string) (edited bool, err error) {
-	edited = d.sums[name] != "" && !d.unchanged(name)
+// forgetFile drops the checksum of a file that this program wrote. If the user has edited the file since, it is renamed to NAME.edited.
+func (d *Dir) forgetFile(name string) (edited bool, err error) {
+	edited = d.checksums[name] != "" && !d.unchanged(name)
 	if edited {
 		if err := os.Rename(d.path(name), d.path(freeName(d.root, name+".edited"))); err != nil {
 			return true, err
 		}
 	}
-	delete(d.sums, name)
+	delete(d.checksums, name)
 	return edited, nil
 }
 
-// Write writes files by name. It writes none of them unless Check allows all.
+// Write writes the files, which map names to contents. If Check rejects any name, it writes nothing.
 func (d *Dir) Write(files map[string][]byte) error {
 	names := slices.Sorted(maps.Keys(files))
 	if err := d.Check(names...); err != nil {
 		return err
 	}
 	for _, name := range names {
-		if _, err := d.release(name); err != nil {
+		if _, err := d.forgetFile(name); err != nil {
 			return err
 		}
-		if err := d.create(name, func(to string) error { return wholefile.Write(to, files[name], mode) }); err != nil {
+		if err := d.createAndRecord(name, func(to string) error { return wholefile.Write(to, files[name], outputMode) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// create makes the parents of name, has write put the file in place, and records it.
-func (d *Dir) create(name string, write func(to string) error) error {
+// createAndRecord creates the parent directories of name, calls write with the file's path, and records the file's checksum.
+func (d *Dir) createAndRecord(name string, write func(to string) error) error {
 	if err := d.checkParents(name); err != nil {
 		return err
 	}
@@ -127,7 +126,7 @@ func (d *Dir) create(name string, write func(to string) error) error {
 	if err := write(d.path(name)); err != nil {
 		return err
 	}
-	d.sums[name] = checksum(d.path(name))
+	d.checksums[name] = checksum(d.path(name))
 	return nil
 }
 
@@ -139,43 +138,43 @@ func (d *Dir) Copy(source, name string) (string, error) {
 	}
 	defer in.Close()
 	name = freeName(d.root, name)
-	return name, d.create(name, func(to string) error {
-		return wholefile.Stream(to, mode, func(w io.Writer) error {
+	return name, d.createAndRecord(name, func(to string) error {
+		return wholefile.Stream(to, outputMode, func(w io.Writer) error {
 			_, err := io.Copy(w, in)
 			return err
 		})
 	})
 }
 
-// Adopt records the files in a subdirectory that another program filled on our behalf.
+// Adopt records all files in subdirectory as this program's output. Use it after another program has written them on our behalf.
 func (d *Dir) Adopt(subdirectory string) error {
 	return fs.WalkDir(os.DirFS(d.root), subdirectory, func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
-			d.sums[name] = checksum(d.path(name))
+			d.checksums[name] = checksum(d.path(name))
 		}
 		return err
 	})
 }
 
-// Remove removes the named files, if this program owns them.
+// Remove removes those of the named files that this program wrote.
 func (d *Dir) Remove(names ...string) error {
-	return d.vacate(names, func(name string) error { return os.Remove(d.path(name)) })
+	return d.removeOwned(names, func(name string) error { return os.Remove(d.path(name)) })
 }
 
-// Move moves the named files into a subdirectory, if this program owns them. It replaces nothing there.
+// Move moves those of the named files that this program wrote into subdirectory. If a name is taken there, it appends a number.
 func (d *Dir) Move(subdirectory string, names ...string) error {
-	return d.vacate(names, func(name string) error {
-		return d.create(freeName(d.root, path.Join(subdirectory, name)), func(to string) error { return os.Rename(d.path(name), to) })
+	return d.removeOwned(names, func(name string) error {
+		return d.createAndRecord(freeName(d.root, path.Join(subdirectory, name)), func(to string) error { return os.Rename(d.path(name), to) })
 	})
 }
 
-// vacate calls remove for each unedited file that we own, and deletes the subdirectories that this leaves empty.
-func (d *Dir) vacate(names []string, remove func(name string) error) error {
+// removeOwned calls remove for each named file that this program wrote and nobody edited, and deletes subdirectories that become empty.
+func (d *Dir) removeOwned(names []string, remove func(name string) error) error {
 	for _, name := range names {
 		if !d.owns(name) {
 			continue
 		}
-		edited, err := d.release(name)
+		edited, err := d.forgetFile(name)
 		if err == nil && !edited {
 			err = remove(name)
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// mode lets other users, such as a web server or Sonobuoy's worker, read the output.
-const mode = 0o644
+// outputMode lets other users, such as a web server or Sonobuoy's worker, read the output.
+const outputMode = 0o644
 
-// ForeignError reports that somebody else's file is in the way.
+// ForeignError means that a path cannot be written, because it holds something that this program did not write.
 type ForeignError struct {
 	Path string
 	kind *Kind
@@ -34,17 +34,17 @@ func isStream(path string) bool {
 	return err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeCharDevice) != 0
 }
 
-// resolve follows symbolic links, so that the target is replaced and the link stays.
-func resolve(path string) string {
+// resolveSymlinks returns the target of path, so that a write replaces the target and keeps the symbolic link.
+func resolveSymlinks(path string) string {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
 	}
 	return path
 }
 
-// Check returns an error unless path is free, a file of this kind, an empty file (as mktemp creates), or a stream.
+// Check returns an error unless path does not exist, or is a file of this kind, an empty file (as mktemp creates), a pipe or a device.
 func (k *Kind) Check(path string) error {
-	info, err := os.Lstat(resolve(path))
+	info, err := os.Lstat(resolveSymlinks(path))
 	switch {
 	case errors.Is(err, fs.ErrNotExist), isStream(path):
 		return nil
@@ -64,13 +64,13 @@ func (k *Kind) Write(path string, data []byte) error {
 	})
 }
 
-// Stream is Write for content that is produced while it is written.
+// Stream is like Write, but calls content to write the data.
 func (k *Kind) Stream(path string, content func(io.Writer) error) error {
 	if err := k.Check(path); err != nil {
 		return err
 	}
 	if !isStream(path) {
-		return wholefile.Stream(resolve(path), mode, content)
+		return wholefile.Stream(resolveSymlinks(path), outputMode, content)
 	}
 	stream, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {

@@ -2,8 +2,8 @@ package owned
 
 import "path"
 
-// Layout maps the glob patterns of a directory's output files to their kinds. It identifies files that are not in the record: earlier
-// releases kept none, and CI artifact stores drop hidden files.
+// Layout maps glob patterns for a directory's output files to their kinds. It is used to recognize files without a RecordFile entry, because earlier
+// releases wrote no RecordFile, and CI artifact stores drop hidden files.
 type Layout map[string]*Kind
 
 // The layouts of output directories.
@@ -23,12 +23,12 @@ var (
 
 func (l Layout) kind(name string) *Kind {
 	for pattern, kind := range l {
-		if ok, _ := path.Match(pattern, name); ok { // the patterns are constants
+		if ok, _ := path.Match(pattern, name); ok { // cannot fail: the patterns are valid constants
 			return kind
 		}
 	}
 	return nil
 }
 
-// Has reports whether name is part of the layout.
+// Has reports whether name matches one of the layout's patterns.
 func (l Layout) Has(name string) bool { return l.kind(name) != nil }

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-const page = `<!DOCTYPE html><html lang="en" data-language="en">`
+const samplePage = `<!DOCTYPE html><html lang="en" data-language="en">`
 
 func must(t *testing.T, errs ...error) {
 	t.Helper()
@@ -18,12 +18,12 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-func put(name, content string) error {
+func writeFile(name, content string) error {
 	return errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(content), 0o644))
 }
 
-// expect compares the regular files under the working directory, except records.
-func expect(t *testing.T, want map[string]string) {
+// expectFiles fails the test unless the regular files under the working directory, except RecordFile, have the names and contents in want.
+func expectFiles(t *testing.T, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
 	must(t, fs.WalkDir(os.DirFS("."), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -41,7 +41,7 @@ func expect(t *testing.T, want map[string]string) {
 func writePages(names ...string) error {
 	files := map[string][]byte{}
 	for _, name := range names {
-		files[name] = []byte(page)
+		files[name] = []byte(samplePage)
 	}
 	return Site.Update("out", func(d *Dir) error { return d.Write(files) })
 }
@@ -53,48 +53,48 @@ func removeAll() error {
 func TestEditedAndCopiedFilesSurvive(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, writePages("index.html", "a.log", "b.log"))
-	must(t, put("out/index.html", page+"note"), put("out/a.log", "mine"), put("out/requirements/copy.html", page))
+	must(t, writeFile("out/index.html", samplePage+"note"), writeFile("out/a.log", "mine"), writeFile("out/requirements/copy.html", samplePage))
 	must(t, writePages("index.html"), removeAll())
-	expect(t, map[string]string{"out/index.html.edited": page + "note", "out/a.log": "mine", "out/requirements/copy.html": page})
+	expectFiles(t, map[string]string{"out/index.html.edited": samplePage + "note", "out/a.log": "mine", "out/requirements/copy.html": samplePage})
 }
 
 func TestFilesAreRecognizedWithoutARecord(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, put("out/requirements/old.html", page), put("out/requirements/mine.html", "mine"), removeAll())
-	expect(t, map[string]string{"out/requirements/mine.html": "mine"})
+	must(t, writeFile("out/requirements/old.html", samplePage), writeFile("out/requirements/mine.html", "mine"), removeAll())
+	expectFiles(t, map[string]string{"out/requirements/mine.html": "mine"})
 }
 
 func TestOneConflictPreventsAllWrites(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, put("out/site.js", "mine"))
+	must(t, writeFile("out/site.js", "mine"))
 	if foreign := (*ForeignError)(nil); !errors.As(writePages("index.html", "site.js"), &foreign) {
 		t.Error("no ForeignError")
 	}
-	expect(t, map[string]string{"out/site.js": "mine"})
+	expectFiles(t, map[string]string{"out/site.js": "mine"})
 }
 
 func TestNothingOutsideTheDirectoryIsTouched(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, put("other/a.html", page), os.Mkdir("out", 0o755), os.Symlink("../other", "out/requirements"))
+	must(t, writeFile("other/a.html", samplePage), os.Mkdir("out", 0o755), os.Symlink("../other", "out/requirements"))
 	sum := checksum("other/a.html")
 	must(t, writeRecord("out", map[string]string{"../other/a.html": sum, "requirements/a.html": sum}), removeAll())
 	if writePages("requirements/b.html") == nil || writePages("../b.html") == nil {
 		t.Error("no error")
 	}
-	expect(t, map[string]string{"other/a.html": page})
+	expectFiles(t, map[string]string{"other/a.html": samplePage})
 }
 
 func TestSingleFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	draft := string(Stamp([]byte("draft")))
-	must(t, put("empty", ""), put("ours", draft), put("edited", "my "+draft), put("extended", draft+"more"), put("page", page))
-	must(t, put("target", draft), os.Symlink("target", "link"))
+	must(t, writeFile("empty", ""), writeFile("ours", draft), writeFile("edited", "my "+draft), writeFile("extended", draft+"more"), writeFile("page", samplePage))
+	must(t, writeFile("target", draft), os.Symlink("target", "link"))
 	for name, allowed := range map[string]bool{"new": true, "empty": true, "ours": true, "link": true, "edited": false, "extended": false, "page": false, ".": false} {
 		if err := Defect.Write(name, []byte("x")); (err == nil) != allowed {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	expect(t, map[string]string{"new": "x", "empty": "x", "ours": "x", "target": "x", "edited": "my " + draft, "extended": draft + "more", "page": page})
+	expectFiles(t, map[string]string{"new": "x", "empty": "x", "ours": "x", "target": "x", "edited": "my " + draft, "extended": draft + "more", "page": samplePage})
 }
 
 func TestGeneratedFilesOfTheRepositoryAreRecognized(t *testing.T) {

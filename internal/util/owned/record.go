@@ -11,10 +11,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// RecordFile lists the files that this program wrote to a directory.
+// RecordFile is the name of the hidden file that lists what this program wrote to a directory, with checksums.
 const RecordFile = ".conformance-files"
 
-type record struct {
+type checksumRecord struct {
 	SHA256 map[string]string `json:"sha256"` // by slash-separated name
 }
 
@@ -30,7 +30,7 @@ func readRecord(dir string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var r record
+	var r checksumRecord
 	if json.Unmarshal(data, &r) != nil || r.SHA256 == nil {
 		return nil, &ForeignError{Path: path}
 	}
@@ -41,14 +41,14 @@ func writeRecord(dir string, sums map[string]string) error {
 	if len(sums) == 0 {
 		return Forget(dir)
 	}
-	data, err := json.MarshalIndent(record{sums}, "", "  ")
+	data, err := json.MarshalIndent(checksumRecord{sums}, "", "  ")
 	if err != nil {
 		return err
 	}
-	return wholefile.Write(filepath.Join(dir, RecordFile), append(data, '\n'), mode)
+	return wholefile.Write(filepath.Join(dir, RecordFile), append(data, '\n'), outputMode)
 }
 
-// Forget removes the record of a directory that must not contain one, such as a bundle. Its files are then recognized by content.
+// Forget removes the RecordFile from a directory that must not contain one, such as a bundle. Its files are then recognized by content.
 func Forget(dir string) error {
 	path := filepath.Join(dir, RecordFile)
 	if _, err := readRecord(dir); err != nil || !exists(path) {
