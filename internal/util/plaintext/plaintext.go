@@ -12,7 +12,7 @@ import (
 var (
 	// GitHub Actions reads ::command:: at the start of a line, even an indented one.
 	lineCommand = regexp.MustCompile(`^( *)(::.*::)`)
-	// ##[command], ##vso[command] and ##teamcity[command] are read anywhere in a line.
+	// CI runners read ##[command], ##vso[command] and ##teamcity[command] anywhere in a line.
 	inlineCommand = regexp.MustCompile(`##(\w*)\[`)
 )
 
@@ -36,7 +36,7 @@ func Line(text string) string {
 	return text
 }
 
-// Lines is Line for text whose line breaks are kept.
+// Lines is like Line, but keeps line breaks.
 func Lines(text string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
@@ -57,7 +57,7 @@ func List[S ~string](names []S) string {
 	return Line(strings.Join(texts, ", "))
 }
 
-// Switches formats settings such as feature gates as a flag takes them: A=true,B=false.
+// Switches formats boolean settings, such as feature gates, as a sorted flag value: A=true,B=false.
 func Switches(on map[string]bool) string {
 	var all []string
 	for name, value := range on {
