@@ -10,16 +10,16 @@ import (
 	"syscall"
 )
 
-// Own puts cmd, when it is started, into a process group of its own. No Ctrl-C at the terminal reaches it there.
+// Own makes cmd start in a new process group, so that it does not receive the terminal's Ctrl-C.
 func Own(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// End sends SIGTERM to the group that leader leads. It returns os.ErrProcessDone if the group is empty.
-func End(leader *os.Process) error { return signal(leader, syscall.SIGTERM) }
+// End sends SIGTERM to the process group of leader. It returns os.ErrProcessDone if the group is empty.
+func End(leader *os.Process) error { return signalGroup(leader, syscall.SIGTERM) }
 
-// Kill sends SIGKILL to the group that leader leads or led. It returns os.ErrProcessDone if the group is empty.
-func Kill(leader *os.Process) error { return signal(leader, syscall.SIGKILL) }
+// Kill sends SIGKILL to the process group of leader, even if leader has exited. It returns os.ErrProcessDone if the group is empty.
+func Kill(leader *os.Process) error { return signalGroup(leader, syscall.SIGKILL) }
 
-func signal(leader *os.Process, s syscall.Signal) error {
+func signalGroup(leader *os.Process, s syscall.Signal) error {
 	err := syscall.Kill(-leader.Pid, s)
 	if errors.Is(err, syscall.ESRCH) {
 		return os.ErrProcessDone

@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Own puts cmd, when it is started, into a process group of its own. No Ctrl-C at the console reaches it there.
+// Own makes cmd start in a new process group, so that it does not receive the console's Ctrl-C.
 func Own(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NEW_PROCESS_GROUP}
 }
 
-// End kills the process: there is no signal that asks it to end.
+// End kills the process, because Windows has no equivalent of SIGTERM.
 func End(leader *os.Process) error { return leader.Kill() }
 
 // Kill kills the process.
