@@ -12,17 +12,17 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-// Release is a row of the table, whose header describes the columns.
+// Release is one row of fixtures/kubernetes-releases.txt. The header of that file describes the columns.
 type Release struct {
 	Minor                      int
 	Version, Go, Etcd, CoreDNS string
-	// KindNode is empty if the workflows use no node image of this minor release.
+	// KindNode is the tag of the kindest/node image that the CI workflows use for this minor release, or empty if they use none.
 	KindNode string
 	// Final is false for a pre-release.
 	Final bool
 }
 
-var table = func() []Release {
+var supportedReleases = func() []Release {
 	rows, err := parse(fixtures.KubernetesReleases)
 	if err != nil {
 		panic(fmt.Sprintf("fixtures/kubernetes-releases.txt: %v", err))
@@ -53,17 +53,17 @@ func parse(text string) (rows []Release, err error) {
 }
 
 // All returns one release of each supported minor version, oldest first.
-func All() []Release { return slices.Clone(table) }
+func All() []Release { return slices.Clone(supportedReleases) }
 
 // Oldest returns the first supported release.
-func Oldest() Release { return table[0] }
+func Oldest() Release { return supportedReleases[0] }
 
 // Newest returns the last supported release, which may be a pre-release.
-func Newest() Release { return table[len(table)-1] }
+func Newest() Release { return supportedReleases[len(supportedReleases)-1] }
 
 // Default returns the newest final release.
 func Default() (newest Release) {
-	for _, r := range table {
+	for _, r := range supportedReleases {
 		if r.Final {
 			newest = r
 		}
@@ -71,5 +71,7 @@ func Default() (newest Release) {
 	return newest
 }
 
-// For returns the row of a minor version, or the nearest row if that version is not supported.
-func For(minor int) Release { return table[min(max(minor-Oldest().Minor, 0), len(table)-1)] }
+// For returns the supported release of the given minor version, or the nearest one if that version is not supported.
+func For(minor int) Release {
+	return supportedReleases[min(max(minor-Oldest().Minor, 0), len(supportedReleases)-1)]
+}

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/fixtures"
 )
 
-const root = "../../.."
+const repositoryRoot = "../../.."
 
 func TestParse(t *testing.T) {
 	got, err := parse("# comment\n\nv1.7.2 go1 e1 c1 v1.7.0\nv1.8.0-rc.0 go2 e2 c2 -")
@@ -66,15 +66,15 @@ func TestScriptListsTheFinalReleases(t *testing.T) {
 		}
 	}
 	for arg, want := range map[string][]string{"final": want, "default": {Default().Version}} {
-		out, err := exec.CommandContext(t.Context(), root+"/hack/kubernetes-releases.sh", arg).Output()
+		out, err := exec.CommandContext(t.Context(), repositoryRoot+"/hack/kubernetes-releases.sh", arg).Output()
 		if got := strings.Fields(string(out)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%s: got %v, error %v; want %v", arg, got, err, want)
 		}
 	}
 }
 
-// mentions returns the first group of each match in a file.
-func mentions(t *testing.T, path, pattern string) (all []string) {
+// findAllInFile returns the first capture group of each match of pattern in the file.
+func findAllInFile(t *testing.T, path, pattern string) (all []string) {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -89,7 +89,7 @@ func mentions(t *testing.T, path, pattern string) (all []string) {
 func TestDocumentsStateTheSupportedRange(t *testing.T) {
 	want := fmt.Sprintf("1.%d to 1.%d", Oldest().Minor, Newest().Minor)
 	for _, name := range []string{"README.md", "docs/reference/compatibility.md", "docs/reference/evidence.md"} {
-		if got := mentions(t, filepath.Join(root, name), `Kubernetes \**(1\.\d+ to 1\.\d+)\** is \[?supported`); !slices.Equal(got, []string{want}) {
+		if got := findAllInFile(t, filepath.Join(repositoryRoot, name), `Kubernetes \**(1\.\d+ to 1\.\d+)\** is \[?supported`); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s must say that Kubernetes %s is supported, and says %q", name, want, got)
 		}
 	}
@@ -103,18 +103,18 @@ func TestWorkflowsUseTheListedNodeImages(t *testing.T) {
 		}
 	}
 	newest := listed[len(listed)-1]
-	paths, err := filepath.Glob(root + "/.github/workflows/*.yaml")
+	paths, err := filepath.Glob(repositoryRoot + "/.github/workflows/*.yaml")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("workflows %v, error %v", paths, err)
 	}
 	for _, path := range paths {
-		for _, tag := range mentions(t, path, `kindest/node:(v[\d.]+)`) {
+		for _, tag := range findAllInFile(t, path, `kindest/node:(v[\d.]+)`) {
 			if tag != newest {
 				t.Errorf("%s uses the node image %s instead of %s", path, tag, newest)
 			}
 		}
 	}
-	matrix := mentions(t, root+"/.github/workflows/kind.yaml", `"kubernetes": "([^"]*)"`)
+	matrix := findAllInFile(t, repositoryRoot+"/.github/workflows/kind.yaml", `"kubernetes": "([^"]*)"`)
 	if got, want := slices.Compact(slices.Sorted(slices.Values(matrix))), slices.Sorted(slices.Values(listed)); !slices.Equal(got, want) {
 		t.Errorf(".github/workflows/kind.yaml tests the node images %v instead of %v", got, want)
 	}
