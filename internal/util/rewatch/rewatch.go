@@ -1,6 +1,6 @@
-// Package rewatch resumes a watch that the server ends, as every client has to.
+// Package rewatch provides a Kubernetes watch that resumes when the server closes it.
 //
-// client-go's RetryWatcher cannot start without a resourceVersion, and resumes at most once a second.
+// It replaces client-go's RetryWatcher, which cannot start without a resourceVersion, and resumes at most once a second.
 package rewatch
 
 import (
@@ -27,8 +27,8 @@ type Watch struct {
 // idlePause is the delay before resuming a watch that delivered no events, to avoid a busy loop.
 const idlePause = 100 * time.Millisecond
 
-// Start returns once the first request is accepted. Without a resourceVersion, at most one object may exist: initial
-// events come in any order, so with several objects there is no safe point to resume from.
+// Start opens a watch, and returns once the first request is accepted. If options has no resourceVersion, the watch must match at most one object.
+// Initial events come in any order, so with several objects there is no safe point to resume from.
 func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, error) {
 	ctx, stop := context.WithCancel(ctx)
 	first, err := open(ctx, options)
@@ -39,12 +39,12 @@ func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, 
 	w := &Watch{events: make(chan watch.Event), stop: stop}
 	go func() {
 		defer close(w.events)
-		w.err = fmt.Errorf("a watch ended, and cannot be resumed: %w", w.follow(ctx, first, open, options))
+		w.err = fmt.Errorf("a watch ended, and cannot be resumed: %w", w.forwardAndResume(ctx, first, open, options))
 	}()
 	return w, nil
 }
 
-// ResultChan is closed when the watch is stopped or cannot be resumed.
+// ResultChan returns the channel of events. It is closed when the watch is stopped or cannot be resumed.
 func (w *Watch) ResultChan() <-chan watch.Event { return w.events }
 
 // Err returns the reason why ResultChan was closed. Call it only after that.
@@ -53,9 +53,9 @@ func (w *Watch) Err() error { return w.err }
 // Stop ends the watch.
 func (w *Watch) Stop() { w.stop() }
 
-func (w *Watch) follow(ctx context.Context, request watch.Interface, open Open, options metav1.ListOptions) error {
+func (w *Watch) forwardAndResume(ctx context.Context, request watch.Interface, open Open, options metav1.ListOptions) error {
 	for resumed := false; ; resumed = true {
-		last, err := w.forward(ctx, request, resumed)
+		last, err := w.forwardEvents(ctx, request, resumed)
 		switch {
 		case err != nil:
 			return err
@@ -76,8 +76,8 @@ func (w *Watch) follow(ctx context.Context, request watch.Interface, open Open, 
 	}
 }
 
-// forward passes on the events of one request, and returns the last resourceVersion among them.
-func (w *Watch) forward(ctx context.Context, request watch.Interface, resumed bool) (last string, _ error) {
+// forwardEvents passes on the events of one request, and returns the last resourceVersion among them.
+func (w *Watch) forwardEvents(ctx context.Context, request watch.Interface, resumed bool) (last string, _ error) {
 	defer request.Stop()
 	for e := range request.ResultChan() {
 		if object, ok := e.Object.(metav1.Object); ok {

@@ -28,7 +28,7 @@ func TestResumesFromTheLastEventAndHidesNone(t *testing.T) {
 			if len(opened) > len(streams) {
 				return nil, errors.New("down")
 			}
-			return stream(streams[len(opened)-1]), nil
+			return fakeWatch(streams[len(opened)-1]), nil
 		}, metav1.ListOptions{ResourceVersion: c.from})
 		if err != nil {
 			t.Fatal(err)
@@ -46,7 +46,7 @@ func TestResumesFromTheLastEventAndHidesNone(t *testing.T) {
 	}
 }
 
-func stream(events string) watch.Interface {
+func fakeWatch(events string) watch.Interface {
 	w := watch.NewRaceFreeFake()
 	defer w.Stop()
 	for e := range strings.FieldsSeq(events) {
