@@ -1,5 +1,5 @@
-// Package scratch provides temporary folders (New) and lock files (LockFile). If a process is killed, the next start
-// sees from the released lock that its folders are orphaned, and removes them.
+// Package scratch provides temporary directories (New) and lock files (LockFile). Each directory holds a lock file. If its process is killed, the
+// next process sees from the released lock that the directory is orphaned, and removes it.
 package scratch
 
 import (
@@ -12,12 +12,12 @@ import (
 	"sync"
 )
 
-const prefix = "conformance-"
+const dirPrefix = "conformance-"
 
-// ownerFile names the file in a folder that its process holds locked.
+// ownerFile is the name of the lock file in each directory. The process that created the directory holds the lock.
 const ownerFile = ".owner"
 
-// A Folder is a temporary folder of this process.
+// A Folder is a temporary directory that belongs to this process.
 type Folder struct {
 	Path  string
 	owner *Lock
@@ -26,14 +26,14 @@ type Folder struct {
 // sweepHooks holds the functions that OnSweep registered.
 var sweepHooks sync.Map // of func(path string) error, by kind
 
-// OnSweep registers a function to call before an orphaned folder of a kind is removed, so that it can remove the
-// resources that the folder records. If the function fails, the folder stays, and the next start tries again.
+// OnSweep registers hook to be called before an orphaned directory of the given kind is removed, so that it can delete the resources that are listed
+// there. If hook fails, the directory stays, and the next process tries again.
 func OnSweep(kind string, hook func(path string) error) { sweepHooks.Store(kind, hook) }
 
-// sweepHookFor returns the OnSweep function for a folder's kind, or nil.
+// sweepHookFor returns the OnSweep hook for the kind of the directory at path, or nil.
 func sweepHookFor(path string) (hook func(string) error) {
 	sweepHooks.Range(func(kind, f any) bool {
-		if strings.HasPrefix(filepath.Base(path), prefix+kind.(string)+"-") {
+		if strings.HasPrefix(filepath.Base(path), dirPrefix+kind.(string)+"-") {
 			hook = f.(func(string) error)
 		}
 		return hook == nil
@@ -41,13 +41,13 @@ func sweepHookFor(path string) (hook func(string) error) {
 	return hook
 }
 
-// live holds the folders that this process owns.
-var live sync.Map
+// ownedDirs is the set of *Folder values that this process has created and not yet removed or kept.
+var ownedDirs sync.Map
 
-// Abandon removes this process's folders just before a forced exit. Folders of a kind registered with OnSweep stay, so
-// that the next start can clean up the resources that they record.
+// Abandon removes this process's directories just before a forced exit. Those with an OnSweep hook stay, so that the next process can delete the
+// resources that are listed in them.
 func Abandon() {
-	live.Range(func(f, _ any) bool {
+	ownedDirs.Range(func(f, _ any) bool {
 		if f := f.(*Folder); sweepHookFor(f.Path) == nil {
 			f.Remove()
 		}
@@ -55,15 +55,14 @@ func Abandon() {
 	})
 }
 
-// New creates a folder in the system's temporary directory. It first removes this user's orphaned folders of the same
-// kind.
+// New creates a temporary directory whose name includes kind. It first removes this user's orphaned directories of that kind.
 func New(kind string) (*Folder, error) { return newFolder(os.TempDir(), kind) }
 
 func newFolder(parent, kind string) (*Folder, error) {
 	if _, err := sweep(parent, kind); err != nil {
 		fmt.Fprintf(os.Stderr, "could not clean up after a killed run; the next run will retry: %v\n", err)
 	}
-	path, err := os.MkdirTemp(parent, prefix+kind+"-")
+	path, err := os.MkdirTemp(parent, dirPrefix+kind+"-")
 	if err != nil {
 		return nil, err
 	}
@@ -75,20 +74,20 @@ func newFolder(parent, kind string) (*Folder, error) {
 		return nil, errors.Join(err, os.RemoveAll(path))
 	}
 	f := &Folder{path, owner}
-	live.Store(f, nil)
+	ownedDirs.Store(f, nil)
 	return f, nil
 }
 
-// Remove deletes the folder. What cannot be deleted is left to the next start.
+// Remove deletes the directory. It ignores errors, and leaves what it cannot delete to a later sweep.
 func (f *Folder) Remove() {
-	live.Delete(f)
+	ownedDirs.Delete(f)
 	f.owner.Unlock() // some systems do not remove open files
 	_ = os.RemoveAll(f.Path)
 }
 
-// Keep leaves the folder to the user: nobody removes it when this process is gone.
+// Keep leaves the directory to the user. It removes the lock file, so that no later process sweeps the directory.
 func (f *Folder) Keep() error {
-	live.Delete(f)
+	ownedDirs.Delete(f)
 	f.owner.Remove()
 	if err := os.Remove(filepath.Join(f.Path, ownerFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -96,13 +95,13 @@ func (f *Folder) Keep() error {
 	return nil
 }
 
-// Sweep removes this user's orphaned folders of every kind, and returns their paths. The error comes from the OnSweep functions.
+// Sweep removes this user's orphaned directories of every kind, and returns their paths. The error comes from the OnSweep hooks.
 func Sweep() (removed []string, err error) { return sweep(os.TempDir(), "*") }
 
-// sweep removes folders whose owner has exited. Failures wait for the next start. A folder without an owner file is new or kept, and
-// stays.
+// sweep removes the directories in parent whose process has exited. One that cannot be removed is left for the next sweep. A directory without a
+// lock file is being created or was kept, so it stays.
 func sweep(parent, kind string) (removed []string, err error) {
-	paths, err := filepath.Glob(filepath.Join(parent, prefix+kind+"-*"))
+	paths, err := filepath.Glob(filepath.Join(parent, dirPrefix+kind+"-*"))
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func TestFolderIsRemoved(t *testing.T) {
 	}
 }
 
-// parentVariable makes the test binary create a folder in the named directory, and then kill itself.
+// parentVariable is an environment variable that makes the test binary create a Folder in the given directory, and then kill itself.
 const parentVariable = "SCRATCH_TEST_PARENT"
 
 func TestMain(m *testing.M) {
@@ -64,7 +64,7 @@ func TestNextStartRemovesWhatKilledProcessesLeft(t *testing.T) {
 
 	running, other, kept := makeFolder(t, parent, "other"), makeFolder(t, parent, "other"), makeFolder(t, parent, "other")
 	must(t, kept.Keep())
-	unfinished, foreign := filepath.Join(parent, prefix+"work-unfinished"), filepath.Join(parent, "something")
+	unfinished, foreign := filepath.Join(parent, dirPrefix+"work-unfinished"), filepath.Join(parent, "something")
 	must(t, os.Mkdir(unfinished, 0o700))
 	must(t, os.Mkdir(foreign, 0o700))
 	if !exists(t, left[0]) {
@@ -89,7 +89,7 @@ func TestNextStartRemovesWhatKilledProcessesLeft(t *testing.T) {
 func TestFolderThatIsALinkStays(t *testing.T) {
 	parent, elsewhere := t.TempDir(), t.TempDir()
 	must(t, os.WriteFile(filepath.Join(elsewhere, ownerFile), nil, 0o600))
-	must(t, os.Symlink(elsewhere, filepath.Join(parent, prefix+"work-1")))
+	must(t, os.Symlink(elsewhere, filepath.Join(parent, dirPrefix+"work-1")))
 	makeFolder(t, parent, "work")
 	if !exists(t, filepath.Join(elsewhere, ownerFile)) {
 		t.Error("a sweep followed a link")
@@ -113,7 +113,7 @@ func TestWhatAFolderTellsOfIsRemovedFirst(t *testing.T) {
 	if _, err := os.Stat(f.Path); err != nil {
 		t.Errorf("a folder that tells the next start of something went: %v", err)
 	}
-	live.Delete(f)
+	ownedDirs.Delete(f)
 	f.owner.Unlock() // as if the process had ended
 	if removed, err := sweep(parent, "*"); len(removed) > 0 || !errors.Is(err, fails) || len(hooked) != 1 || hooked[0] != f.Path {
 		t.Errorf("removed %v, %v, told %v", removed, err, hooked)

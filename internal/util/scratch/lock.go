@@ -13,8 +13,8 @@ import (
 // A Lock is a lock file that this process holds. The system releases it when the process ends, even if it is killed.
 type Lock struct{ file *flock.Flock }
 
-// LockFile blocks until this process holds the lock file, creating the file and its folder. If another process holds
-// it, waiting is called once, unless it is nil. If ctx ends first, the error wraps its cause.
+// LockFile blocks until this process holds the lock file, creating the file and its directory. If another process holds the lock, LockFile calls
+// waiting once, unless that is nil. If ctx ends first, the error wraps its cause.
 func LockFile(ctx context.Context, path string, waiting func()) (*Lock, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
@@ -44,14 +44,14 @@ func AttemptLock(path string) (*Lock, error) {
 		return nil, fmt.Errorf("lock %s: %w", path, err)
 	}
 	if ok {
-		// The last holder may have removed the file between the two calls: the lock would be on a file that no one else sees.
+		// The previous holder may have removed the file after TryLock opened it. A lock on a removed file would exclude nobody.
 		mine, err := f.Stat()
 		now, errNow := os.Stat(path)
 		if err == nil && errNow == nil && os.SameFile(mine, now) {
 			return &Lock{f}, nil
 		}
 	}
-	_ = f.Close() // closing releases the lock even if it fails
+	_ = f.Close() // Close releases the lock even if it returns an error
 	return nil, nil
 }
 
