@@ -16,7 +16,7 @@ var architectures = map[elf.Machine]string{elf.EM_X86_64: "amd64", elf.EM_AARCH6
 // ErrDynamic is the error for an executable that needs a dynamic linker.
 var ErrDynamic = errors.New("dynamically linked, but the image contains no libraries")
 
-// Arch returns the GOARCH of a file, if known, and an error unless the file is a statically linked Linux executable.
+// Arch returns the GOARCH of the executable at path, if known. It returns an error unless the file is a statically linked Linux executable.
 func Arch(path string) (string, error) {
 	file, err := elf.Open(path)
 	if format := (*elf.FormatError)(nil); errors.As(err, &format) || errors.Is(err, io.EOF) { // EOF means that the file is too short
