@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Virtual is a Clock on which only sleeping takes time.
+// Virtual is a Clock that advances only when Sleep is called.
 type Virtual struct {
-	// Advance moves the time of the system under test.
+	// Advance is called by Sleep to advance the clock of the system under test.
 	Advance func(time.Duration)
 	elapsed time.Duration
 }
@@ -21,27 +21,27 @@ func (v *Virtual) Sleep(d time.Duration) {
 	v.Advance(d)
 }
 
-// Stopwatch is a Clock in real time. It stands still while this process is suspended or starved, because a system on the same machine
-// then gets no time either.
+// Stopwatch is a real-time Clock that leaves out periods in which this process was suspended or starved of CPU. A system under test on the same
+// machine makes no progress in those periods either.
 type Stopwatch struct {
-	sleep func(time.Duration)
-	end   chan struct{}
+	sleep   func(time.Duration)
+	stopped chan struct{}
 
-	mu      sync.Mutex
-	seen    time.Time // when it was last read
-	counted time.Duration
+	mu       sync.Mutex
+	lastRead time.Time
+	counted  time.Duration
 }
 
 const (
-	// stopwatchTick is how often a Stopwatch reads itself.
+	// stopwatchTick is how often a Stopwatch's goroutine reads the time, to detect when the process was not running.
 	stopwatchTick = 100 * time.Millisecond
-	// longestTick is the longest gap between two reads that counts in full.
-	longestTick = time.Second
+	// maxCountedGap is the longest gap between two reads that counts in full. A longer one is a stall, and counts as one tick.
+	maxCountedGap = time.Second
 )
 
 // StartStopwatch starts a Stopwatch that sleeps with the given function. The caller must stop it.
 func StartStopwatch(sleep func(time.Duration)) *Stopwatch {
-	w := &Stopwatch{sleep: sleep, seen: time.Now(), end: make(chan struct{})}
+	w := &Stopwatch{sleep: sleep, lastRead: time.Now(), stopped: make(chan struct{})}
 	go func() {
 		ticker := time.NewTicker(stopwatchTick)
 		defer ticker.Stop()
@@ -49,7 +49,7 @@ func StartStopwatch(sleep func(time.Duration)) *Stopwatch {
 			select {
 			case <-ticker.C:
 				w.Elapsed()
-			case <-w.end:
+			case <-w.stopped:
 				return
 			}
 		}
@@ -57,25 +57,25 @@ func StartStopwatch(sleep func(time.Duration)) *Stopwatch {
 	return w
 }
 
-// Stop releases the stopwatch.
-func (w *Stopwatch) Stop() { close(w.end) }
+// Stop ends the stopwatch's goroutine.
+func (w *Stopwatch) Stop() { close(w.stopped) }
 
 // Sleep implements Clock.
 func (w *Stopwatch) Sleep(d time.Duration) { w.sleep(d) }
 
 // Elapsed implements Clock.
-func (w *Stopwatch) Elapsed() time.Duration { return w.read(time.Now()) }
+func (w *Stopwatch) Elapsed() time.Duration { return w.readAt(time.Now()) }
 
-func (w *Stopwatch) read(now time.Time) time.Duration {
+func (w *Stopwatch) readAt(now time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	passed := now.Sub(w.seen)
-	if passed > longestTick {
+	passed := now.Sub(w.lastRead)
+	if passed > maxCountedGap {
 		passed = stopwatchTick
 	}
-	if passed > 0 { // another reader may have come later and read first
+	if passed > 0 { // negative if a concurrent caller with a later time got the lock first
 		w.counted += passed
-		w.seen = now
+		w.lastRead = now
 	}
 	return w.counted
 }

@@ -1,5 +1,4 @@
-// Package wait decides whether an eventually consistent system has reached the expected state. Traffic, DNS and API objects
-// all use it.
+// Package wait polls an eventually consistent system until it reaches the expected state. Checks use it for traffic, DNS and API objects.
 //
 // Until the deadline, a system may alternate between its old and its new state any number of times. Only a wrong sample that
 // is taken at or after the deadline is a failure. A pass takes enough correct samples in a row to rule out a wrong replica.
@@ -21,37 +20,37 @@ type Clock interface {
 	Sleep(time.Duration)
 }
 
-// Wait describes one wait. Its functions are optional.
+// Wait configures polling for an expected state, for up to Limit. Its function fields are optional.
 type Wait struct {
 	Limit time.Duration
-	// Interval is the first pause. Pauses double up to ten intervals or a tenth of the time waited, and never exceed a MaxPause.
+	// Interval is the first pause. Pauses double up to ten Intervals or a tenth of the time waited, whichever is more. MaxPause caps them.
 	Interval, MaxPause time.Duration
 
-	// Confirm takes further samples after a correct one, and reports whether all were correct. The count is chosen to
-	// find one wrong replica among Replicas that answer equally often.
+	// Confirm is called after a correct sample. It takes the given number of further samples, and reports whether all were correct. That number is
+	// large enough to find one wrong replica among Replicas that respond equally often.
 	Confirm  func(samples int) bool
 	Replicas int
 
-	// Known reports whether the last sample shows only a failure that is already known. That ends the wait, but not before a quarter
-	// of the limit.
+	// Known reports whether the last sample shows only a failure that is already known. If so, the wait fails early, once a quarter of Limit has
+	// passed.
 	Known func() bool
-	// Extend is called before the wait fails, with the limit that has passed. It returns further time, or 0.
+	// Extend is called with the expired limit just before the wait fails. It returns how much longer to wait, or 0 to give up.
 	Extend func(limit time.Duration) time.Duration
 }
 
 // Result is how a wait ended.
 type Result struct {
 	Met bool
-	// Took is when the system was first seen in the state that it then kept.
+	// Took is the time from the start of the wait to the last correct sample that began a confirmation.
 	Took time.Duration
 	// Limit is the time limit that applied, without extensions.
 	Limit time.Duration
-	// Relapses counts the correct samples that could not be confirmed.
+	// Relapses counts the correct samples after which Confirm found a wrong one.
 	Relapses int
 }
 
-// Until takes samples until one is correct and confirmed, or the time is up. If decisive is set, a wrong sample may end the wait,
-// so sample must take no shortcuts.
+// Until calls sample until it returns true and is confirmed, or the time is up. sample gets decisive == true if a wrong result may fail the wait. It
+// must then take a full sample, without shortcuts.
 func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
 	deadline, pause := w.Limit, w.Interval
 	if w.Known != nil {
@@ -62,7 +61,7 @@ func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
 		r.Limit = w.Limit
 		if sample(began >= deadline) {
 			r.Took = clock.Elapsed()
-			r.Met = w.Confirm == nil || w.Confirm(w.samples(r.Relapses+1))
+			r.Met = w.Confirm == nil || w.Confirm(w.confirmationSize(r.Relapses+1))
 			if r.Met {
 				return r
 			}
@@ -91,9 +90,9 @@ func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
 	}
 }
 
-// samples is the size of the k-th confirmation. Each may overlook a wrong replica with probability ErrorRate/(k(k+1)), and these
-// add up to ErrorRate however long the wait lasts.
-func (w *Wait) samples(k int) int {
+// confirmationSize returns the number of samples for the k-th call of Confirm. That call may overlook a wrong replica with probability
+// ErrorRate/(k(k+1)), so the probabilities add up to at most ErrorRate however long the wait lasts.
+func (w *Wait) confirmationSize(k int) int {
 	if w.Replicas < 2 {
 		return 1
 	}

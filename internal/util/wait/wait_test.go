@@ -13,11 +13,11 @@ const (
 	never    = time.Duration(math.MaxInt64)
 )
 
-func virtual() *Virtual { return &Virtual{Advance: func(time.Duration) {}} }
+func newVirtualClock() *Virtual { return &Virtual{Advance: func(time.Duration) {}} }
 
 // simulate waits for replicas that converge at the given times. Each sample asks a random one, and takes up to 50 ms.
 func simulate(random *rand.Rand, converged ...time.Duration) (Result, time.Duration) {
-	clock := virtual()
+	clock := newVirtualClock()
 	sample := func(bool) bool {
 		defer clock.Sleep(time.Duration(random.Int64N(int64(50 * time.Millisecond))))
 		return clock.Elapsed() >= converged[random.IntN(len(converged))]
@@ -59,11 +59,11 @@ func TestAReplicaThatStaysWrongNeverPasses(t *testing.T) {
 	}
 }
 
-// No simulation can observe a rate of 1e-9, so the calculation is compared with one where the rate is high.
+// No simulation can observe a rate of 1e-9, so the formula is tested with ten replicas in place of three, where the rate is high.
 func TestTheRateOfFalsePassesIsAsCalculated(t *testing.T) {
 	calculated := func(replicas float64, confirmations int) (rate float64) {
 		for k := range confirmations {
-			rate += math.Pow(1-1/replicas, float64((&Wait{Replicas: 3}).samples(k+1)))
+			rate += math.Pow(1-1/replicas, float64((&Wait{Replicas: 3}).confirmationSize(k+1)))
 		}
 		return rate
 	}
@@ -80,7 +80,8 @@ func TestTheRateOfFalsePassesIsAsCalculated(t *testing.T) {
 		}
 		expected += calculated(10, r.Relapses)
 	}
-	if t.Logf("one wrong replica of ten passed %.0f of %d waits; calculated: %.0f", passes, waits, expected); math.Abs(passes-expected) > 4*math.Sqrt(expected) {
+	t.Logf("one wrong replica of ten passed %.0f of %d waits; calculated: %.0f", passes, waits, expected)
+	if math.Abs(passes-expected) > 4*math.Sqrt(expected) {
 		t.Fail()
 	}
 }
@@ -98,7 +99,7 @@ func TestDeadlines(t *testing.T) {
 		"an extension can save it":                       {limit + time.Second, never, time.Second, true, limit + time.Second},
 		"an extension ends":                              {never, never, time.Second, false, limit + time.Second},
 	} {
-		clock, wasDecisive := virtual(), false
+		clock, wasDecisive := newVirtualClock(), false
 		w := Wait{Limit: limit, Interval: interval, Known: func() bool { return clock.Elapsed() >= c.knownFrom }, Extend: func(time.Duration) (more time.Duration) {
 			more, c.extension = c.extension, 0
 			return more
@@ -113,7 +114,8 @@ func TestDeadlines(t *testing.T) {
 func TestPausesAreATenthOfTheTimeWaited(t *testing.T) {
 	clock, pauses := &Virtual{}, 0
 	clock.Advance = func(pause time.Duration) {
-		if pauses++; pause <= 0 || pause > max(10*interval, clock.Elapsed()/10) {
+		pauses++
+		if pause <= 0 || pause > max(10*interval, clock.Elapsed()/10) {
 			t.Fatalf("paused for %s after %s", pause, clock.Elapsed())
 		}
 	}
