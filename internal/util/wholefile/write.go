@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Write writes data to the file, with these permissions whatever the umask. It replaces a file that is there.
+// Write atomically creates or replaces the file at path. The file gets the given mode regardless of the umask.
 func Write(path string, data []byte, mode fs.FileMode) error {
 	return Stream(path, mode, func(w io.Writer) error {
 		_, err := w.Write(data)
@@ -17,7 +17,7 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 	})
 }
 
-// Stream is Write for content that is made while it is written. If content fails, its error is returned and path is left as it was.
+// Stream is like Write, but calls content to write the data. If content fails, Stream returns its error and leaves path unchanged.
 func Stream(path string, mode fs.FileMode, content func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-") // in the same directory, so that the rename is atomic
 	if err != nil {
