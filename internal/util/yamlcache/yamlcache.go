@@ -1,5 +1,5 @@
-// Package yamlcache decodes the embedded YAML files, which takes most of the program's start-up time. Tests that start the program
-// hundreds of times let its processes share the results.
+// Package yamlcache caches the decoding of the embedded YAML files, which takes most of the program's startup time. It speeds up tests that start
+// the program hundreds of times.
 package yamlcache
 
 import (
@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Dir is a private directory in which processes of one binary keep decoded files. Only a TestMain sets it.
+// Dir is the cache directory, which only processes of the same binary may share. It is empty, disabling the cache, unless a TestMain sets it.
 var Dir string
 
 // UnmarshalStrict is like the function of that name in sigs.k8s.io/yaml, but caches the result if Dir is set.
@@ -28,7 +28,7 @@ func UnmarshalStrict(data []byte, into any) error {
 		return err
 	}
 	if decoded, err := json.Marshal(into); err == nil {
-		_ = os.WriteFile(path, decoded, 0o600) // without it, the next process decodes the YAML again
+		_ = os.WriteFile(path, decoded, 0o600) // if this fails, the next process just decodes the YAML again
 	}
 	return nil
 }
