@@ -22,11 +22,11 @@ func Encode(n *yaml.Node) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// EditList edits the list under a top-level key, and preserves all other lines of the file. replaced maps the index of an item
-// to its replacements. It returns nil if the file's layout does not allow that. The caller should verify the result.
+// EditList edits the list under the top-level key name, and preserves all other lines. replaced maps an item's index to its replacements, and added
+// has new items. It returns nil if the file's formatting prevents such an edit. The caller should verify the result.
 func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*yaml.Node) []byte {
 	root, err := Parse("", data)
-	if err != nil || root == nil || !utf8.Valid(data) || otherLineBreak.Match(data) {
+	if err != nil || root == nil || !utf8.Valid(data) || unsupportedLineBreak.Match(data) {
 		return nil
 	}
 	text, hasBOM := strings.CutPrefix(string(data), bom)
@@ -46,10 +46,10 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 		}
 		e.prependInFlow(list, added)
 	case key == nil:
-		e.lines[e.endOf(root.Line-1, len(e.lines))-1] += strings.Repeat(" ", e.indent) + name + ":" + e.newline + e.render(added)
+		e.lines[e.endOfNode(root.Line-1, len(e.lines))-1] += strings.Repeat(" ", e.indent) + name + ":" + e.newline + e.renderItems(added)
 	case len(list.Content) == 0:
 		at := min(list.Line, len(e.lines)) - 1
-		e.lines[at] = emptyValue.ReplaceAllString(e.lines[at], "$1") + e.render(added)
+		e.lines[at] = emptyValue.ReplaceAllString(e.lines[at], "$1") + e.renderItems(added)
 	default:
 		limit := len(e.lines)
 		if next := slices.Index(root.Content, key) + 2; next < len(root.Content) {
@@ -63,11 +63,11 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 	return []byte(strings.Join(e.lines, ""))
 }
 
-// SetMember sets a top-level key, and preserves all other lines of the file. A new key is inserted above the key named
-// by before. It returns nil if the file's layout does not allow that. The caller should verify the result.
+// SetMember sets the top-level key name to value, and preserves all other lines. A new key is inserted above the key given in before. It returns nil
+// if the file's formatting prevents such an edit. The caller should verify the result.
 func SetMember(data []byte, name string, value *yaml.Node, before string) []byte {
 	root, err := Parse("", data)
-	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || otherLineBreak.Match(data) {
+	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || unsupportedLineBreak.Match(data) {
 		return nil
 	}
 	member, err := Encode(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: name}, value}})
@@ -92,7 +92,7 @@ func SetMember(data []byte, name string, value *yaml.Node, before string) []byte
 		if i := slices.Index(root.Content, key) + 2; i < len(root.Content) {
 			limit = root.Content[i].Line - 1
 		}
-		start, end := key.Line-1, e.endOf(key.Line-1, limit)
+		start, end := key.Line-1, e.endOfNode(key.Line-1, limit)
 		comments := e.lostComments(&yaml.Node{Content: []*yaml.Node{key, old}}, e.lines[start:end], added)
 		e.lines = slices.Replace(e.lines, start, end, comments+added)
 	}
@@ -105,9 +105,9 @@ func SetMember(data []byte, name string, value *yaml.Node, before string) []byte
 const bom = "\ufeff"
 
 var (
-	otherLineBreak = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
-	emptyValue     = regexp.MustCompile(`^([^#]*?)[ \t]*(\[\s*\]|~|null)`)
-	documentEnd    = regexp.MustCompile(`^(---|\.\.\.)\s`)
+	unsupportedLineBreak = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
+	emptyValue           = regexp.MustCompile(`^([^#]*?)[ \t]*(\[\s*\]|~|null)`)
+	documentEnd          = regexp.MustCompile(`^(---|\.\.\.)\s`)
 )
 
 type editor struct {
@@ -125,22 +125,22 @@ func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.
 			start--
 		}
 		e.indent = indentOf(e.lines[start])
-		end := e.endOf(start, limit)
+		end := e.endOfNode(start, limit)
 		if successors, ok := replaced[i]; ok {
-			text := e.render(successors)
+			text := e.renderItems(successors)
 			text = e.lostComments(item, e.lines[start:end], text) + text
 			clear(e.lines[start:end])
 			e.lines[start] = text
 		}
 		limit = start
 		if i == len(list.Content)-1 {
-			e.lines[end-1] += e.render(added)
+			e.lines[end-1] += e.renderItems(added)
 		}
 	}
 }
 
-// endOf returns the index after the last line of the node that begins at start, excluding trailing blank lines and comments.
-func (e *editor) endOf(start, limit int) int {
+// endOfNode returns the index after the last line of the node that begins at start, excluding trailing blank lines and comments.
+func (e *editor) endOfNode(start, limit int) int {
 	end := start + 1
 	for i := end; i < limit && !documentEnd.MatchString(e.lines[i]); i++ {
 		if text := strings.TrimSpace(e.lines[i]); text != "" && (text[0] != '#' || indentOf(e.lines[i]) > e.indent) {
@@ -152,7 +152,7 @@ func (e *editor) endOf(start, limit int) int {
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
-// lostComments returns a line for each comment of an item that its replacement lacks.
+// lostComments returns the YAML comments in item and its source lines that are missing from replacement, one on each line.
 func (e *editor) lostComments(item *yaml.Node, lines []string, replacement string) string {
 	var out strings.Builder
 	for _, comment := range append(slices.Clone(lines), item.LineComment) {
@@ -167,7 +167,7 @@ func (e *editor) lostComments(item *yaml.Node, lines []string, replacement strin
 	return out.String()
 }
 
-func (e *editor) render(items []*yaml.Node) string {
+func (e *editor) renderItems(items []*yaml.Node) string {
 	if len(items) == 0 {
 		return ""
 	}
@@ -188,7 +188,7 @@ func withoutCommentLines(n *yaml.Node) *yaml.Node {
 	return &out
 }
 
-// prependInFlow adds items after the opening bracket, because the parser does not say where a list ends. A JSON file stays JSON.
+// prependInFlow adds items to a [flow-style] list, at the start because the parser does not report where it ends. The items are valid JSON.
 func (e *editor) prependInFlow(list *yaml.Node, added []*yaml.Node) {
 	var items []string
 	for _, n := range added {

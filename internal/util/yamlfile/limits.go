@@ -14,9 +14,9 @@ import (
 const (
 	// MaxSize is the size limit of a file in bytes, with each alias replaced by its value.
 	MaxSize = 1 << 20
-	// maxKeys limits one mapping, because the decoder compares each of its keys with every other.
+	// maxKeys limits the keys of one mapping, because the decoder takes quadratic time to look for duplicates.
 	maxKeys = 1000
-	// maxItems limits one list. It is more than the known deviations that fit in MaxSize.
+	// maxItems limits the length of one list. It is higher than the number of known deviations that fit in MaxSize bytes.
 	maxItems = 30_000
 	maxDepth = 100
 )
@@ -34,7 +34,7 @@ func ReadFile(path string) ([]byte, error) {
 	return Read(path, file)
 }
 
-// Read is ReadFile for an open file.
+// Read is like ReadFile, but reads from file. name is used in errors.
 func Read(name string, file io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(file, MaxSize+1))
 	if err != nil {
@@ -50,23 +50,23 @@ func checkSize(name string, data []byte) error {
 	return nil
 }
 
-// limiter walks a document as a decoder would, through its aliases, and stops as soon as it exceeds a limit.
-type limiter struct {
+// limitChecker walks a document, following aliases as a decoder would, and stops as soon as the document exceeds a limit.
+type limitChecker struct {
 	name string
-	// spare is how many bytes aliases may still add to the file.
-	spare int
+	// bytesLeft is how many bytes aliases may still add to the file.
+	bytesLeft int
 }
 
-// check visits a node. alias is the outermost alias that led to it, or nil.
-func (l *limiter) check(n, alias *yaml.Node, depth int) error {
+// check returns an error if n or a node below it exceeds a limit. alias is the outermost alias that led to n, or nil.
+func (l *limitChecker) check(n, alias *yaml.Node, depth int) error {
 	if n.Alias != nil {
 		alias, n = cmp.Or(alias, n), n.Alias
 	}
 	if alias != nil {
-		l.spare -= len(n.Value) + len(", ")
+		l.bytesLeft -= len(n.Value) + len(", ")
 	}
 	switch {
-	case alias != nil && (l.spare < 0 || depth > maxDepth):
+	case alias != nil && (l.bytesLeft < 0 || depth > maxDepth):
 		return fmt.Errorf("%s:%d: aliases refer to themselves or expand the file beyond %w of %d MiB; remove some",
 			l.name, alias.Line, ErrLimit, MaxSize>>20)
 	case depth > maxDepth:
@@ -84,8 +84,8 @@ func (l *limiter) check(n, alias *yaml.Node, depth int) error {
 	return nil
 }
 
-// checkKeys rejects the first duplicate key. The decoder would write an error for every pair of them.
-func checkKeys(name string, n *yaml.Node) error {
+// checkDuplicateKeys returns an error for the first duplicate key only. The decoder would report every pair of duplicates.
+func checkDuplicateKeys(name string, n *yaml.Node) error {
 	if n.Kind == yaml.MappingNode {
 		lines := map[string]int{}
 		for pair := range slices.Chunk(n.Content, 2) {
@@ -97,7 +97,7 @@ func checkKeys(name string, n *yaml.Node) error {
 		}
 	}
 	for _, child := range n.Content {
-		if err := checkKeys(name, child); err != nil {
+		if err := checkDuplicateKeys(name, child); err != nil {
 			return err
 		}
 	}

@@ -16,8 +16,8 @@ func mappingOf(keys int) string {
 	return text.String()
 }
 
-// aliased is a list with a value of some length, and aliases of it.
-func aliased(length, aliases int) string {
+// listWithAliases returns a YAML list with one anchored string of the given length, followed by the given number of aliases of it.
+func listWithAliases(length, aliases int) string {
 	return "[&a " + strings.Repeat("x", length) + strings.Repeat(", *a", aliases) + "]"
 }
 
@@ -31,11 +31,11 @@ func TestParseEnforcesEachLimit(t *testing.T) {
 		"keys":              {mappingOf(maxKeys), mappingOf(maxKeys + 1)},
 		"items":             {strings.Repeat("- x\n", maxItems), strings.Repeat("- x\n", maxItems+1)},
 		"depth":             {strings.Repeat("- ", maxDepth) + "x", strings.Repeat("- ", maxDepth+1) + "x"},
-		"a long value":      {aliased(400_000, 1), aliased(400_000, 2)},
-		"many aliases":      {aliased(1000, 1000), aliased(1000, 1100)},
+		"a long value":      {listWithAliases(400_000, 1), listWithAliases(400_000, 2)},
+		"many aliases":      {listWithAliases(1000, 1000), listWithAliases(1000, 1100)},
 		"aliases of lists":  {"a: &a [[], []]\nb: [*a, *a]", doubling},
 		"a cycle":           {"a: &a [1]\nb: *a", "a: &a [*a]"},
-		"aliases in a key":  {"? " + aliased(1000, 10), "? " + aliased(1000, 2000)},
+		"aliases in a key":  {"? " + listWithAliases(1000, 10), "? " + listWithAliases(1000, 2000)},
 		"keys, once merged": {"<<: {a: 1}", "&a {<<: *a}"},
 	} {
 		if _, err := Parse("f", []byte(c.within)); err != nil {

@@ -14,16 +14,16 @@ import (
 	k8syaml "sigs.k8s.io/yaml"
 )
 
-// locator finds the line of a decoding error, which the decoder omits, by walking the document along with its target type.
-type locator struct {
+// errorLocator finds the line of a decoding error, which the decoder omits, by walking the document along with its target type.
+type errorLocator struct {
 	name string
-	// values makes it decode each value too, which is slow.
-	values   bool
-	warnings []string
-	seen     map[[2]any]bool
+	// decodeValues makes visit also decode each leaf value, to find type errors. That is slow.
+	decodeValues bool
+	warnings     []string
+	seen         map[[2]any]bool
 }
 
-func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
+func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	for n = cmp.Or(n.Alias, n); t.Kind() == reflect.Pointer; {
 		t = t.Elem()
 	}
@@ -36,7 +36,7 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	case n.Kind == yaml.ScalarNode && t.Kind() == reflect.String:
 		return nil
 	case n.Kind == yaml.MappingNode && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map):
-		return l.members(n, t)
+		return l.visitMapping(n, t)
 	case n.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
 		for _, item := range n.Content {
 			if err := l.visit(item, t.Elem(), "each item of "+field); err != nil {
@@ -45,7 +45,7 @@ func (l *locator) visit(n *yaml.Node, t reflect.Type, field string) error {
 		}
 		return nil
 	}
-	if !l.values {
+	if !l.decodeValues {
 		return nil
 	}
 	data, _ := yaml.Marshal(n) // a parsed node can be encoded
@@ -67,7 +67,7 @@ var typeNames = map[reflect.Kind]string{
 	reflect.Bool: "true or false", reflect.String: "text", reflect.Slice: "a list", reflect.Struct: "a mapping", reflect.Map: "a mapping", reflect.Float64: "a number",
 }
 
-func (l *locator) members(n *yaml.Node, t reflect.Type) error {
+func (l *errorLocator) visitMapping(n *yaml.Node, t reflect.Type) error {
 	var fields []reflect.StructField
 	if t.Kind() == reflect.Struct {
 		fields = fieldsOf(t)
@@ -97,7 +97,7 @@ func (l *locator) members(n *yaml.Node, t reflect.Type) error {
 	return nil
 }
 
-// fieldsOf returns the fields of a struct under the names that files use.
+// fieldsOf returns the JSON-visible fields of a struct, each with Name set to its key in YAML files.
 func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
 	for _, f := range reflect.VisibleFields(t) {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.IsExported() && tag != "-" && (tag != "" || !f.Anonymous) {

@@ -11,19 +11,19 @@ func hasMergeKey(n *yaml.Node) bool {
 	return n.Tag == "!!merge" || slices.ContainsFunc(n.Content, hasMergeKey)
 }
 
-// expanded returns a copy without aliases and merge keys, because the strict decoder rejects a key that overrides a
-// merged one as a duplicate. Parse has ruled out cycles.
-func expanded(n *yaml.Node) *yaml.Node {
+// expandAliases returns a copy of n with aliases and merge keys (<<) resolved. Otherwise the strict decoder would reject a key that overrides a
+// merged one as a duplicate. Parse has already rejected cycles.
+func expandAliases(n *yaml.Node) *yaml.Node {
 	n = cmp.Or(n.Alias, n)
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style &^ yaml.FlowStyle, Tag: n.Tag, Value: n.Value, Line: n.Line}
 	var sources []*yaml.Node
 	for i := 0; i < len(n.Content); i++ {
 		if n.Kind != yaml.MappingNode || i%2 == 1 || n.Content[i].Tag != "!!merge" {
-			out.Content = append(out.Content, expanded(n.Content[i]))
+			out.Content = append(out.Content, expandAliases(n.Content[i]))
 			continue
 		}
 		i++
-		if source := expanded(n.Content[i]); source.Kind == yaml.SequenceNode {
+		if source := expandAliases(n.Content[i]); source.Kind == yaml.SequenceNode {
 			sources = append(sources, source.Content...)
 		} else {
 			sources = append(sources, source)

@@ -9,9 +9,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// keepText restores the original text of the strings in a decoded value. The decoder goes through JSON, which turns an
-// unquoted 2.10 into "2.1", 010 into "8" and no into "false".
-func keepText(n *yaml.Node, v reflect.Value) {
+// restoreStrings resets the strings in v to their original text in n. Decoding goes through JSON, which turns the unquoted values 2.10, 010 and no
+// into "2.1", "8" and "false".
+func restoreStrings(n *yaml.Node, v reflect.Value) {
 	n, v = cmp.Or(n.Alias, n), reflect.Indirect(v)
 	if !v.CanSet() || decodesItself(v.Type()) {
 		return
@@ -21,29 +21,29 @@ func keepText(n *yaml.Node, v reflect.Value) {
 		v.SetString(n.Value)
 	case v.Kind() == reflect.Slice && n.Kind == yaml.SequenceNode && v.Len() == len(n.Content):
 		for i, item := range n.Content {
-			keepText(item, v.Index(i))
+			restoreStrings(item, v.Index(i))
 		}
 	case n.Kind == yaml.MappingNode:
 		for pair := range slices.Chunk(n.Content, 2) {
-			keepMemberText(pair[0].Value, pair[1], v)
+			restoreMemberStrings(pair[0].Value, pair[1], v)
 		}
 	}
 }
 
-func keepMemberText(name string, n *yaml.Node, v reflect.Value) {
+func restoreMemberStrings(name string, n *yaml.Node, v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Map && v.Type().Key().Kind() == reflect.String:
 		key := reflect.ValueOf(name).Convert(v.Type().Key())
 		if stored := v.MapIndex(key); stored.IsValid() {
 			value := reflect.New(stored.Type()).Elem()
 			value.Set(stored)
-			keepText(n, value)
+			restoreStrings(n, value)
 			v.SetMapIndex(key, value)
 		}
 	case v.Kind() == reflect.Struct:
 		for _, field := range fieldsOf(v.Type()) {
 			if value, err := v.FieldByIndexErr(field.Index); err == nil && strings.EqualFold(field.Name, name) {
-				keepText(n, value)
+				restoreStrings(n, value)
 			}
 		}
 	}

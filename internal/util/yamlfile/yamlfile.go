@@ -34,8 +34,8 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 		case len(document.Content) == 0 || document.Content[0].Tag == "!!null":
 		case first:
 			root = document.Content[0]
-			limits := limiter{name: name, spare: MaxSize - len(data)}
-			if err := cmp.Or(limits.check(root, nil, 0), checkKeys(name, root)); err != nil {
+			limits := limitChecker{name: name, bytesLeft: MaxSize - len(data)}
+			if err := cmp.Or(limits.check(root, nil, 0), checkDuplicateKeys(name, root)); err != nil {
 				return nil, err
 			}
 		default:
@@ -50,15 +50,15 @@ func Unmarshal(name string, data []byte, into any) error {
 	return err
 }
 
-// Decode is Unmarshal that also returns the document, and a warning for each key that has no value or repeats another in
-// different case.
+// Decode is like Unmarshal, but also returns the document's root node. It warns about each key that has no value, or that differs from another key
+// only in case.
 func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []string, err error) {
 	if root, err = Parse(name, data); err != nil || root == nil {
 		return nil, nil, err
 	}
 	if hasMergeKey(root) {
 		if err = root.Decode(new(any)); err == nil { // decoding validates the merges
-			root = expanded(root)
+			root = expandAliases(root)
 			data, err = yaml.Marshal(root)
 		}
 	}
@@ -66,15 +66,15 @@ func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []str
 		return nil, nil, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err))
 	}
 	err = k8syaml.UnmarshalStrict(data, into)
-	l := locator{name: name, values: err != nil, seen: map[[2]any]bool{}}
+	l := errorLocator{name: name, decodeValues: err != nil, seen: map[[2]any]bool{}}
 	if located := l.visit(root, reflect.TypeOf(into), "the file"); err != nil {
 		return nil, nil, cmp.Or(located, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err)))
 	}
-	keepText(root, reflect.ValueOf(into))
+	restoreStrings(root, reflect.ValueOf(into))
 	return root, l.warnings, nil
 }
 
-// Member returns a key of a mapping and its value, or nil. Like Decode, it ignores case.
+// Member returns the key and value nodes for name in a mapping, or nil if it is absent. Like Decode, it ignores case.
 func Member(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; mapping != nil && i+1 < len(mapping.Content); i += 2 {
 		if strings.EqualFold(mapping.Content[i].Value, name) {
