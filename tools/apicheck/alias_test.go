@@ -19,13 +19,13 @@ func TestATypeBehindAnAliasIsStillCompared(t *testing.T) {
 	put("go.mod", "module example.com/m\ngo 1.26\n")
 	put("p/p.go", "package p\n"+field+method)
 	snapshot := filepath.Join(dir, "api.zip")
-	if err := save(dir, snapshot); err != nil {
+	if err := writeSnapshot(dir, snapshot); err != nil {
 		t.Fatal(err)
 	}
 	put("p/p.go", "package p\nimport \"example.com/m/internal/q\"\ntype T = q.T\n")
 	for source, compatible := range map[string]bool{field + method: true, field: false, "type T struct{ A string }\n" + method: false} {
 		put("internal/q/q.go", "package q\n"+source)
-		if err := compare(dir, snapshot); (err == nil) != compatible {
+		if err := compareWithSnapshot(dir, snapshot); (err == nil) != compatible {
 			t.Errorf("%s: got %v, want compatible=%t", source, err, compatible)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// A snapshot is a zip archive with the export data of each package.
+// exportSuffix ends the name of each entry in a snapshot, which is a zip archive with the export data of each package.
 const exportSuffix = ".export"
 
 func main() {
@@ -31,9 +31,9 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: apicheck [-write] MODULE_DIR SNAPSHOT")
 		os.Exit(64)
 	}
-	run := compare
+	run := compareWithSnapshot
 	if *write {
-		run = save
+		run = writeSnapshot
 	}
 	if err := run(flag.Arg(0), flag.Arg(1)); err != nil {
 		fmt.Fprintln(os.Stderr, "apicheck:", err)
@@ -41,8 +41,8 @@ func main() {
 	}
 }
 
-// load returns the packages of a module that other modules can import.
-func load(dir string) (public []*types.Package, err error) {
+// loadPublicPackages returns the packages of a module that other modules can import.
+func loadPublicPackages(dir string) (public []*types.Package, err error) {
 	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName}, "./...")
 	if err != nil {
 		return nil, err
@@ -65,8 +65,8 @@ func load(dir string) (public []*types.Package, err error) {
 	return public, nil
 }
 
-func save(dir, snapshot string) error {
-	api, err := load(dir)
+func writeSnapshot(dir, snapshot string) error {
+	api, err := loadPublicPackages(dir)
 	if err != nil {
 		return err
 	}
@@ -87,13 +87,13 @@ func save(dir, snapshot string) error {
 	return os.WriteFile(snapshot, data.Bytes(), 0o644)
 }
 
-const internal = "github.com/service-conformance/conformance/internal/"
+const internalPrefix = "github.com/service-conformance/conformance/internal/"
 
-// moved has the internal packages whose types appear in the released API, with their present paths. No program can import them,
-// so a move breaks none.
-var moved = map[string]string{"catalogues": "result/definition", "scratch": "util/scratch", "transcript": "result/transcript", "verdict": "result/verdict"}
+// movedPackages maps the old path to the current path, below internal/, of packages whose types appear in the released API. Other modules cannot
+// import internal packages, so moving one is not an incompatible change.
+var movedPackages = map[string]string{"catalogues": "result/definition", "scratch": "util/scratch", "transcript": "result/transcript", "verdict": "result/verdict"}
 
-func read(snapshot string) (api []*types.Package, err error) {
+func readSnapshot(snapshot string) (api []*types.Package, err error) {
 	archive, err := zip.OpenReader(snapshot)
 	if err != nil {
 		return nil, err
@@ -111,16 +111,16 @@ func read(snapshot string) (api []*types.Package, err error) {
 		}
 		api = append(api, p)
 	}
-	for old, now := range moved {
-		if p := imports[internal+old]; p != nil {
-			*p = *types.NewPackage(internal+now, old)
+	for old, now := range movedPackages {
+		if p := imports[internalPrefix+old]; p != nil {
+			*p = *types.NewPackage(internalPrefix+now, old)
 		}
 	}
 	return api, nil
 }
 
-// followAliases puts each type that has moved to an internal package, and has left an alias, back in its released package.
-// apidiff would report the move, although programs still compile. This way it compares the type's fields and methods.
+// followAliases handles a type that has moved to an internal package and left an alias behind. apidiff would report that as a change, although
+// programs still compile. Relabeling the type with its old package makes apidiff compare its fields and methods.
 func followAliases(released, current []*types.Package) {
 	for _, p := range current {
 		i := slices.IndexFunc(released, func(old *types.Package) bool { return old.Path() == p.Path() })
@@ -137,12 +137,12 @@ func followAliases(released, current []*types.Package) {
 	}
 }
 
-func compare(dir, snapshot string) error {
-	released, err := read(snapshot)
+func compareWithSnapshot(dir, snapshot string) error {
+	released, err := readSnapshot(snapshot)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", snapshot, err)
 	}
-	current, err := load(dir)
+	current, err := loadPublicPackages(dir)
 	if err != nil {
 		return err
 	}

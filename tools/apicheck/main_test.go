@@ -17,7 +17,7 @@ func TestOnlyIncompatibleChangesFail(t *testing.T) {
 	}
 	write("go.mod", "module example.com/m\ngo 1.26\n")
 	write("m.go", "package m; func F(int) {}")
-	if err := save(dir, snapshot); err != nil {
+	if err := writeSnapshot(dir, snapshot); err != nil {
 		t.Fatal(err)
 	}
 	for source, want := range map[string]string{
@@ -26,7 +26,7 @@ func TestOnlyIncompatibleChangesFail(t *testing.T) {
 		"func F(string) {}":           "F: changed",
 	} {
 		write("m.go", "package m; "+source)
-		if err := compare(dir, snapshot); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := compareWithSnapshot(dir, snapshot); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", source, err, want)
 		}
 	}
