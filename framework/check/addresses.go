@@ -10,15 +10,15 @@ type Addresses struct {
 	ServiceCIDR string `json:"serviceCIDR"`
 	// Offsets are the distances of the addresses from the network address, in order of allocation.
 	Offsets []int `json:"offsets"`
-	// Concurrent is how many of the first addresses were allocated concurrently, so that their order has no meaning.
+	// Concurrent counts the leading Offsets that were allocated by concurrent requests. Their order has no meaning.
 	Concurrent int `json:"concurrent,omitempty"`
 }
 
 // maxRecordedAddresses is the size of a /20. Longer lists would bloat the report.
 const maxRecordedAddresses = 1 << 12
 
-// RecordAddresses adds allocated addresses to the evidence, with words as their summary. The first concurrent addresses were allocated
-// concurrently. Only the summary is kept for more than 4096 addresses, or a CIDR with more than 31 host bits.
+// RecordAddresses adds allocated addresses to the evidence, with the summary text in words. concurrent is how many of the first addresses
+// were allocated concurrently. For more than 4096 addresses, or a CIDR with more than 31 host bits, only the summary is kept.
 func RecordAddresses(name, words string, cidr netip.Prefix, addresses []netip.Addr, concurrent int) {
 	if current == nil {
 		return

@@ -32,8 +32,8 @@ func (cp *ControlPlane) AddressObject(ctx context.Context, ip string) types.UID 
 	return object.UID
 }
 
-// TakenAgain reports whether the IPAddress object of an address now has a UID other than object. That proves that the
-// address was released, and is recorded as evidence. A check that relies on this must also call StaysFree.
+// TakenAgain reports whether the IPAddress object for ip has been replaced: it exists, but its UID is no longer the given one. That
+// proves that ip was released and reallocated, and is recorded as evidence. A check that relies on this must also call StaysFree.
 func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.UID) bool {
 	ginkgo.GinkgoHelper()
 	now := cp.AddressObject(ctx, ip)
@@ -48,7 +48,7 @@ func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.
 // counts only against spec.AllocFreedStaysFree, and the check continues, because the release itself is proven.
 func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 	ginkgo.GinkgoHelper()
-	unmet, cases := converge(ctx, "a Service that has "+ip, ownerVisibleWithin, nil, func(g gomega.Gomega) {
+	unmet, cases := converge(ctx, "a Service that has "+ip, ownerListingTimeout, nil, func(g gomega.Gomega) {
 		if cp.AddressObject(ctx, ip) == "" {
 			return
 		}
@@ -64,8 +64,10 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 	ShownFree()
 }
 
-// ShownFree credits spec.AllocFreedStaysFree to a check that has seen a released address go to another Service.
-func ShownFree() { note(func(l *ledger) { l.decided = append(l.decided, spec.AllocFreedStaysFree) }) }
+// ShownFree marks spec.AllocFreedStaysFree as passed. Call it after seeing that a released address was allocated to another Service.
+func ShownFree() {
+	note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, spec.AllocFreedStaysFree) })
+}
 
-// ownerVisibleWithin is how long an address may be allocated before its Service shows up in a list.
-const ownerVisibleWithin = 5 * time.Second
+// ownerListingTimeout is how long an address may be allocated before its Service shows up in a list.
+const ownerListingTimeout = 5 * time.Second

@@ -20,9 +20,9 @@ import (
 // admission returns the known effects of the cluster's admission control, or nil if it has none.
 func admission() *candidate.Admission { return setup.admission }
 
-// trials returns one Service per feature, to be sent through admission control. The first Service uses no optional feature.
-func trials() []trial {
-	return []trial{
+// admissionTrials returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
+func admissionTrials() []admissionTrial {
+	return []admissionTrial{
 		{"", Service("trial")},
 		{spec.FeatureExternalIPs, Service("trial", With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{unassignedIPv4.String()} }))},
 		{spec.FeatureNodePort, Service("trial", OfType(corev1.ServiceTypeNodePort))},
@@ -35,7 +35,7 @@ func trials() []trial {
 	}
 }
 
-type trial struct {
+type admissionTrial struct {
 	feature string
 	service *corev1.Service
 }
@@ -43,7 +43,7 @@ type trial struct {
 // FindAdmission finds out what admission control does to Services, with dry runs in a temporary namespace. Call it before a run. An API
 // server that wrongly adds metadata looks the same as admission control, so the run prints what was found.
 //
-// accepted lists the features that were tried and whose Services the API server accepts.
+// accepted lists the optional features that were tried and that the API server accepts.
 func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (found *candidate.Admission, accepted []string, err error) {
 	what := c.Describe()
 	var lease candidate.ControlPlane
@@ -57,13 +57,13 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 	}
 	defer lease.Release()
 	err = inProbeNamespace(ctx, lease, &what, "admission", func(cp *ControlPlane, namespace string) error {
-		found, accepted, err = askAdmission(ctx, cp, namespace, &what)
+		found, accepted, err = probeAdmission(ctx, cp, namespace, &what)
 		return err
 	})
 	return found, accepted, err
 }
 
-// inProbeNamespace runs a probe outside of any check, in a namespace that it removes afterwards.
+// inProbeNamespace calls probe with a temporary namespace, which it deletes afterwards. It is for code that runs outside any check.
 func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *candidate.Description, purpose string, probe func(cp *ControlPlane, namespace string) error) (err error) {
 	cp, err := newControlPlane(lease, &Declaration{Name: purpose}, "", what)
 	if err != nil {
@@ -86,12 +86,12 @@ func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *c
 	return probe(cp, name)
 }
 
-func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
+func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
 	found = &candidate.Admission{}
-	if what.Admission != nil { // keep the restrictions that the tier has found
+	if what.Admission != nil { // keep the restrictions that the candidate's description already lists
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
-	for _, t := range trials() {
+	for _, t := range admissionTrials() {
 		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
 		switch {
 		case err != nil:
@@ -102,7 +102,8 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 			} else {
 				found.Warnings = a.Warnings
 			}
-			// The client's field manager owns the defaults of the API server itself, such as sessionAffinity. Those are under test.
+			// Fields that the API server itself defaults, such as sessionAffinity, appear in the client's managedFields, and are under
+			// test. A loadBalancerClass that does not appear there was added by admission control.
 			owns := func(field string) bool { return bytes.Contains(a.Body, []byte("f:"+field)) }
 			if class := a.Service.Spec.LoadBalancerClass; class != nil && owns("sessionAffinity") && !owns("loadBalancerClass") {
 				found.Restrict(candidate.DefaultClass, *class)
@@ -110,7 +111,7 @@ func askAdmission(ctx context.Context, cp *ControlPlane, namespace string, what 
 			found.Labels = withAddedKeys(found.Labels, a.Service.Labels, t.service.Labels)
 			found.Annotations = withAddedKeys(found.Annotations, a.Service.Annotations, t.service.Annotations)
 			if t.service.Spec.Type != corev1.ServiceTypeLoadBalancer { // a load balancer provider adds its own finalizers
-				found.Finalizers = union(found.Finalizers, a.Service.Finalizers)
+				found.Finalizers = sortedUnion(found.Finalizers, a.Service.Finalizers)
 			}
 		case t.feature == "":
 			return nil, nil, fmt.Errorf("a basic Service was rejected: %s", a)
@@ -137,10 +138,10 @@ func withAddedKeys(known []string, stored, sent map[string]string) []string {
 			added = append(added, key)
 		}
 	}
-	return union(known, added)
+	return sortedUnion(known, added)
 }
 
-func union(a, b []string) []string {
+func sortedUnion(a, b []string) []string {
 	all := slices.Concat(a, b)
 	slices.Sort(all)
 	return slices.Compact(all)

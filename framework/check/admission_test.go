@@ -134,7 +134,7 @@ func TestWhatAdmissionRefusesIsFoundAndRightsThatAreMissingAreNot(t *testing.T) 
 func TestARefusedFeatureIsNotClaimed(t *testing.T) {
 	setup.admission = &candidate.Admission{Refused: map[string]string{spec.FeatureExternalIPs: "no external IPs here"}}
 	defer func() { setup.admission = nil }()
-	if claimed(spec.FeatureExternalIPs) || !claimed(spec.FeatureNodePort) {
+	if isClaimed(spec.FeatureExternalIPs) || !isClaimed(spec.FeatureNodePort) {
 		t.Error("what is refused counts as claimed, or what is not does not")
 	}
 	d := Declaration{Requirements: []spec.ID{spec.ProxyExternalIPReachable}}

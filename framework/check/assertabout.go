@@ -9,13 +9,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AssertAbout is About for an assertion that is not a Case. failure describes what went wrong, and is empty if it held.
+// AssertAbout records a result for requirement id alone, and the check continues. failure is the failure message, or "" for a pass.
 func AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	As("").AssertAbout(id, failure)
 }
 
-// NotStored asserts that a rejected create stored nothing. That is a separate requirement, so on failure it deletes the Service and goes on.
+// NotStored asserts that a rejected create stored no Service. Otherwise it fails a separate requirement, deletes the Service and returns.
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	if a := cp.Get(ctx, name); a.Accepted() {

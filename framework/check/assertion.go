@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// noteCases records the cases of an assertion that is about to fail. Like Ginkgo, it keeps the first failure.
+// noteCases records the cases of an assertion that is about to fail. If several assertions fail, only the first is kept, as in Ginkgo.
 func noteCases(cases ...verdict.Case) {
 	note(func(l *ledger) {
 		if l.cases == nil {
@@ -22,11 +22,11 @@ func noteCases(cases ...verdict.Case) {
 	})
 }
 
-// recordingGomega counts assertions, accepts a Subject beside the actual value, and records failures as data.
+// recordingGomega wraps Gomega to count assertions and record failures in structured form. Its Expect accepts a Subject as second argument.
 type recordingGomega struct {
 	gomega.Gomega
-	// last receives the failures of an attempt that may be repeated. Without it, a failure ends the check.
-	last **failedAssertion
+	// lastFailure receives the latest failed assertion while polling. It is nil outside of polling, where a failure ends the check.
+	lastFailure **failedAssertion
 }
 
 func countAssertions() {
@@ -43,10 +43,10 @@ func (g *recordingGomega) Expect(actual any, extra ...any) gomega.Assertion {
 }
 
 func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any) gomega.Assertion {
-	if g.last == nil {
+	if g.lastFailure == nil {
 		Asserted()
 	}
-	a := &assertion{g: g, offset: offset, actual: actual, extra: extra}
+	a := &recordingAssertion{g: g, offset: offset, actual: actual, extra: extra}
 	if len(extra) > 0 {
 		if subject, ok := extra[0].(*Subject); ok {
 			a.subject, a.extra = subject, extra[1:]
@@ -55,8 +55,8 @@ func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any)
 	return a
 }
 
-// assertion leaves the message of a failure to Gomega. It formats nothing if the matcher is satisfied.
-type assertion struct {
+// recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. Passing costs no formatting.
+type recordingAssertion struct {
 	g       *recordingGomega
 	offset  int
 	actual  any
@@ -64,47 +64,47 @@ type assertion struct {
 	subject *Subject
 }
 
-func (a *assertion) To(m types.GomegaMatcher, description ...any) bool {
+func (a *recordingAssertion) To(m types.GomegaMatcher, description ...any) bool {
 	return a.match(m, true, description)
 }
 
-func (a *assertion) Should(m types.GomegaMatcher, description ...any) bool {
+func (a *recordingAssertion) Should(m types.GomegaMatcher, description ...any) bool {
 	return a.match(m, true, description)
 }
 
-func (a *assertion) NotTo(m types.GomegaMatcher, description ...any) bool {
+func (a *recordingAssertion) NotTo(m types.GomegaMatcher, description ...any) bool {
 	return a.match(m, false, description)
 }
 
-func (a *assertion) ToNot(m types.GomegaMatcher, description ...any) bool {
+func (a *recordingAssertion) ToNot(m types.GomegaMatcher, description ...any) bool {
 	return a.match(m, false, description)
 }
 
-func (a *assertion) ShouldNot(m types.GomegaMatcher, description ...any) bool {
+func (a *recordingAssertion) ShouldNot(m types.GomegaMatcher, description ...any) bool {
 	return a.match(m, false, description)
 }
 
-func (a *assertion) WithOffset(offset int) gomega.Assertion {
+func (a *recordingAssertion) WithOffset(offset int) gomega.Assertion {
 	a.offset = offset
 	return a
 }
 
-func (a *assertion) Error() gomega.Assertion {
+func (a *recordingAssertion) Error() gomega.Assertion {
 	return a.g.Gomega.ExpectWithOffset(a.offset, a.actual, a.extra...).Error()
 }
 
-func (a *assertion) match(m types.GomegaMatcher, want bool, description []any) bool {
-	if !slices.ContainsFunc(a.extra, func(v any) bool { return v != nil }) { // otherwise Gomega inspects those first
+func (a *recordingAssertion) match(m types.GomegaMatcher, want bool, description []any) bool {
+	if !slices.ContainsFunc(a.extra, func(v any) bool { return v != nil }) { // Gomega fails on a non-nil extra value first
 		matched, err := m.Match(a.actual)
 		if matched == want && err == nil {
 			return true
 		}
-		if failed := (&failedAssertion{a, m, want, description}); a.g.last != nil {
-			*a.g.last = failed
+		if failed := (&failedAssertion{a, m, want, description}); a.g.lastFailure != nil {
+			*a.g.lastFailure = failed
 		} else {
-			noteCases(failed.record(""))
+			noteCases(failed.toCase(""))
 		}
-		m = decided{m, matched, err}
+		m = evaluatedMatcher{m, matched, err}
 	}
 	inner := a.g.Gomega.ExpectWithOffset(a.offset+2, a.actual, a.extra...)
 	if want {
@@ -113,31 +113,31 @@ func (a *assertion) match(m types.GomegaMatcher, want bool, description []any) b
 	return inner.NotTo(m, description...)
 }
 
-// decided is a matcher that has already run.
-type decided struct {
+// evaluatedMatcher returns the stored result of a matcher, so that Gomega does not run the matcher a second time.
+type evaluatedMatcher struct {
 	types.GomegaMatcher
 	matched bool
 	err     error
 }
 
-func (d decided) Match(any) (bool, error) { return d.matched, d.err }
+func (d evaluatedMatcher) Match(any) (bool, error) { return d.matched, d.err }
 
 // failedAssertion holds everything that is needed to record a failure as a verdict.Case.
 type failedAssertion struct {
-	*assertion
+	*recordingAssertion
 	matcher     types.GomegaMatcher
 	want        bool
 	description []any
 }
 
-// record returns the case of a failure. step is the wait that it ended, if any.
-func (f *failedAssertion) record(step string) (c verdict.Case) {
-	defer func() { // a panic would turn the failure into an unknown result
+// toCase converts the failed assertion to a verdict.Case. step describes what the check was waiting for, and may be empty.
+func (f *failedAssertion) toCase(step string) (c verdict.Case) {
+	defer func() { // a panic while formatting would make the check inconclusive instead of failed
 		if recover() != nil {
 			c = verdict.Case{Step: step, Subject: descriptionText(f.description), Observed: verdict.Observation{Text: format.Object(f.actual, 0)}}
 		}
 	}()
-	c = compare(f.actual, f.matcher, f.want)
+	c = describeMismatch(f.actual, f.matcher, f.want)
 	c.Step = step
 	label, subject := descriptionText(f.description), f.subject
 	if subject != nil && subject.kind != "" && subject.name.format == "" {
@@ -146,14 +146,14 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 	if held, ok := f.actual.(bool); ok && subject != nil {
 		label = "" // the subject replaces the description of a boolean assertion
 	} else if ok && label != "" {
-		// What must be true is described as expected, and what must be false as observed.
+		// The description of a BeTrue assertion says what was expected, and that of a BeFalse assertion says what was observed.
 		c.Expected.Text, c.Observed.Text, label = label, "this was not the case", ""
 		if held {
 			c.Expected.Text, c.Observed.Text = "this does not happen", c.Expected.Text
 		}
 	}
 	if object, ok := f.actual.(metav1.Object); ok && subject == nil && c.Subject != "" {
-		subject, c.Subject, c.Facts.Field = &Subject{name: phrase{format: c.Subject}, object: object}, "", ""
+		subject, c.Subject, c.Facts.Field = &Subject{name: lazyText{format: c.Subject}, object: object}, "", ""
 	}
 	if _, ok := f.actual.(Response); ok && label != "" {
 		label = "the response (" + label + ")"
@@ -170,7 +170,7 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 	case Response:
 		subject.response = &actual
 	case int:
-		if subject.response != nil && subject.response.Code == actual { // see StatusCode
+		if subject.response != nil && subject.response.Code == actual { // the actual value comes from StatusCode
 			c.Observed = subject.response.observation()
 			if equal, ok := f.matcher.(*matchers.EqualMatcher); ok && f.want {
 				code, _ := equal.Expected.(int)
@@ -178,7 +178,7 @@ func (f *failedAssertion) record(step string) (c verdict.Case) {
 			}
 		}
 	}
-	return subject.complete(c)
+	return subject.completeCase(c)
 }
 
 func descriptionText(description []any) string {

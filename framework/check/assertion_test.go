@@ -52,7 +52,7 @@ func TestAFailedAssertionIsRecordedAsDataAndKeepsItsMessage(t *testing.T) {
 		if len(messages) != 2 || messages[0] != messages[1] {
 			t.Fatalf("the messages differ: %q", messages)
 		}
-		recorded := last.record("")
+		recorded := last.toCase("")
 		if got := [3]string{recorded.Subject, recorded.Expected.Text, recorded.Observed.Text}; got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
@@ -70,22 +70,22 @@ func TestAnErrorBesideTheActualValueStillFails(t *testing.T) {
 	}
 }
 
-type ring struct {
+type cyclicNode struct {
 	N    int
-	Next *ring
+	Next *cyclicNode
 }
 
-type unprintable struct{}
+type panickingMarshaler struct{}
 
-func (unprintable) MarshalJSON() ([]byte, error) { panic("no text") }
+func (panickingMarshaler) MarshalJSON() ([]byte, error) { panic("no text") }
 
 func TestAValueThatIsHardToPrintStillGivesACase(t *testing.T) {
-	a, b := &ring{N: 1}, &ring{N: 2}
+	a, b := &cyclicNode{N: 1}, &cyclicNode{N: 2}
 	a.Next, b.Next = a, b
-	for _, actual := range []any{a, unprintable{}} {
+	for _, actual := range []any{a, panickingMarshaler{}} {
 		var last *failedAssertion
 		(&recordingGomega{gomega.NewGomega(func(string, ...int) {}), &last}).Expect(actual).To(gomega.Equal(b), "the value")
-		if c := last.record("a step"); c.Subject != "the value" || c.Observed.Text == "" {
+		if c := last.toCase("a step"); c.Subject != "the value" || c.Observed.Text == "" {
 			t.Errorf("the case of a %T is %+v", actual, c)
 		}
 	}

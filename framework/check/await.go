@@ -12,81 +12,83 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// polling is the state of a wait for cases to hold.
-type polling struct {
+// casePoller holds the state of a polling loop that sends traffic cases until they all have their expected result.
+type casePoller struct {
 	*Network
 	cases  []Case
 	probes []candidate.Probe // one for each case
 	within time.Duration
-	// scoutTimeout is how long the next scout requests wait for a response. silent has the last scouts that timed out, by case index.
-	scoutTimeout time.Duration
-	silent       map[int][]candidate.Outcome
-	// doubtful marks the cases that could hold by chance, because they have been wrong in this wait.
-	doubtful []bool
-	// progress is how far each case has got, in a wait with more than manyCases. It is nil in other waits.
-	progress []stage
-	// lagging reports whether some node is still behind. It is nil if that takes a poll of all cases.
-	lagging func() bool
-	// sent and outcomes are the cases and results of the last poll that counts. full has the results of the last full-size poll.
-	sent           []Case
-	outcomes, full [][]candidate.Outcome
+	// A scout is a single request that is sent before a case's full sample. scoutTimeout is the timeout of the next scouts, and
+	// timedOutScouts has the outcomes of the latest scouts that timed out, by case index.
+	scoutTimeout   time.Duration
+	timedOutScouts map[int][]candidate.Outcome
+	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
+	mayPassByChance []bool
+	// stages has the stage that each case has reached. It is nil unless there are more than manyCasesThreshold cases.
+	stages []pollStage
+	// someNodeLags cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
+	someNodeLags func() bool
+	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll with full samples.
+	sent                   []Case
+	outcomes, fullOutcomes [][]candidate.Outcome
 }
 
-// With more than manyCases, a busy machine delays some request of every poll. So each case goes through the stages on its own.
-const manyCases = 100
+// manyCasesThreshold is the number of cases above which a busy machine delays some request in every poll, so that the cases may
+// never all pass in the same poll. Each case then advances through the pollStages independently.
+const manyCasesThreshold = 100
 
-type stage int
+type pollStage int
 
 const (
-	scouted stage = iota + 1
-	sampled
-	verified
+	stageScouted pollStage = iota + 1
+	stageSampled
+	stageVerified
 )
 
-// before returns the indexes of the cases that have not reached a stage.
-func (p *polling) before(s stage) []int {
-	return slices.DeleteFunc(indexes(len(p.cases)), func(i int) bool { return p.progress != nil && p.progress[i] >= s })
+// casesBeforeStage returns the indexes of the cases that have not reached stage s.
+func (p *casePoller) casesBeforeStage(s pollStage) []int {
+	return slices.DeleteFunc(indexesUpTo(len(p.cases)), func(i int) bool { return p.stages != nil && p.stages[i] >= s })
 }
 
-// reach notes that the cases which were sent have reached a stage, and that the unmet ones among them start over.
-func (p *polling) reach(s stage, sent, unmet []int) {
-	if p.progress == nil {
+// advanceStage moves the cases with the indexes in sent to stage s, and then resets those in unmet to the start.
+func (p *casePoller) advanceStage(s pollStage, sent, unmet []int) {
+	if p.stages == nil {
 		return
 	}
 	for _, i := range sent {
-		p.progress[i] = s
+		p.stages[i] = s
 	}
 	for _, i := range unmet {
-		p.progress[i] = 0
+		p.stages[i] = 0
 	}
 }
 
-// knownFailure reports whether the unmet cases of a poll show only what has failed before.
-type knownFailure func(sent []Case, outcomes [][]candidate.Outcome) bool
+// knownFailurePredicate reports whether every failing case of a poll shows an already known failure, so that the wait can end early.
+type knownFailurePredicate func(sent []Case, outcomes [][]candidate.Outcome) bool
 
-// await is awaitUnless without a shortcut for known failures.
+// await is like awaitUnless, but never stops early for a known failure.
 func (n *Network) await(ctx context.Context, what string, within time.Duration, cases []Case) (_ [][]candidate.Outcome, failed []Case, relapses int) {
 	outcomes, failed, r := n.awaitUnless(ctx, what, within, cases, nil)
 	return outcomes, failed, r.Relapses
 }
 
-// awaitUnless sends the cases until they all hold, the time is up, or known recognizes the failure. If they do not
-// hold, it also returns them as they were last sent.
-func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailure) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
+// awaitUnless sends the cases until they all pass, the time limit expires, or known returns true. It returns the last outcomes.
+// failed is nil on success, and otherwise has all the cases as they were last sent.
+func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
-	p := &polling{Network: n, cases: cases, within: within, scoutTimeout: firstScoutTimeout, doubtful: make([]bool, len(cases))}
+	p := &casePoller{Network: n, cases: cases, within: within, scoutTimeout: firstScoutTimeout, mayPassByChance: make([]bool, len(cases))}
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
 		if within == 0 && !cases[i].Want.Silent {
 			p.probes[i].Timeout = LossTimeout
 		}
 	}
-	if len(cases) > manyCases {
-		p.progress = make([]stage, len(cases))
+	if len(cases) > manyCasesThreshold {
+		p.stages = make([]pollStage, len(cases))
 	}
 	begun, superseded := false, false
-	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.extension(ctx, what), Replicas: 2}
+	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.timeoutExtender(ctx, what), Replicas: 2}
 	w.Confirm = func(samples int) bool { return within == 0 || superseded || p.confirm(ctx, samples) }
 	if known != nil {
 		w.Known = func() bool { return known(p.sent, p.outcomes) }
@@ -95,12 +97,12 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	defer stop()
 	var fullPollDue, lastPoll time.Duration
 	r := w.Until(clock, func(decisive bool) bool {
-		if !decisive && p.lagging != nil && clock.Elapsed() < fullPollDue && p.lagging() {
+		if !decisive && p.someNodeLags != nil && clock.Elapsed() < fullPollDue && p.someNodeLags() {
 			return false
 		}
 		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
 		lastPoll = clock.Elapsed()
-		defer func() { fullPollDue = clock.Elapsed() + fullPollEvery }()
+		defer func() { fullPollDue = clock.Elapsed() + fullPollInterval }()
 		return superseded || p.poll(ctx, decisive)
 	})
 	switch {
@@ -109,30 +111,30 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		record(what, lastPoll) // leave out the duration of the last poll, which the proxy did not cause
+		recordConvergence(what, lastPoll) // lastPoll is when the last poll began: its own duration is not convergence time
 	}
-	n.control(ctx, cases)
+	n.verifySilentClients(ctx, cases)
 	n.noteServed(cases)
 	return p.outcomes, nil, r
 }
 
-func (p *polling) poll(ctx context.Context, decisive bool) bool {
-	all := indexes(len(p.cases))
+func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
+	all := indexesUpTo(len(p.cases))
 	var silent map[int][]candidate.Outcome
 	if p.within > 0 {
 		var unmet []int
-		open := p.before(scouted)
+		open := p.casesBeforeStage(stageScouted)
 		silent, unmet = p.scout(ctx, open)
-		p.reach(scouted, open, unmet)
+		p.advanceStage(stageScouted, open, unmet)
 		if len(unmet) > 0 && !decisive {
-			p.silent = silent
-			p.watchNodes(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
+			p.timedOutScouts = silent
+			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
 			return false
 		}
 	}
-	// A scout waits only briefly, so one that times out for the first time does not decide its case.
-	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.silent[i] == nil })
-	if p.progress != nil && len(silent) > 0 { // so many requests can overflow the socket buffer of a backend that is short of CPU
+	// A scout (a case's single advance request) has a short timeout, so its timeout counts only if the previous scout timed out too.
+	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutScouts[i] == nil })
+	if p.stages != nil && len(silent) > 0 { // so many requests can overflow the socket buffer of a backend that is short of CPU
 		again := make([][]candidate.Outcome, len(p.cases))
 		for i := range silent {
 			again[i] = silent[i]
@@ -142,41 +144,41 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 	}
 	known := map[int][]candidate.Outcome{}
 	maps.Copy(known, silent)
-	for i, reached := range p.progress {
-		if reached >= sampled {
-			known[i] = p.full[i]
+	for i, reached := range p.stages {
+		if reached >= stageSampled {
+			known[i] = p.fullOutcomes[i]
 		}
 	}
-	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendExcept(ctx, known, p.probes))
+	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendUnlessKnown(ctx, known, p.probes))
 	if !allMet(p.cases, p.outcomes) && (decisive || onlyRateLimited(p.cases, p.outcomes)) {
-		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLost(ctx, p.within, p.cases, p.outcomes))
+		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.within, p.cases, p.outcomes))
 	}
-	unmet := unmetOf(all, p.cases, p.outcomes)
-	p.full = p.outcomes
-	p.reach(sampled, p.before(sampled), unmet)
-	for _, i := range unmet { // slow requests are repeated only after a relapse
+	unmet := unmetIndexes(all, p.cases, p.outcomes)
+	p.fullOutcomes = p.outcomes
+	p.advanceStage(stageSampled, p.casesBeforeStage(stageSampled), unmet)
+	for _, i := range unmet { // cases with slow requests (Interval, Payload, Wire) get a larger sample only if a confirmation fails
 		c := &p.cases[i]
-		p.doubtful[i] = p.doubtful[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
+		p.mayPassByChance[i] = p.mayPassByChance[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
 	}
-	p.watchNodes(slices.Clone(unmet), func(some []int) []int { return p.sample(ctx, some) })
+	p.watchOneCasePerNode(slices.Clone(unmet), func(some []int) []int { return p.sendFullSamples(ctx, some) })
 	return len(unmet) == 0
 }
 
-// confirm sends a few more requests for each case, and the given number for a doubtful one. Each case addresses one node, so
-// no replica hides behind another.
-func (p *polling) confirm(ctx context.Context, samples int) bool {
+// confirm reports whether the cases still pass with a few more requests. A case that may have passed by chance gets at least
+// the number of requests in samples. Each case goes through a single node, so a working proxy cannot hide a broken one.
+func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
-	for open := p.before(verified); len(open) > 0; {
-		again, seen := p.recheck(ctx, pick(p.cases, open), pick(p.probes, open))
-		seen = p.discountRouterErrors(ctx, again, p.retryLost(ctx, p.within, again, seen))
+	for open := p.casesBeforeStage(stageVerified); len(open) > 0; {
+		again, seen := p.recheck(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
+		seen = p.discountRouterErrors(ctx, again, p.retryLostRequests(ctx, p.within, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
 		}
-		unmet, enough := unmetOf(open, again, seen), func(i int) bool { return !p.doubtful[i] || counts[i] >= samples }
-		p.reach(verified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet)
+		unmet, enough := unmetIndexes(open, again, seen), func(i int) bool { return !p.mayPassByChance[i] || counts[i] >= samples }
+		p.advanceStage(stageVerified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet)
 		if len(unmet) > 0 {
 			for _, i := range unmet {
-				p.doubtful[i] = true
+				p.mayPassByChance[i] = true
 			}
 			p.sent, p.outcomes = sent, outcomes
 			return false
@@ -186,14 +188,15 @@ func (p *polling) confirm(ctx context.Context, samples int) bool {
 	return true
 }
 
-// extension runs the controls of a failure, and gives more time to a proxy that is starting or starved.
-func (p *polling) extension(ctx context.Context, what string) func(time.Duration) time.Duration {
+// timeoutExtender returns the function to call when the time limit expires. That function sends control requests to rule out a
+// broken environment, and returns extra time if a proxy is still starting or is short of CPU.
+func (p *casePoller) timeoutExtender(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
 	done := p.within == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
-		p.control(ctx, p.cases)
-		p.controlUnanswered(ctx, p.sent, p.outcomes)
-		p.controlStrangers(ctx, p.sent, p.outcomes)
+		p.verifySilentClients(ctx, p.cases)
+		p.verifyUnansweredClients(ctx, p.sent, p.outcomes)
+		p.verifyNoCatchAllResponder(ctx, p.sent, p.outcomes)
 		if done {
 			return 0
 		}
@@ -203,42 +206,42 @@ func (p *polling) extension(ctx context.Context, what string) func(time.Duration
 			return left
 		}
 		done = true
-		return p.controlLatency(ctx, limit, forStartup, p.sent, p.outcomes)
+		return p.measureProxyLatency(ctx, limit, forStartup, p.sent, p.outcomes)
 	}
 }
 
-// fullPollEvery is how often all cases are sent while some are unmet. It keeps their flows and affinities from expiring.
-const fullPollEvery = time.Second
+// fullPollInterval is how often all cases are sent while some still fail, so that their conntrack entries and session affinity do not expire.
+const fullPollInterval = time.Second
 
-// watchNodes saves requests between two polls of all cases, by sending only one unmet case of each node. stillUnmet sends the
-// cases with the given indexes. Nothing that it sees decides the assertion.
-func (p *polling) watchNodes(unmet []int, stillUnmet func([]int) []int) {
+// watchOneCasePerNode sets someNodeLags to a function that resends one failing case per node, which saves requests between full polls.
+// stillUnmet sends the cases with the given indexes and returns those that fail. These results never pass or fail the assertion.
+func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []int) {
 	nodes := map[string]bool{}
 	unmet = slices.DeleteFunc(unmet, func(i int) bool {
-		node := p.servedBy(&p.cases[i])
+		node := p.handlingNode(&p.cases[i])
 		known := nodes[node]
 		nodes[node] = true
 		return known
 	})
-	p.lagging = nil
-	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline shows when each path changed
-		p.lagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
+	p.someNodeLags = nil
+	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline needs every case in every poll
+		p.someNodeLags = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }
 
-// firstScoutTimeout is the initial timeout of scout requests. It doubles after each timeout, up to the default timeout of a probe.
+// firstScoutTimeout is the initial timeout of the single requests that scout sends. It doubles after each timeout, up to DefaultProbeTimeout.
 const firstScoutTimeout = 100 * time.Millisecond
 
-// scout sends a single request for each of the cases that expect a response. It returns the cases that this already
-// shows to be unmet, and the outcomes of those that timed out. Without scouts, polling a Service that is not
-// programmed yet would cost many requests, and a timeout for each.
-func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
+// scout sends a single request for each of the given cases that expects a response. It returns the outcomes of the requests
+// that timed out, and the indexes of the cases that already fail. This is much cheaper than sending full samples to a Service
+// that is not programmed yet, where every request would time out.
+func (p *casePoller) scout(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
 	ginkgo.GinkgoHelper()
 	cases = slices.DeleteFunc(slices.Clone(cases), func(i int) bool { return p.cases[i].Want.Silent })
-	if len(cases) == 0 || p.virtual { // where waiting takes no time, scouts save nothing
+	if len(cases) == 0 || p.virtual { // timeouts cost nothing on a virtual clock
 		return nil, nil
 	}
-	scouts := pick(p.probes, cases)
+	scouts := elementsAt(p.probes, cases)
 	for k := range scouts {
 		scouts[k].Count, scouts[k].Timeout, scouts[k].Wire = 1, p.scoutTimeout, ""
 	}
@@ -260,14 +263,14 @@ func (p *polling) scout(ctx context.Context, cases []int) (silent map[int][]cand
 	return silent, unmet
 }
 
-// sample sends the cases with the given indexes in full, and returns those that are unmet.
-func (p *polling) sample(ctx context.Context, some []int) []int {
+// sendFullSamples sends all requests of the cases with the given indexes, and returns the indexes of the failing cases.
+func (p *casePoller) sendFullSamples(ctx context.Context, some []int) []int {
 	ginkgo.GinkgoHelper()
-	cases := pick(p.cases, some)
-	return unmetOf(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, pick(p.probes, some)...)))
+	cases := elementsAt(p.cases, some)
+	return unmetIndexes(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...)))
 }
 
-func (n *Network) sendExcept(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
+func (n *Network) sendUnlessKnown(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	var rest []candidate.Probe
 	for i, p := range probes {
@@ -286,14 +289,14 @@ func (n *Network) sendExcept(ctx context.Context, known map[int][]candidate.Outc
 	return outcomes
 }
 
-// recheck sends a few requests for each case. It returns the cases with their expectations for a small sample, and the outcomes.
+// recheck sends each case again, with a small sample where possible. It returns the cases, with Want adjusted to that, and the outcomes.
 func (n *Network) recheck(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	cases, probes = slices.Clone(cases), slices.Clone(probes)
 	for i := range cases {
 		if still, ok := cases[i].Want.forRecheck(); ok {
 			if still.Text == "" {
-				still.Text, still.plain = cases[i].Want.Text, cases[i].Want.plain
+				still.Text, still.readableText = cases[i].Want.Text, cases[i].Want.readableText
 			}
 			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
 			cases[i].Want, probes[i].Count = still, min(probes[i].Count, recheckRequests)
@@ -303,11 +306,11 @@ func (n *Network) recheck(ctx context.Context, cases []Case, probes []candidate.
 }
 
 func allMet(cases []Case, outcomes [][]candidate.Outcome) bool {
-	return len(unmetOf(indexes(len(cases)), cases, outcomes)) == 0
+	return len(unmetIndexes(indexesUpTo(len(cases)), cases, outcomes)) == 0
 }
 
-// unmetOf returns the indexes of the unmet cases. The three slices correspond to each other.
-func unmetOf(indexes []int, cases []Case, outcomes [][]candidate.Outcome) (unmet []int) {
+// unmetIndexes returns indexes[k] for each cases[k] whose expectation is not met by outcomes[k].
+func unmetIndexes(indexes []int, cases []Case, outcomes [][]candidate.Outcome) (unmet []int) {
 	for k, i := range indexes {
 		if !cases[k].Want.Met(outcomes[k]) {
 			unmet = append(unmet, i)
@@ -316,7 +319,7 @@ func unmetOf(indexes []int, cases []Case, outcomes [][]candidate.Outcome) (unmet
 	return unmet
 }
 
-func indexes(n int) []int {
+func indexesUpTo(n int) []int {
 	all := make([]int, n)
 	for i := range all {
 		all[i] = i
@@ -324,7 +327,7 @@ func indexes(n int) []int {
 	return all
 }
 
-func pick[T any](all []T, indexes []int) []T {
+func elementsAt[T any](all []T, indexes []int) []T {
 	some := make([]T, len(indexes))
 	for k, i := range indexes {
 		some[k] = all[i]

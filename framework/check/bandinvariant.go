@@ -18,60 +18,60 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// bandInvariant checks that the server allocates from the upper band while that band has room. It counts every value
-// that might be in use as taken, so the last few values of a band are left to the checks that fill it.
+// bandInvariant verifies that the server allocates cluster IPs and node ports from the upper band of their range while that band has room. It counts
+// every value that might be in use as taken, so it cannot verify the last few values. Checks that fill a band cover those.
 type bandInvariant struct {
 	cp    *ControlPlane
 	pools []*bandedPool
 	// rangesChanged is set once the check has written an IPAddress or a ServiceCIDR.
 	rangesChanged atomic.Bool
-	// unaccounted is an upper bound on the values that writes in flight hold, or that failed writes have leaked.
+	// unaccounted is an upper bound on the number of addresses or ports that are held by writes in flight, or leaked by failed writes.
 	unaccounted atomic.Int64
 	mu          sync.Mutex
 }
 
 // bandedPool is a Service CIDR or the node port range.
 type bandedPool struct {
-	breaks       spec.ID
-	upperBand    string
-	size         int
-	lower, upper func(writes.Value) bool
+	requirement              spec.ID
+	upperBand                string
+	size                     int
+	inLowerBand, inUpperBand func(writes.Value) bool
 	// taken has each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
 	taken    map[writes.Value]bool
 	violated bool
 }
 
-// sharedHeadroom is how many values other clients may release between an allocation and the listing of their Services.
+// sharedHeadroom is a safety margin on a shared server: other clients may release this many values before we can list their Services.
 const sharedHeadroom = 128
 
-func (b *bandInvariant) watch(cp *ControlPlane) {
+func (b *bandInvariant) initPools(cp *ControlPlane) {
 	b.cp = cp
 	b.rangesChanged.Store(len(cp.further) > 0)
 	for _, cidr := range cp.lease.ServiceCIDRs() {
 		bands := BandsOf(cidr)
 		size, _ := bands.DynamicCount().Float64()
 		b.pools = append(b.pools, &bandedPool{
-			breaks: spec.AllocUpperBandFirst, upperBand: fmt.Sprint(bands.DynamicFirst, "-", bands.Last), size: int(min(size, math.MaxInt32)), taken: map[writes.Value]bool{},
-			lower: func(v writes.Value) bool { return bands.InStatic(v.IP) }, upper: func(v writes.Value) bool { return bands.InDynamic(v.IP) },
+			requirement: spec.AllocUpperBandFirst, upperBand: fmt.Sprint(bands.DynamicFirst, "-", bands.Last), size: int(min(size, math.MaxInt32)), taken: map[writes.Value]bool{},
+			inLowerBand: func(v writes.Value) bool { return bands.InStatic(v.IP) }, inUpperBand: func(v writes.Value) bool { return bands.InDynamic(v.IP) },
 		})
 	}
 	first, last := cp.NodePorts()
 	start := first + NodePortBand(first, last)
 	b.pools = append(b.pools, &bandedPool{
-		breaks: spec.AllocNodePortUpperBandFirst, upperBand: fmt.Sprint(start, "-", last), size: last - start + 1, taken: map[writes.Value]bool{},
-		lower: func(v writes.Value) bool { return first <= int(v.Port) && int(v.Port) < start }, upper: func(v writes.Value) bool { return start <= int(v.Port) },
+		requirement: spec.AllocNodePortUpperBandFirst, upperBand: fmt.Sprint(start, "-", last), size: last - start + 1, taken: map[writes.Value]bool{},
+		inLowerBand: func(v writes.Value) bool { return first <= int(v.Port) && int(v.Port) < start }, inUpperBand: func(v writes.Value) bool { return start <= int(v.Port) },
 	})
 }
 
-// mayHold adjusts unaccounted by the most values that a request can allocate from one pool. sign is 1 or -1.
-func (b *bandInvariant) mayHold(body []byte, sign int) {
+// adjustUnaccounted adds (sign 1) or subtracts (sign -1) the most values that a request with this body can allocate from one pool.
+func (b *bandInvariant) adjustUnaccounted(body []byte, sign int) {
 	b.unaccounted.Add(int64(sign * (1 + bytes.Count(body, []byte(`"port"`)))))
 }
 
-func (b *bandInvariant) take(values ...writes.Value) {
+func (b *bandInvariant) markTaken(values ...writes.Value) {
 	for _, p := range b.pools {
 		for _, v := range values {
-			if p.upper(v) {
+			if p.inUpperBand(v) {
 				p.taken[v] = true
 			}
 		}
@@ -82,16 +82,16 @@ func (b *bandInvariant) take(values ...writes.Value) {
 func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w writes.Write) (found []Violation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.take(writes.Held(stored)...)
+	b.markTaken(writes.Held(stored)...)
 	for _, v := range writes.HeldOnlyBy(stored, w.Old, w.Requested) {
 		for _, p := range b.pools {
-			if !p.lower(v) || p.violated || v.IP.IsValid() && (b.rangesChanged.Load() || namesOddAddress(w.Requested)) {
+			if !p.inLowerBand(v) || p.violated || v.IP.IsValid() && (b.rangesChanged.Load() || hasMalformedClusterIP(w.Requested)) {
 				continue
 			}
-			p.violated = b.hasRoom(p) && b.countOthers(ctx) && b.hasRoom(p)
+			p.violated = b.hasRoom(p) && b.markClusterValuesTaken(ctx) && b.hasRoom(p)
 			if p.violated {
 				found = append(found, Violation{
-					Breaks: []spec.ID{p.breaks}, Kind: bug.WrongValue, Subject: "what the API server chose for Service " + stored.Name,
+					Breaks: []spec.ID{p.requirement}, Kind: bug.WrongValue, Subject: "what the API server chose for Service " + stored.Name,
 					Expected: "a value of the upper band " + p.upperBand + ", which has free ones", Observed: v.String() + ", in the lower band",
 				})
 			}
@@ -100,8 +100,8 @@ func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w wri
 	return found
 }
 
-// namesOddAddress reports whether a request spells its cluster IP so that the stored one may look like the server's choice.
-func namesOddAddress(requested *corev1.Service) bool {
+// hasMalformedClusterIP reports whether the requested clusterIP is set but is not a plain IP address. The server may store another spelling.
+func hasMalformedClusterIP(requested *corev1.Service) bool {
 	return requested.Spec.ClusterIP != "" && writes.FamilyOf(requested.Spec.ClusterIP) == ""
 }
 
@@ -113,15 +113,15 @@ func (b *bandInvariant) hasRoom(p *bandedPool) bool {
 	return p.size-len(p.taken)-int(b.unaccounted.Load()) > headroom
 }
 
-// countOthers marks the values of all Services and IPAddress objects as taken, and reports whether it could list them.
-// With a correct server, these requests are only needed once a band is full.
-func (b *bandInvariant) countOthers(ctx context.Context) bool {
+// markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. With a
+// correct server, it is called only once an upper band is nearly full.
+func (b *bandInvariant) markClusterValuesTaken(ctx context.Context) bool {
 	services, err := b.cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return false
 	}
 	for i := range services.Items {
-		b.take(writes.Held(&services.Items[i])...)
+		b.markTaken(writes.Held(&services.Items[i])...)
 	}
 	addresses, err := b.cp.client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -129,7 +129,7 @@ func (b *bandInvariant) countOthers(ctx context.Context) bool {
 	}
 	for i := range addresses.Items {
 		ip, _ := netip.ParseAddr(addresses.Items[i].Name) // any other name is in no band
-		b.take(writes.Value{IP: ip})
+		b.markTaken(writes.Value{IP: ip})
 	}
 	return true
 }

@@ -14,28 +14,28 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// A case can fail because the behavior under test is wrong, or because its path does not work at all, such as external
-// IPs from the host network. A plain Service tells the two apart. If that fails on the same path, the failure counts
-// against the requirement of the path, and the check goes on without it.
+// A case can fail because the behavior under test is wrong, or because its network path does not work at all, such as from the
+// host network to external IPs. To tell which, the same path is tried with a plain Service. If that fails too, the failure
+// counts against the requirement that promises the path, and the check continues without the cases on that path.
 
-// path is a route that traffic can take: a kind of client, a kind of destination and a protocol.
-type path struct {
-	client   string // "pod", "host" or "external"
-	feature  string // of the destination; empty for a cluster IP
-	protocol corev1.Protocol
+// trafficPath is a route that traffic can take: a kind of client, a kind of destination and a protocol.
+type trafficPath struct {
+	client          string // "pod", "host" or "external"
+	destinationKind string // NodePort, ExternalIPs or LoadBalancer; empty for a cluster IP
+	protocol        corev1.Protocol
 	// laterPort says that the destination is not the first port of its Service.
 	laterPort bool
 }
 
-func (n *Network) pathOf(c *Case) path {
-	p := path{client: "pod", protocol: c.probe().Protocol}
+func (n *Network) pathOf(c *Case) trafficPath {
+	p := trafficPath{client: "pod", protocol: c.probe().Protocol}
 	if c.From.Node != "" {
 		p.client = "host"
 	} else if c.From.Pod.Name == "" {
 		p.client = "external"
 	}
-	if features := n.featuresOf(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
-		p.feature = features[0]
+	if features := n.featuresOfCase(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
+		p.destinationKind = features[0]
 		_, p.laterPort = n.laterPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
 	}
 	return p
@@ -47,7 +47,7 @@ type servicePort struct {
 	protocol corev1.Protocol
 }
 
-func (n *Network) notePorts(svc *corev1.Service) {
+func (n *Network) noteLaterPorts(svc *corev1.Service) {
 	for _, p := range svc.Spec.Ports[min(1, len(svc.Spec.Ports)):] {
 		n.laterPorts.Store(servicePort{p.Port, p.Protocol}, true)
 		n.laterPorts.Store(servicePort{p.NodePort, p.Protocol}, true)
@@ -55,19 +55,19 @@ func (n *Network) notePorts(svc *corev1.Service) {
 }
 
 // requirement returns the requirement that promises that the path works.
-func (p path) requirement() spec.ID {
-	// Pods may be the only clients that can show a mix-up of ports, which is a bug on any path.
-	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && (p.client == "host" || !p.laterPort) {
+func (p trafficPath) requirement() spec.ID {
+	// A pod's failure on a later port is not blamed on the optional path: it may be the only sign that the proxy mixes up ports.
+	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.laterPort) {
 		return id
 	}
 	switch {
-	case p.feature == spec.FeatureNodePort:
+	case p.destinationKind == spec.FeatureNodePort:
 		return spec.ProxyNodePortReachable
-	case p.feature == spec.FeatureExternalIPs:
+	case p.destinationKind == spec.FeatureExternalIPs:
 		return spec.ProxyExternalIPReachable
-	case p.feature == spec.FeatureLoadBalancer && p.client == "external":
+	case p.destinationKind == spec.FeatureLoadBalancer && p.client == "external":
 		return spec.ProxyLoadBalancerReachable
-	case p.feature == spec.FeatureLoadBalancer:
+	case p.destinationKind == spec.FeatureLoadBalancer:
 		return spec.ProxyLoadBalancerFromCluster
 	}
 	return spec.ProxyUDPForwarded
@@ -77,22 +77,22 @@ func (n *Network) notePathWorks(c *Case, works bool) {
 	p := n.pathOf(c)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.works == nil {
-		n.works = map[path]bool{}
+	if n.pathWorks == nil {
+		n.pathWorks = map[trafficPath]bool{}
 	}
-	n.works[p] = works
+	n.pathWorks[p] = works
 }
 
-func (n *Network) known(c *Case) (works, known bool) {
+func (n *Network) pathStatus(c *Case) (works, known bool) {
 	p := n.pathOf(c)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	works, known = n.works[p]
+	works, known = n.pathWorks[p]
 	return works, known
 }
 
-func (n *Network) isBroken(c *Case) bool {
-	works, known := n.known(c)
+func (n *Network) isPathBroken(c *Case) bool {
+	works, known := n.pathStatus(c)
 	return known && !works && !n.isPod(c.To)
 }
 
@@ -100,40 +100,40 @@ func answeredByPod(o candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod.Name != ""
 }
 
-// worksInPart reports whether a case went unanswered on an external IP or load balancer IP whose path has also carried
-// traffic. This happens when the path reaches the endpoints of only some nodes.
-func (n *Network) worksInPart(c *Case, outcomes []candidate.Outcome) bool {
+// pathWorksInPart reports whether an external client got no response from an external or load balancer IP, although other
+// requests on the same path were answered. This happens when the path reaches the endpoints of only some nodes.
+func (n *Network) pathWorksInPart(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
-	works, _ := n.known(c)
-	return (p.feature == spec.FeatureExternalIPs || p.feature == spec.FeatureLoadBalancer) && p.client == "external" && len(n.plane.Nodes()) > 1 &&
-		!c.Want.Silent && len(outcomes) > 0 && !every(outcomes, answeredByPod) && (works || slices.ContainsFunc(outcomes, answeredByPod))
+	works, _ := n.pathStatus(c)
+	return (p.destinationKind == spec.FeatureExternalIPs || p.destinationKind == spec.FeatureLoadBalancer) && p.client == "external" && len(n.plane.Nodes()) > 1 &&
+		!c.Want.Silent && len(outcomes) > 0 && !everyOutcome(outcomes, answeredByPod) && (works || slices.ContainsFunc(outcomes, answeredByPod))
 }
 
-// pathSuspected reports whether a broken path could explain the failure of a case: the path uses an optional feature,
+// mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses an optional feature,
 // and has not worked in this check, or only in part.
-func (n *Network) pathSuspected(c *Case, outcomes []candidate.Outcome) bool {
+func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
-	_, known := n.known(c)
+	_, known := n.pathStatus(c)
 	if current == nil || c.From.Balanced || n.isPod(c.To) {
 		return false
 	}
 	if known || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
-		return n.worksInPart(c, outcomes)
+		return n.pathWorksInPart(c, outcomes)
 	}
-	if id, optional := optionalPaths[path{client: p.client, feature: p.feature}]; optional && id == c.Decides {
-		return p.protocol == corev1.ProtocolUDP // the case already counts against its path
+	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && id == c.Decides {
+		return p.protocol == corev1.ProtocolUDP // the case tests this path itself, so only broken UDP is another explanation
 	}
-	return p.feature != "" || p.protocol == corev1.ProtocolUDP
+	return p.destinationKind != "" || p.protocol == corev1.ProtocolUDP
 }
 
-// plainCase returns the equivalent of c for the trial with a plain Service. It uses the primary IP family and no SCTP,
-// and avoids the nodes whose proxy the check controls.
+// plainCase adapts c for retrying its path with a plain Service. The result uses the primary IP family, uses TCP instead of
+// SCTP, and avoids the nodes whose proxy the check controls. pod replaces the client of c if that is a pod and must change.
 func (n *Network) plainCase(c Case, pod candidate.Client) Case {
 	if c.Protocol == corev1.ProtocolSCTP {
 		c.Protocol = corev1.ProtocolTCP
 	}
 	onNode := n.isNodePort(&c)
-	if n.ownNodes == 0 && familyOf(c.To.Addr()) == n.PrimaryFamily() && (!onNode || n.nodeWith(c.To.Addr()) != "") {
+	if n.ownNodes == 0 && familyOf(c.To.Addr()) == n.PrimaryFamily() && (!onNode || n.sharedNodeWithAddress(c.To.Addr()) != "") {
 		return c
 	}
 	c.From = map[string]candidate.Client{"pod": pod, "host": Host(n.Node(0)), "external": Outside(n.Node(0))}[n.pathOf(&c).client]
@@ -143,35 +143,35 @@ func (n *Network) plainCase(c Case, pod candidate.Client) Case {
 	return c
 }
 
-// blamePaths tries the paths of the failed cases with a plain Service. It records a finding for each that is broken, and
-// returns the indexes of the cases that remain unexplained.
-func (n *Network) blamePaths(ctx context.Context, step string, within time.Duration, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
+// diagnosePaths retries the network paths of the failed cases with a plain Service, and records a finding for each path that is
+// broken. It returns the indexes of the failed cases that no broken path explains.
+func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Duration, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
-	if slices.ContainsFunc(failed, func(i int) bool { return !n.pathSuspected(&cases[i], outcomes[i]) }) {
-		return failed // the check ends in any case
+	if slices.ContainsFunc(failed, func(i int) bool { return !n.mayBeBrokenPath(&cases[i], outcomes[i]) }) {
+		return failed // a path cannot explain some failure, so the check fails anyway
 	}
 	defer n.journal.aside()()
 	backendOn := func(node string) candidate.Pod {
 		return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: node, AnyName: true})
 	}
 	pods := []candidate.Pod{backendOn(n.Node(0))}
-	if slices.ContainsFunc(failed, func(i int) bool { return n.worksInPart(&cases[i], outcomes[i]) }) {
+	if slices.ContainsFunc(failed, func(i int) bool { return n.pathWorksInPart(&cases[i], outcomes[i]) }) {
 		pods = append(pods, backendOn(n.otherNode(Host(n.Node(0)))))
 	}
 	answered := AnsweredBy(pods...)
 	answered.Shots = AnsweredByEach(pods...).Shots
-	client, services := n.ClientPod(ctx, n.Node(0)), map[path]plainService{}
-	serviceFor := func(p path) plainService {
+	client, services := n.ClientPod(ctx, n.Node(0)), map[trafficPath]plainService{}
+	serviceFor := func(p trafficPath) plainService {
 		p.client = ""
 		if _, ok := services[p]; !ok {
-			services[p] = n.exposePlain(ctx, p, pods)
+			services[p] = n.createPlainService(ctx, p, pods)
 		}
 		return services[p]
 	}
-	toClusterIP := func(p path) Case {
+	toClusterIP := func(p trafficPath) Case {
 		return Case{Aside: true, From: client, To: ServiceAddress(serviceFor(p).Service, plainPort), Protocol: p.protocol, Want: answered}
 	}
-	base := []Case{toClusterIP(path{protocol: corev1.ProtocolTCP})}
+	base := []Case{toClusterIP(trafficPath{protocol: corev1.ProtocolTCP})}
 	var plain []Case
 	for _, i := range failed {
 		c, p := new(n.plainCase(cases[i], client)), n.pathOf(&cases[i])
@@ -182,14 +182,14 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).destinationLike(c, p), Protocol: p.protocol, Want: answered})
 	}
 	if slices.ContainsFunc(plain, func(c Case) bool { return c.Protocol == corev1.ProtocolUDP }) {
-		plain = append(plain, toClusterIP(path{protocol: corev1.ProtocolUDP}))
+		plain = append(plain, toClusterIP(trafficPath{protocol: corev1.ProtocolUDP}))
 	}
 	const what = "a plain Service is created"
 	bound := Bounded(n.Patiently(ConvergenceBound))
 	if _, unmet, _ := n.await(ctx, what, bound, base); unmet != nil {
-		return failed // not even its cluster IP works
+		return failed // the plain Service fails even on its cluster IP, so it proves nothing about the paths
 	}
-	// The first node has programmed the Service, and await gives the others more time if they are behind.
+	// A short wait is enough: one node has already programmed the Service, and await extends the wait if other nodes lag.
 	seen, unmet, relapses := n.await(ctx, what, bound/4, plain)
 	if unmet == nil {
 		return failed
@@ -201,38 +201,38 @@ func (n *Network) blamePaths(ctx context.Context, step string, within time.Durat
 		if udpBroken && p.protocol == corev1.ProtocolUDP {
 			id = spec.ProxyUDPForwarded
 		}
-		works := slices.ContainsFunc(seen[k], answeredByPod) && (len(pods) == 1 || every(seen[k], answeredByPod))
+		works := slices.ContainsFunc(seen[k], answeredByPod) && (len(pods) == 1 || everyOutcome(seen[k], answeredByPod))
 		if works || slices.Contains(current.subject(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.notePathWorks(&cases[i], false)
 		table, lines, recorded := n.describeCases(what, bound/4, relapses, unmet, seen)
-		if len(pods) > 1 { // the check's own case, which a baseline may describe
+		if len(pods) > 1 { // report the original case, because an expectations file may describe it
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}
 		failLater(Finding{
-			Requirement: id, Message: table, Uses: n.featuresOf(&cases[i]), cases: lines,
-			Observations: recorded, Context: n.contextOf(recorded),
+			Requirement: id, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: lines,
+			Observations: recorded, Context: n.trafficContext(recorded),
 		})
 	}
 	// A path that is broken through one node also explains the failed cases that use it through another.
-	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isBroken(&cases[i]) })
+	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isPathBroken(&cases[i]) })
 }
 
-// plainService has one or two ports and backends, and nothing but the address that a feature adds.
+// plainService is a minimal Service for testing a path. It has one or two ports and backends, and at most an external or load balancer IP.
 type plainService struct {
 	*corev1.Service
 	external netip.Addr
 }
 
-func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod) (s plainService) {
+func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	svc.Spec.Selector = nil
 	if p.laterPort {
-		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // so that a mix-up goes unanswered
+		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // no backend listens here
 	}
-	switch p.feature {
+	switch p.destinationKind {
 	case spec.FeatureNodePort:
 		svc.Spec.Type = corev1.ServiceTypeNodePort
 	case spec.FeatureExternalIPs:
@@ -244,7 +244,7 @@ func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod)
 	}
 	s.Service = n.create(ctx, svc)
 	n.CreateSlice(ctx, n.Slice(s.Service, pods...))
-	if p.feature == spec.FeatureLoadBalancer {
+	if p.destinationKind == spec.FeatureLoadBalancer {
 		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
 	}
 	return s
@@ -254,8 +254,8 @@ func (n *Network) exposePlain(ctx context.Context, p path, pods []candidate.Pod)
 const NoLoadBalancerClass = "service-conformance/none"
 
 // destinationLike returns the address of this Service that is of the same kind as the destination of c.
-func (s plainService) destinationLike(c *Case, p path) netip.AddrPort {
-	switch p.feature {
+func (s plainService) destinationLike(c *Case, p trafficPath) netip.AddrPort {
+	switch p.destinationKind {
 	case "":
 		return ServiceAddress(s.Service, plainPort)
 	case spec.FeatureNodePort:

@@ -10,59 +10,59 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Bounds of a table of cases, so that it fits on a screen.
+// Size limits that make the table in a failure message fit on a screen.
 const (
-	tableRows          = 40
-	listedClients      = 8
-	listedDestinations = 6
+	maxTableRows          = 40
+	maxListedClients      = 8
+	maxListedDestinations = 6
 )
 
-// maxStableRelapses is how often the expected state may be reached and lost before a failure is described as unstable.
+// maxStableRelapses is how many times the cases may pass and then fail again before the failure message calls the result unstable.
 const maxStableRelapses = 3
 
-// row is a line of a table of cases: all clients and destinations with the same expected and observed result.
-type row struct {
+// tableRow is a row of the table in a failure message. It groups the clients and destinations with the same expected and observed result.
+type tableRow struct {
 	met                bool
 	clients            []candidate.Client
-	with               string // what else the clients share, such as a source port or an open connection
+	clientDetails      string // what else the clients share, such as a source port or an open connection
 	destinations       []string
 	expected, observed string
 }
 
-// foldCases groups cases into rows. It first merges cases that differ only by client, then rows that differ only by destination.
-func foldCases(cases []Case, outcomes [][]candidate.Outcome) []row {
-	var rows []row
+// groupIntoRows groups cases into rows. It first merges cases that differ only by client, then rows that differ only by destination.
+func groupIntoRows(cases []Case, outcomes [][]candidate.Outcome) []tableRow {
+	var rows []tableRow
 	for i, c := range cases {
 		p := c.probe()
-		r := row{
+		r := tableRow{
 			met: c.Want.Met(outcomes[i]), clients: []candidate.Client{c.From}, destinations: []string{fmt.Sprintf("%s/%s%s", c.To, p.Protocol, c.Path)},
-			expected: c.Want.Text, observed: describe(outcomes[i]),
+			expected: c.Want.Text, observed: describeOutcomes(outcomes[i]),
 		}
 		if c.SourcePort != 0 {
-			r.with += fmt.Sprintf(" from port %d", c.SourcePort)
+			r.clientDetails += fmt.Sprintf(" from port %d", c.SourcePort)
 		}
 		if c.Unconnected {
-			r.with += " from an unconnected socket"
+			r.clientDetails += " from an unconnected socket"
 		}
 		if c.Connection != "" {
-			r.with += fmt.Sprintf(" on connection %q", c.Connection)
+			r.clientDetails += fmt.Sprintf(" on connection %q", c.Connection)
 		}
 		rows = append(rows, r)
 	}
-	rows = fold(rows, func(a, b *row) bool { return slices.Equal(a.destinations, b.destinations) }, func(into, from *row) {
+	rows = mergeRows(rows, func(a, b *tableRow) bool { return slices.Equal(a.destinations, b.destinations) }, func(into, from *tableRow) {
 		if !slices.Contains(into.clients, from.clients[0]) {
 			into.clients = append(into.clients, from.clients[0])
 		}
 	})
-	return fold(rows, func(a, b *row) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *row) { into.destinations = append(into.destinations, from.destinations...) })
+	return mergeRows(rows, func(a, b *tableRow) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *tableRow) { into.destinations = append(into.destinations, from.destinations...) })
 }
 
-// fold merges rows with the same result for which alike is true. The merged row keeps the position of the first.
-func fold(rows []row, alike func(a, b *row) bool, join func(into, from *row)) (folded []row) {
+// mergeRows uses join to merge rows that have the same result and satisfy alike. A merged row keeps the position of its first member.
+func mergeRows(rows []tableRow, alike func(a, b *tableRow) bool, join func(into, from *tableRow)) (folded []tableRow) {
 	for i := range rows {
 		r := &rows[i]
-		k := slices.IndexFunc(folded, func(f row) bool {
-			return f.met == r.met && f.with == r.with && f.expected == r.expected && f.observed == r.observed && alike(&f, r)
+		k := slices.IndexFunc(folded, func(f tableRow) bool {
+			return f.met == r.met && f.clientDetails == r.clientDetails && f.expected == r.expected && f.observed == r.observed && alike(&f, r)
 		})
 		if k < 0 {
 			folded = append(folded, *r)
@@ -73,8 +73,8 @@ func fold(rows []row, alike func(a, b *row) bool, join func(into, from *row)) (f
 	return folded
 }
 
-// tableOf formats the expected and observed results as a table, with the failed rows marked and first.
-func tableOf(what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) string {
+// formatCaseTable formats the expected and observed results as a table, with the failed rows marked and first.
+func formatCaseTable(what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) string {
 	var b strings.Builder
 	switch {
 	case relapses > maxStableRelapses:
@@ -86,28 +86,28 @@ func tableOf(what string, within time.Duration, relapses int, cases []Case, outc
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\tclient\tto\texpected\tobserved")
-	rows := unmetFirst(foldCases(cases, outcomes))
+	rows := sortUnmetFirst(groupIntoRows(cases, outcomes))
 	hidden := map[bool]int{} // the rows that are cut off, by whether they passed
 	for i, r := range rows {
 		mark := "✓"
 		if !r.met {
 			mark = "✗"
 		}
-		if i >= tableRows {
+		if i >= maxTableRows {
 			hidden[r.met]++
 			continue
 		}
-		fmt.Fprintf(w, "%s\t%s%s\t%s\t%s\t%s\n", mark, clientsText(r.clients), r.with, listed(r.destinations, listedDestinations), r.expected, r.observed)
+		fmt.Fprintf(w, "%s\t%s%s\t%s\t%s\t%s\n", mark, clientsText(r.clients), r.clientDetails, joinTruncated(r.destinations, maxListedDestinations), r.expected, r.observed)
 	}
 	w.Flush()
-	if len(rows) > tableRows {
+	if len(rows) > maxTableRows {
 		fmt.Fprintf(&b, "and %d more failing rows, %d passing\n", hidden[false], hidden[true])
 	}
 	return strings.TrimRight(b.String(), "\n")
 }
 
-func unmetFirst(rows []row) []row {
-	slices.SortStableFunc(rows, func(a, b row) int {
+func sortUnmetFirst(rows []tableRow) []tableRow {
+	slices.SortStableFunc(rows, func(a, b tableRow) int {
 		switch {
 		case a.met == b.met:
 			return 0
@@ -119,11 +119,10 @@ func unmetFirst(rows []row) []row {
 	return rows
 }
 
-// casesSeen returns the rows of the table in the form that the report stores.
-func casesSeen(cases []Case, outcomes [][]candidate.Outcome) (seen []CaseSeen) {
-	rows := unmetFirst(foldCases(cases, outcomes))
-	for _, r := range rows[:min(len(rows), tableRows)] {
-		seen = append(seen, CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.with, To: r.destinations, Expected: r.expected, Observed: r.observed})
+func rowsForReport(cases []Case, outcomes [][]candidate.Outcome) (seen []CaseSeen) {
+	rows := sortUnmetFirst(groupIntoRows(cases, outcomes))
+	for _, r := range rows[:min(len(rows), maxTableRows)] {
+		seen = append(seen, CaseSeen{Met: r.met, Clients: clientsText(r.clients) + r.clientDetails, To: r.destinations, Expected: r.expected, Observed: r.observed})
 	}
 	return seen
 }
@@ -153,7 +152,7 @@ func clientsText(clients []candidate.Client) string {
 		case len(as) == 1:
 			gateways[i] += " (address " + as[0] + ")"
 		default:
-			gateways[i] += " (addresses " + listed(as, 3) + ")"
+			gateways[i] += " (addresses " + joinTruncated(as, 3) + ")"
 		}
 	}
 	var kinds []string
@@ -166,14 +165,14 @@ func clientsText(clients []candidate.Client) string {
 		case 1:
 			kinds = append(kinds, kind.one+kind.names[0])
 		default:
-			kinds = append(kinds, kind.several+listed(kind.names, listedClients))
+			kinds = append(kinds, kind.several+joinTruncated(kind.names, maxListedClients))
 		}
 	}
 	return strings.Join(kinds, "; ")
 }
 
-// listed joins the first words of a list and says how many more there are.
-func listed(words []string, most int) string {
+// joinTruncated joins the words with commas. Beyond the limit in most, it only says how many more there are.
+func joinTruncated(words []string, most int) string {
 	if len(words) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(words[:most], ", "), len(words)-most)
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// noteCircumstances records the settings under which a check failed, so that failures with different causes can be told apart.
-func (r *running) noteCircumstances(failures []Outcome) {
+// noteFailureSettings adds the Service settings that the check used to each failure, so that failures with different causes can be told apart.
+func (r *running) noteFailureSettings(failures []Outcome) {
 	if r.cp == nil {
 		return
 	}
@@ -20,8 +20,8 @@ func (r *running) noteCircumstances(failures []Outcome) {
 	}
 }
 
-// fewCreates is the most Services that a check creates as individual cases. A larger number is a statistical sample.
-const fewCreates = 8
+// maxIndividualCreates is the most Services that a check creates one by one. A check that creates more is taking a statistical sample.
+const maxIndividualCreates = 8
 
 // settings returns the non-default settings that the check has used in Services and EndpointSlices. many is true if it
 // sent concurrent requests, or created a sample of Services with dynamic addresses.
@@ -46,10 +46,10 @@ func (j *journal) settings() (settings []string, many bool) {
 	if found["type=LoadBalancer"] { // a LoadBalancer Service has node ports too
 		found["type=NodePort"] = true
 	}
-	return slices.Sorted(maps.Keys(found)), many || created > fewCreates && current.declared.Suite == "allocation"
+	return slices.Sorted(maps.Keys(found)), many || created > maxIndividualCreates && current.declared.Suite == "allocation"
 }
 
-// settingDefaults are the fields that select a behavior, each with its default. An empty default means that only presence counts.
+// settingDefaults maps the API fields that select a behavior to their defaults. For a field mapped to "", only its presence is recorded.
 var settingDefaults = map[string]string{
 	"type": "ClusterIP", "protocol": "TCP", "sessionAffinity": "None", "internalTrafficPolicy": "Cluster", "externalTrafficPolicy": "Cluster",
 	"ipFamilyPolicy": "SingleStack", "publishNotReadyAddresses": "false", "allocateLoadBalancerNodePorts": "true", "ready": "true", "terminating": "false",

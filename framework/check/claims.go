@@ -24,20 +24,20 @@ func Claiming(features ...string) Option {
 	return func(d *Declaration) { d.claiming = append(d.claiming, features...) }
 }
 
-// claimed reports whether the running check may rely on a feature.
-func claimed(feature string) bool {
+// isClaimed reports whether the running check may rely on a feature: it is usable and, in a traffic check, the proxy does not ignore it.
+func isClaimed(feature string) bool {
 	return usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(setup.ignored, feature))
 }
 
-// usable reports whether a check may write a Service with a feature. The proxy may still ignore it.
+// usable reports whether the implementation claims the feature and admission control allows it. The proxy may still ignore the feature.
 func usable(feature string) bool { return refusedFeature(feature) == "" && setup.claims(feature) }
 
 func (s *Setup) claim() *verdict.Claim {
-	return &verdict.Claim{Profiles: orNothing(s.Profiles), Features: orNothing(s.Features), Unserved: s.ignored}
+	return &verdict.Claim{Profiles: placeholderIfEmpty(s.Profiles), Features: placeholderIfEmpty(s.Features), Unserved: s.ignored}
 }
 
-// orNothing replaces an empty list with a placeholder: in a Setup only nil claims everything, but in a Claim any empty list does.
-func orNothing[T ~string](list []T) []T {
+// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. In a Setup such a list claims nothing, but in a Claim it would claim all.
+func placeholderIfEmpty[T ~string](list []T) []T {
 	if list != nil && len(list) == 0 {
 		return []T{"nothing"}
 	}
@@ -46,28 +46,28 @@ func orNothing[T ~string](list []T) []T {
 
 func (s *Setup) claims(feature string) bool { return s.claim().Allows(feature, spec.Default()) }
 
-// Claims reports whether the check may use a feature that its requirements are not about. If so, the report records the use.
+// Claims reports whether the check may use an optional feature that it does not itself test. If so, the report records the use.
 func (cp *ControlPlane) Claims(feature string) bool {
-	if !claimed(feature) {
+	if !isClaimed(feature) {
 		return false
 	}
-	noteUse(feature)
+	noteFeatureUse(feature)
 	return true
 }
 
-// MayUse reports whether a Service with these options uses only claimed features. A check with a list of cases leaves the others
-// out, because a request that uses an unclaimed feature would end it as not applicable.
+// MayUse reports whether a Service with these options uses only claimed features. Table-driven checks use it to skip entries,
+// because a request with an unclaimed feature would end the whole check as not applicable.
 func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
 	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !usable(f) })
 }
 
-// ClaimsByName reports whether the claim names a profile.
+// ClaimsByName reports whether the implementation explicitly lists profile p in its claim.
 func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, p) }
 
 var usesLock sync.Mutex
 
-// noteUse records that the running check uses a feature which none of its requirements is about.
-func noteUse(feature string) {
+// noteFeatureUse adds an optional feature to the result's Uses, unless the running check tests that feature.
+func noteFeatureUse(feature string) {
 	if current == nil || testsFeature(current.declared, feature) {
 		return
 	}
@@ -87,14 +87,14 @@ func testsFeature(d *Declaration, feature string) bool {
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
-		if !claimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) { // a health check node port needs that type, but no load balancer IP
-			skip(verdict.UsesUnclaimed, notClaimed(f))
+		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) { // healthCheckNodePort needs the type, even if the proxy ignores it
+			skip(verdict.UsesUnclaimed, unclaimedReason(f))
 		}
-		noteUse(f)
+		noteFeatureUse(f)
 	}
 }
 
-func notClaimed(features ...string) string {
+func unclaimedReason(features ...string) string {
 	for _, f := range features {
 		if why := refusedFeature(f); why != "" {
 			return fmt.Sprintf("it uses %s, which admission control rejects: %s", f, why)
@@ -166,9 +166,9 @@ func containsWord(text []byte, word string) bool {
 
 func isLetter(b byte) bool { return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' }
 
-// withoutUnclaimed returns the Service without the external IPs, load balancer and node ports that the implementation
+// withoutUnclaimedFeatures returns the Service without the external IPs, load balancer and node ports that the implementation
 // does not claim. Expect leaves out the cases that would use them.
-func (n *Network) withoutUnclaimed(svc *corev1.Service) *corev1.Service {
+func (n *Network) withoutUnclaimedFeatures(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	n.noteFeatureAddresses(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	if setup.Features == nil && setup.Profiles == nil && admission() == nil {
@@ -176,21 +176,21 @@ func (n *Network) withoutUnclaimed(svc *corev1.Service) *corev1.Service {
 	}
 	svc = svc.DeepCopy()
 	var lost []string
-	if len(svc.Spec.ExternalIPs) > 0 && !claimed(spec.FeatureExternalIPs) {
+	if len(svc.Spec.ExternalIPs) > 0 && !isClaimed(spec.FeatureExternalIPs) {
 		svc.Spec.ExternalIPs, lost = nil, append(lost, spec.FeatureExternalIPs)
 	}
 	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !usable(spec.FeatureLoadBalancer) {
 		svc.Spec.Type, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = corev1.ServiceTypeNodePort, nil, nil
 		lost = append(lost, spec.FeatureLoadBalancer)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeNodePort && !claimed(spec.FeatureNodePort) {
+	if svc.Spec.Type == corev1.ServiceTypeNodePort && !isClaimed(spec.FeatureNodePort) {
 		svc.Spec.Type, lost = corev1.ServiceTypeClusterIP, append(lost, spec.FeatureNodePort)
 	}
-	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !claimed(spec.FeatureNodePort) {
+	if svc.Spec.Type == corev1.ServiceTypeLoadBalancer && !isClaimed(spec.FeatureNodePort) {
 		svc.Spec.AllocateLoadBalancerNodePorts = new(false)
 	}
 	if svc.Spec.ExternalTrafficPolicy != "" && svc.Spec.Type == corev1.ServiceTypeClusterIP && len(svc.Spec.ExternalIPs) == 0 && len(lost) > 0 {
-		skip(verdict.UsesUnclaimed, notClaimed(lost...))
+		skip(verdict.UsesUnclaimed, unclaimedReason(lost...))
 	}
 	return svc
 }
@@ -199,33 +199,33 @@ func (n *Network) withoutUnclaimed(svc *corev1.Service) *corev1.Service {
 func (n *Network) noteFeatureAddresses(feature string, addresses ...string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.features == nil {
-		n.features = map[netip.Addr]string{}
+	if n.featureByAddress == nil {
+		n.featureByAddress = map[netip.Addr]string{}
 	}
 	for _, text := range addresses {
 		if a, err := netip.ParseAddr(text); err == nil {
-			n.features[a] = feature
+			n.featureByAddress[a] = feature
 		}
 	}
 }
 
-// beyondClaims returns the unclaimed feature or the declaration that rules a case out, or "" if the case can be tested.
-func (n *Network) beyondClaims(c *Case) string {
-	if i := slices.IndexFunc(n.featuresOf(c), func(f string) bool { return !claimed(f) }); i >= 0 {
-		return n.featuresOf(c)[i]
+// unclaimedPrerequisite returns the feature or declaration that case c needs and the implementation lacks, or "" if c can be tested.
+func (n *Network) unclaimedPrerequisite(c *Case) string {
+	if i := slices.IndexFunc(n.featuresOfCase(c), func(f string) bool { return !isClaimed(f) }); i >= 0 {
+		return n.featuresOfCase(c)[i]
 	}
 	switch {
 	case n.isPod(c.To): // the declarations below apply only to Services
 		return ""
 	case c.From.Node != "" && !n.isNodeHTTP(c) && n.Declared(spec.HostAccess) != "served":
 		return string(spec.HostAccess)
-	case n.isBackend(c.From.Pod) && !n.hairpins(c.To.Addr()):
+	case n.isBackend(c.From.Pod) && !n.declaresHairpinFor(c.To.Addr()):
 		return string(spec.Hairpin)
 	}
 	return ""
 }
 
-func (n *Network) featuresOf(c *Case) (features []string) {
+func (n *Network) featuresOfCase(c *Case) (features []string) {
 	switch c.Protocol {
 	case corev1.ProtocolUDP:
 		features = append(features, spec.FeatureUDP)
@@ -237,14 +237,14 @@ func (n *Network) featuresOf(c *Case) (features []string) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if f := n.features[c.To.Addr()]; f != "" {
+	if f := n.featureByAddress[c.To.Addr()]; f != "" {
 		features = append(features, f)
 	}
 	return features
 }
 
-// isPathFeature reports whether a feature shows in the destination or protocol of a case. Other features are properties
-// of a Service, which all its cases share.
+// isPathFeature reports whether a feature is determined by the destination or protocol of a single case, like NodePort or UDP.
+// The other features are properties of a Service, and apply to all cases that target it.
 func isPathFeature(feature string) bool {
 	switch feature {
 	case spec.FeatureUDP, spec.FeatureSCTP, spec.FeatureNodePort, spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
@@ -253,13 +253,13 @@ func isPathFeature(feature string) bool {
 	return false
 }
 
-// unmetUses returns the distinct sets of optional features that the failed cases use.
-func (n *Network) unmetUses(cases []Case, outcomes [][]candidate.Outcome) (kinds [][]string) {
+// featureSetsOfFailedCases returns the distinct sets of optional features that the failed cases use.
+func (n *Network) featureSetsOfFailedCases(cases []Case, outcomes [][]candidate.Outcome) (kinds [][]string) {
 	for i := range cases {
 		if cases[i].Want.Met(outcomes[i]) {
 			continue
 		}
-		used := n.featuresOf(&cases[i])
+		used := n.featuresOfCase(&cases[i])
 		if current != nil {
 			used = append(used, current.declared.claiming...)
 			used = append(used, slices.DeleteFunc(slices.Clone(current.result.Uses), isPathFeature)...)
@@ -287,7 +287,7 @@ func (n *Network) isPod(to netip.AddrPort) bool {
 func (n *Network) isBackend(name candidate.PodName) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.lent[name] && !n.senders[name] && slices.ContainsFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name && len(p.Ports) > 0 })
+	return !n.sharedPods[name] && !n.clientPods[name] && slices.ContainsFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == name && len(p.Ports) > 0 })
 }
 
 // isNodePort reports whether a case is sent to a node port. Port 0 counts: it comes from a Service that was given no node port.
@@ -311,25 +311,25 @@ func (n *Network) isNode(a netip.Addr) bool {
 	})
 }
 
-// hairpins reports whether a backend is declared to reach itself through an address of its Service.
-func (n *Network) hairpins(a netip.Addr) bool {
+// declaresHairpinFor reports whether the implementation declares that a backend can reach itself through the Service address a.
+func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 	n.mu.Lock()
-	virtual := n.exposed[a.String()]
+	virtual := n.usedClusterIPs[a.String()]
 	n.mu.Unlock()
 	virtual = virtual || slices.ContainsFunc(n.plane.ServiceCIDRs(), func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	served := n.Declared(spec.Hairpin)
 	return served == "every-address" || served == "cluster-ip" && virtual
 }
 
-// Watcher returns a client that can observe whether a node has applied a change. That is the given client, unless it is in a host
-// network that is not served or not allowed. Then it is a client pod on the same node, which the check may already be using.
+// Watcher returns a client for observing whether a node has applied a change. It normally returns the given client. If that is a host-network
+// client, and those are not served or not allowed, it returns a client pod on the same node. The check may already be using that pod.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {
 		return client
 	}
 	n.mu.Lock()
-	clients := slices.DeleteFunc(slices.Clone(n.pods), func(p candidate.Pod) bool { return p.Node != client.Node || !n.lent[p.PodName] })
+	clients := slices.DeleteFunc(slices.Clone(n.pods), func(p candidate.Pod) bool { return p.Node != client.Node || !n.sharedPods[p.PodName] })
 	n.mu.Unlock()
 	if len(clients) > 0 {
 		return FromPod(clients[0])

@@ -34,16 +34,16 @@ func TestFeaturesOfRequests(t *testing.T) {
 	}
 }
 
-// claiming returns a Network whose implementation claims only these features until the test ends.
-func claiming(t *testing.T, declarations map[spec.Declarable]string, features ...string) *Network {
+// networkClaiming returns a Network whose implementation claims only these features until the test ends.
+func networkClaiming(t *testing.T, declarations map[spec.Declarable]string, features ...string) *Network {
 	t.Helper()
 	before := setup.Features
 	t.Cleanup(func() { setup.Features = before })
 	setup.Features = append([]string{}, features...)
 	node := candidate.Node{Name: "node-1", Addresses: []netip.Addr{netip.MustParseAddr("172.30.1.1")}}
 	return &Network{
-		ControlPlane: &ControlPlane{lease: leaseWithNodePorts{}}, plane: planeWithNodes{nodes: []candidate.Node{node}}, what: candidate.Description{Declarations: declarations},
-		exposed: map[string]bool{"10.0.0.1": true}, lent: map[candidate.PodName]bool{}, senders: map[candidate.PodName]bool{},
+		ControlPlane: &ControlPlane{lease: leaseWithNodePorts{}}, plane: planeWithNodes{nodes: []candidate.Node{node}}, description: candidate.Description{Declarations: declarations},
+		usedClusterIPs: map[string]bool{"10.0.0.1": true}, sharedPods: map[candidate.PodName]bool{}, clientPods: map[candidate.PodName]bool{},
 	}
 }
 
@@ -62,19 +62,19 @@ type leaseWithNodePorts struct{ candidate.ControlPlane }
 
 func (leaseWithNodePorts) NodePorts() (first, last int) { return 30000, 32767 }
 
-// Unclaimed features are removed from a Service, but cases to their addresses are still recognized.
+// Unclaimed features are removed from a Service. A case that targets a removed external IP must still be known to need that feature.
 func TestServicesAreExposedAsClaimed(t *testing.T) {
 	outside := With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{"198.18.0.1"} })
-	n := claiming(t, nil, spec.FeatureUDP)
-	svc := n.withoutUnclaimed(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
+	n := networkClaiming(t, nil, spec.FeatureUDP)
+	svc := n.withoutUnclaimedFeatures(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
 	if svc.Spec.Type != corev1.ServiceTypeClusterIP || svc.Spec.ExternalIPs != nil {
 		t.Errorf("type %s with external IPs %v, want neither node ports nor external IPs", svc.Spec.Type, svc.Spec.ExternalIPs)
 	}
-	if got := n.beyondClaims(&Case{To: netip.MustParseAddrPort("198.18.0.1:80")}); got != spec.FeatureExternalIPs {
+	if got := n.unclaimedPrerequisite(&Case{To: netip.MustParseAddrPort("198.18.0.1:80")}); got != spec.FeatureExternalIPs {
 		t.Errorf("a case to the external IP needs %q", got)
 	}
-	n = claiming(t, nil, spec.FeatureLoadBalancer, spec.FeatureExternalIPs)
-	svc = n.withoutUnclaimed(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
+	n = networkClaiming(t, nil, spec.FeatureLoadBalancer, spec.FeatureExternalIPs)
+	svc = n.withoutUnclaimedFeatures(Service("app", OfType(corev1.ServiceTypeLoadBalancer), outside))
 	if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.AllocateLoadBalancerNodePorts == nil || *svc.Spec.AllocateLoadBalancerNodePorts || len(svc.Spec.ExternalIPs) != 1 {
 		t.Errorf("%+v, want a load balancer with an external IP and no node ports", svc.Spec)
 	}
@@ -108,9 +108,9 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // not created by Expose
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
 	} {
-		n := claiming(t, test.declarations, test.features...)
-		n.pods, n.senders[sender] = pods, true
-		if got := n.beyondClaims(&test.c); got != test.want {
+		n := networkClaiming(t, test.declarations, test.features...)
+		n.pods, n.clientPods[sender] = pods, true
+		if got := n.unclaimedPrerequisite(&test.c); got != test.want {
 			t.Errorf("%s to %s/%s is beyond %q, want %q", test.c.From, test.c.To, test.c.Protocol, got, test.want)
 		}
 	}

@@ -13,6 +13,6 @@ import (
 func (n *Network) ClusterDomain(ctx context.Context) string {
 	ginkgo.GinkgoHelper()
 	answers, err := n.plane.Resolve(ctx, []candidate.Question{{Name: "kubernetes.default.svc", Type: candidate.A}})
-	mustOffer(err, "query the cluster DNS")
+	endCheckOnError(err, "query the cluster DNS")
 	return cmp.Or(answers[0].Domain, "cluster.local")
 }

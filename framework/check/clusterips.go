@@ -13,13 +13,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// FreeClusterIPs returns n free addresses of a family that the check may request, release and request again. Like FreeNodePorts,
-// it takes them from this worker's share of the lower band, from which neither the server nor another check allocates. It gives a
-// check no address twice. Once the share is used up, it goes on with RandomClusterIP.
+// FreeClusterIPs returns n free addresses of the given family, which the check may request, release and request again. They
+// come from this worker process's share of the lower band of the Service CIDR, from which neither the server nor another check
+// allocates. A check never gets the same address twice. Once the share is used up, the addresses come from RandomClusterIP.
 func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFamily, n int) (free []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.configuredCIDR(family)
-	used, own := cp.AddressesInUse(ctx, cidr), cp.ownClusterIPs(cidr)
+	used, own := cp.AddressesInUse(ctx, cidr), cp.workerClusterIPs(cidr)
 	for i := 0; len(free) < n; i++ {
 		if i >= len(own) {
 			own = append(own, cp.RandomClusterIP(family))
@@ -27,7 +27,7 @@ func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFami
 		if i == BandsOf(cidr).Offset+64*n {
 			Abort("the check needs %d more free addresses in %s, but the Service CIDR is too full", n-len(free), cidr)
 		}
-		// An IPAddress without a Service is a reservation or a leak.
+		// Also skip an address that has an IPAddress object but no Service: it is reserved or has leaked.
 		if _, given := cp.givenIPs.LoadOrStore(own[i], true); !given && !used[own[i]] && cp.AddressObject(ctx, own[i].String()) == "" {
 			free = append(free, own[i])
 			setup.givenIPs.Store(own[i], true)
@@ -36,15 +36,15 @@ func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFami
 	return free
 }
 
-// ownClusterIPs returns this worker's share of the lower band. Addresses that earlier checks used come last, because a server or proxy
-// may still be releasing them. Some checks request the first, tenth or last address of the band, so no share has those.
-func (cp *ControlPlane) ownClusterIPs(cidr netip.Prefix) []netip.Addr {
+// workerClusterIPs returns this worker's share of the lower band. Addresses that earlier checks used come last, because a server or proxy
+// may still be releasing them. The first, tenth and last address of the band are left out, because some checks request exactly those.
+func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 	b := BandsOf(cidr)
 	if b.Offset == 0 {
 		return nil
 	}
 	var fresh, reused []netip.Addr
-	for _, offset := range cp.shareOf(spec.PortRange{First: 2, Last: b.Offset - 1}) {
+	for _, offset := range cp.workerShareOf(spec.PortRange{First: 2, Last: b.Offset - 1}) {
 		addr := AddressPlus(b.Network, big.NewInt(int64(offset)))
 		if _, given := setup.givenIPs.Load(addr); given {
 			reused = append(reused, addr)
@@ -66,8 +66,8 @@ func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // a bitmap allocator covers at most 65536 addresses
 }
 
-// RequestFreeClusterIP sends a request for one of FreeClusterIPs, and returns the address and the response. It tries others after a
-// rejection, because a server without IPAddress objects does not show what it has leaked, and a small share is soon used up.
+// RequestFreeClusterIP calls request with an address from FreeClusterIPs, and returns that address and the response. After a rejection it
+// tries other addresses: a leaked address looks free on a server without IPAddress objects, and a random address may be in use.
 func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.IPFamily, request func(ip string) Response) (ip string, response Response) {
 	ginkgo.GinkgoHelper()
 	for unexplained := 0; unexplained < 3; {

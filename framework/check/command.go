@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// CommandOf formats a request to this API server as a kubectl or curl command, for checks that print requests themselves.
+// CommandOf formats a request to this API server as a kubectl or curl command, for checks that build their own failure message.
 func (cp *ControlPlane) CommandOf(method, path, contentType string, body []byte, options ...RequestOption) string {
-	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).full()
+	return (&entry{server: cp.server, method: method, target: targetOf(path, options), contentType: contentType, body: body}).commandWithServer()
 }
 
-// full returns the command, with a note on which API server got the request if there are several.
-func (e *entry) full() string {
+// commandWithServer returns the command, with a note on which API server got the request if there are several.
+func (e *entry) commandWithServer() string {
 	if e.server == "" {
 		return e.command()
 	}
@@ -31,31 +31,31 @@ func (e *entry) command() string {
 		}
 		return fmt.Sprintf("dig +search %s %s # in a pod", q.Type, q.Name)
 	}
-	if name := createdName.FindSubmatch(e.body); name != nil && e.createsNamespace() {
+	if name := metadataNamePattern.FindSubmatch(e.body); name != nil && e.createsNamespace() {
 		return "kubectl create namespace " + string(name[1])
 	}
 	if command := e.idiomaticCommand(); command != "" {
 		return command
 	}
-	raw := fmt.Sprintf("--raw %s", quote([]byte(e.target)))
+	raw := fmt.Sprintf("--raw %s", shellQuote([]byte(e.target)))
 	switch {
 	case e.method == http.MethodGet && len(e.body) == 0:
 		return "kubectl get " + raw
 	case e.method == http.MethodDelete && len(e.body) == 0:
 		return "kubectl delete " + raw
 	case e.method == http.MethodPost && isJSON(e.contentType):
-		return "kubectl create " + raw + " -f - <<<" + quote(e.body)
+		return "kubectl create " + raw + " -f - <<<" + shellQuote(e.body)
 	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace " + raw + " -f - <<<" + quote(e.body)
+		return "kubectl replace " + raw + " -f - <<<" + shellQuote(e.body)
 	}
-	command := fmt.Sprintf("curl -X %s %s", e.method, quote([]byte(kubectlProxyURL+e.target)))
+	command := fmt.Sprintf("curl -X %s %s", e.method, shellQuote([]byte(kubectlProxyURL+e.target)))
 	if len(e.body) > 0 {
-		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, quote(e.body))
+		command += fmt.Sprintf(" -H 'Content-Type: %s' --data-binary %s", e.contentType, shellQuote(e.body))
 	}
 	return command + " # requires a running kubectl proxy"
 }
 
-var createdName = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
+var metadataNamePattern = regexp.MustCompile(`"metadata":\{"name":"([a-z0-9-]+)"`)
 
 func (e *entry) createsNamespace() bool {
 	return e.method == http.MethodPost && e.target == "/api/v1/namespaces"
@@ -110,9 +110,9 @@ func (e *entry) idiomaticCommand() string {
 	patches := map[string]string{"application/json-patch+json": "json", "application/merge-patch+json": "merge", "application/strategic-merge-patch+json": "strategic"}
 	switch {
 	case e.method == http.MethodPost && name == "" && isJSON(e.contentType):
-		return "kubectl create" + flags + " -f - <<<" + quote(e.body)
+		return "kubectl create" + flags + " -f - <<<" + shellQuote(e.body)
 	case e.method == http.MethodPut && isJSON(e.contentType):
-		return "kubectl replace" + flags + " -f - <<<" + quote(e.body)
+		return "kubectl replace" + flags + " -f - <<<" + shellQuote(e.body)
 	case e.method == http.MethodGet && name == "" && flags == " -n "+parts[3]:
 		return "kubectl get " + resource + "s" + flags + " -o yaml"
 	case e.method == http.MethodGet && name != "":
@@ -120,20 +120,20 @@ func (e *entry) idiomaticCommand() string {
 	case e.method == http.MethodDelete && name != "" && len(e.body) == 0:
 		return "kubectl delete " + resource + flags + name
 	case e.method == http.MethodPatch && strings.HasPrefix(e.contentType, "application/apply-patch"):
-		return "kubectl apply --server-side" + flags + " -f - <<<" + quote(e.body)
+		return "kubectl apply --server-side" + flags + " -f - <<<" + shellQuote(e.body)
 	case e.method == http.MethodPatch && patches[e.contentType] != "":
-		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.contentType] + " -p " + quote(e.body)
+		return "kubectl patch " + resource + flags + name + " --type=" + patches[e.contentType] + " -p " + shellQuote(e.body)
 	}
 	return ""
 }
 
-// longestBody is how many bytes of a request are shown. More would not help a reader, and Linux limits an argument to 128 KiB.
-const longestBody = 16 << 10
+// maxShownBodyBytes limits the request body in a printed command. More would not help a reader, and Linux limits an argument to 128 KiB.
+const maxShownBodyBytes = 16 << 10
 
-func quote(body []byte) string {
+func shellQuote(body []byte) string {
 	cut := ""
-	if n := len(body); n > longestBody {
-		body, cut = body[:longestBody], fmt.Sprintf(" # truncated: %d bytes in total", n)
+	if n := len(body); n > maxShownBodyBytes {
+		body, cut = body[:maxShownBodyBytes], fmt.Sprintf(" # truncated: %d bytes in total", n)
 	}
 	return "'" + strings.ReplaceAll(string(body), "'", `'\''`) + "'" + cut
 }

@@ -19,10 +19,10 @@ import (
 
 // This file derives the expected and observed text of a failure from the fields of a Gomega matcher.
 
-// compare describes a value that does not satisfy a matcher, or that does although want is false. The subject of the
-// case is set if the matcher looks at one field.
-func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
-	c.Expected.Text, c.Observed.Text = expectation(m, want, actual), valueText(actual)
+// describeMismatch describes a failed assertion on actual. want is true for To(m) and false for NotTo(m). If the matcher looks
+// at a single field, that field becomes the Subject of the result.
+func describeMismatch(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
+	c.Expected.Text, c.Observed.Text = describeMatcher(m, want, actual), valueText(actual)
 	c.Facts = valueFacts(actual, m, want)
 	if response, ok := actual.(Response); ok {
 		c.Observed = response.observation()
@@ -41,19 +41,19 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 	case *matchers.AndMatcher:
 		for _, part := range m.Matchers {
 			if ok, _ := part.Match(actual); want && !ok {
-				return compare(actual, part, true)
+				return describeMismatch(actual, part, true)
 			}
 		}
 	case *matchers.HaveFieldMatcher:
-		if path, field := goField(v, m.Field); field.IsValid() && field.CanInterface() {
-			c = compare(field.Interface(), asMatcher(m.Expected), want)
+		if path, field := resolveGoField(v, m.Field); field.IsValid() && field.CanInterface() {
+			c = describeMismatch(field.Interface(), asMatcher(m.Expected), want)
 			c.Subject = strings.TrimSuffix(path+"."+c.Subject, ".")
 			c.Facts.Field = c.Subject
 		}
 	case *matchers.EqualMatcher:
 		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.IsValid() && expected.IsValid() && expected.Type() == v.Type() {
-			if left, right := differences("", expected, v); len(left) > 0 {
-				c.Expected.Text, c.Observed.Text = listText(left, listedDifferences), listText(right, listedDifferences)
+			if left, right := fieldDifferences("", expected, v); len(left) > 0 {
+				c.Expected.Text, c.Observed.Text = listText(left, maxListedDifferences), listText(right, maxListedDifferences)
 			}
 		}
 	case *matchers.HaveKeyWithValueMatcher:
@@ -61,7 +61,7 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 			if value := v.MapIndex(key); value.IsValid() {
 				c.Observed.Text = nestedText(key) + ": " + nestedText(value)
 			} else if v.Len() > 0 {
-				c.Observed.Text = "no such key among " + entries(v.Len())
+				c.Observed.Text = "no such key among " + entryCountText(v.Len())
 			}
 		}
 	case *matchers.HaveOccurredMatcher:
@@ -70,20 +70,20 @@ func compare(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {
 		}
 	case *matchers.HaveLenMatcher:
 		if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() > 0 {
-			c.Observed.Text = entries(v.Len()) + ": " + c.Observed.Text
+			c.Observed.Text = entryCountText(v.Len()) + ": " + c.Observed.Text
 		}
 	}
 	return c
 }
 
-// observation summarizes a response, without its request.
+// observation describes the status, allocated values and warnings of the response, for a failure message.
 func (a Response) observation() verdict.Observation {
 	text := fmt.Sprintf("%d %s", a.Code, http.StatusText(a.Code))
 	switch {
 	case a.Status != nil && !a.Accepted():
 		text = fmt.Sprintf("%d %s: %s", a.Code, cmp.Or(string(a.Status.Reason), http.StatusText(a.Code)), a.Status.Message)
 	case a.Service != nil:
-		if allocated := allocations(&a.Service.Spec); len(allocated) > 0 {
+		if allocated := describeAllocations(&a.Service.Spec); len(allocated) > 0 {
 			text += ", with " + strings.Join(allocated, ", ")
 		}
 	}
@@ -93,7 +93,7 @@ func (a Response) observation() verdict.Observation {
 	return verdict.Observation{Text: text, Status: a.Code}
 }
 
-func allocations(spec *corev1.ServiceSpec) (all []string) {
+func describeAllocations(spec *corev1.ServiceSpec) (all []string) {
 	if len(spec.ClusterIPs) > 1 {
 		all = append(all, "clusterIPs "+valueText(spec.ClusterIPs))
 	} else if spec.ClusterIP != "" {
@@ -110,8 +110,8 @@ func allocations(spec *corev1.ServiceSpec) (all []string) {
 	return all
 }
 
-// goField follows a path of Go field names, and returns it as the API spells it.
-func goField(v reflect.Value, path string) (string, reflect.Value) {
+// resolveGoField looks up a path of Go field names, such as "Spec.ClusterIP", in v. It returns the path in JSON names, and the field's value.
+func resolveGoField(v reflect.Value, path string) (string, reflect.Value) {
 	var names []string
 	for name := range strings.SplitSeq(path, ".") {
 		v = reflect.Indirect(v)
@@ -125,7 +125,7 @@ func goField(v reflect.Value, path string) (string, reflect.Value) {
 		if outer := jsonName(v.Type().Field(f.Index[0])); len(f.Index) > 1 && outer != "" {
 			names = append(names, outer)
 		}
-		if v.Type() != reflect.TypeFor[Response]() || name != "Service" && name != "Status" { // those are the body itself
+		if v.Type() != reflect.TypeFor[Response]() || name != "Service" && name != "Status" { // these two hold the whole body, so they are not part of the JSON path
 			names = append(names, jsonName(f))
 		}
 		v = v.FieldByIndex(f.Index)
@@ -133,16 +133,16 @@ func goField(v reflect.Value, path string) (string, reflect.Value) {
 	return strings.Join(names, "."), v
 }
 
-// differences returns the fields in which two values of one type differ.
-func differences(path string, a, b reflect.Value) (left, right []string) {
+// fieldDifferences describes each field in which a and b differ, as "path: value". left has the values of a, and right those of b.
+func fieldDifferences(path string, a, b reflect.Value) (left, right []string) {
 	if a.Kind() == reflect.Pointer && !a.IsNil() && !b.IsNil() {
 		a, b = a.Elem(), b.Elem()
 	}
 	add := func(path string, a, b reflect.Value) {
-		l, r := differences(path, a, b)
+		l, r := fieldDifferences(path, a, b)
 		left, right = append(left, l...), append(right, r...)
 	}
-	_, opaque := ownText(a)
+	_, opaque := customText(a)
 	switch {
 	case strings.Count(path, ".") > maxDepth:
 	case a.Kind() == reflect.Struct && !opaque:
@@ -166,21 +166,21 @@ func asMatcher(v any) types.GomegaMatcher {
 	return &matchers.EqualMatcher{Expected: v}
 }
 
-func entries(n int) string {
+func entryCountText(n int) string {
 	if n == 1 {
 		return "1 entry"
 	}
 	return fmt.Sprintf("%d entries", n)
 }
 
-// comparators has the words for each operator of BeNumerically and BeTemporally, and for its negation.
-var comparators = map[string][2]string{
+// comparatorWords has the words for each operator of BeNumerically and BeTemporally, and for its negation.
+var comparatorWords = map[string][2]string{
 	"==": {"", "not "}, "~": {"about ", "not about "},
 	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
 }
 
-// expectation describes the values that satisfy a matcher, or fail it if want is false. like is a value of the asserted type, or nil.
-func expectation(m types.GomegaMatcher, want bool, like any) string {
+// describeMatcher describes the values that satisfy m, or that do not if want is false. like is a sample of the actual value's type, or nil.
+func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	side := 1
 	if want {
 		side = 0
@@ -189,7 +189,7 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 	each := func(all []types.GomegaMatcher, separator string) string {
 		var texts []string
 		for _, m := range all {
-			texts = append(texts, expectation(m, want, like))
+			texts = append(texts, describeMatcher(m, want, like))
 		}
 		return strings.Join(texts, separator)
 	}
@@ -209,20 +209,20 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 	switch m := m.(type) {
 	case *matcher:
 		return not + m.wanted
-	case refusedOver:
+	case refusedOverMatcher:
 		return not + "the request to be rejected (4xx, or a 500 that names the mistake)"
 	case *matchers.WithTransformMatcher:
-		return expectation(m.Matcher, want, nil)
+		return describeMatcher(m.Matcher, want, nil)
 	case *matchers.NotMatcher:
-		return expectation(m.Matcher, !want, like)
+		return describeMatcher(m.Matcher, !want, like)
 	case *matchers.HaveValueMatcher:
-		return expectation(m.Matcher, want, nil)
+		return describeMatcher(m.Matcher, want, nil)
 	case *matchers.AndMatcher:
 		return each(m.Matchers, either(" and ", " or "))
 	case *matchers.OrMatcher:
 		return each(m.Matchers, either(", or ", ", and "))
 	case *matchers.HaveFieldMatcher:
-		return lowerCamel(m.Field) + ": " + expectation(asMatcher(m.Expected), want, nil)
+		return lowerCamel(m.Field) + ": " + describeMatcher(asMatcher(m.Expected), want, nil)
 	case *matchers.EqualMatcher:
 		return either("", "a value other than ") + valueText(m.Expected)
 	case *matchers.BeEquivalentToMatcher:
@@ -235,15 +235,15 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 		if v.CanInt() && v.Kind() != reflect.Int32 || v.CanFloat() { // an int32 is an API field such as a port, where 0 means unset
 			return either("0", "at least 1")
 		}
-		return either(notSet, "a value")
+		return either(notSetText, "a value")
 	case *matchers.BeNilMatcher:
 		if _, ok := like.(metav1.Object); ok {
 			return either("none", "one "+v.Type().Elem().Name())
 		}
-		return either(notSet, "a value")
+		return either(notSetText, "a value")
 	case *matchers.BeEmptyMatcher:
 		if v.Kind() == reflect.String {
-			return either(notSet, "a value")
+			return either(notSetText, "a value")
 		}
 		return either("none", "at least one")
 	case *matchers.HaveOccurredMatcher:
@@ -254,14 +254,14 @@ func expectation(m types.GomegaMatcher, want bool, like any) string {
 		if len(m.CompareTo) == 2 {
 			return fmt.Sprintf("%s%s ± %s", not, valueText(m.CompareTo[0]), valueText(m.CompareTo[1]))
 		}
-		return comparators[m.Comparator][side] + strings.Trim(valueText(m.CompareTo), "[]")
+		return comparatorWords[m.Comparator][side] + strings.Trim(valueText(m.CompareTo), "[]")
 	case *matchers.BeTemporallyMatcher:
-		return comparators[m.Comparator][side] + valueText(m.CompareTo)
+		return comparatorWords[m.Comparator][side] + valueText(m.CompareTo)
 	case *matchers.HaveLenMatcher:
 		if v.Kind() == reflect.String {
 			return fmt.Sprintf("%s%d characters", not, m.Count)
 		}
-		return not + entries(m.Count)
+		return not + entryCountText(m.Count)
 	case *matchers.ConsistOfMatcher:
 		return not + list(m.Elements) + " in any order"
 	case *matchers.HaveExactElementsMatcher:

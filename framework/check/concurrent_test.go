@@ -13,7 +13,7 @@ func TestConcurrentStepsLoseNoRecord(t *testing.T) {
 	Concurrently(goroutines, func(int) {
 		for range each {
 			Record("step", "done")
-			record("a change", time.Second)
+			recordConvergence("a change", time.Second)
 		}
 	})
 	if r := current.result; len(r.Evidence) != goroutines*each || len(r.Convergence) != goroutines*each {

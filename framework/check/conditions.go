@@ -13,14 +13,14 @@ func (d *Declaration) Conditions() (versions []string, needs []spec.Capability) 
 	return slices.Compact(versions), slices.Compact(slices.Sorted(slices.Values(d.needs)))
 }
 
-// Ranges reports whether the check keeps its own Service CIDRs whatever a run names, and returns its node port range, if any.
+// Ranges reports whether the check's Service CIDRs are fixed, so that --service-cidr does not replace them, and returns its node port range.
 func (d *Declaration) Ranges() (fixedCIDRs bool, nodePorts string) {
 	return len(d.ServiceCIDRs) > 0 && (d.fixedRange || d.dualStack), d.nodePorts
 }
 
 // NotApplicableWithout reports whether lacking a capability makes a check not applicable, as opposed to not tested.
 func NotApplicableWithout(what *candidate.Description, c spec.Capability) bool {
-	_, binds := byCapability[c]
-	// kube-proxy's metrics do not apply to another proxy, and nobody can write objects that the API server does not serve.
+	_, binds := adviceByCapability[c]
+	// Two special cases: kube-proxy's metrics do not apply to other proxies, and ServiceCIDRs cannot be managed without their API.
 	return !binds || c == spec.ProxyMetrics && !what.Has(spec.KubeProxy) || c == spec.ManageServiceCIDRs && !what.Has(spec.ServiceCIDRAPI)
 }

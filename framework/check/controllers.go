@@ -18,13 +18,13 @@ import (
 )
 
 // Converge asserts that the cluster's controllers reconcile a change within bound. what describes the change. A busy machine can starve
-// controllers and kubelets, so after a timeout it creates a plain pod and Service, and extends the wait by the time that the pod takes
-// to appear in an EndpointSlice. On a virtual clock, it advances the clock by bound and evaluates the assertions once.
+// controllers and kubelets, so after a timeout Converge creates a minimal pod and Service, and extends the wait by the time that the pod
+// takes to appear in an EndpointSlice. On a virtual clock, it advances the clock by bound and evaluates the assertions once.
 func (n *Network) Converge(ctx context.Context, what string, bound time.Duration, assertions func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if n.virtual {
 		bound = Bounded(bound)
-		n.journal.beginAttempt(-1, bound) // keep the pause from being listed as a step
+		n.journal.beginAttempt(-1, bound) // so that the failure message does not list this pause as a step of the check
 		n.Pass(ctx, bound)
 		n.journal.endAttempt()
 		if unmet, cases := converge(ctx, what, time.Nanosecond, nil, assertions); unmet != "" {
@@ -56,7 +56,7 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	r := (&wait.Wait{Limit: bound, Interval: patiently(pollInterval)}).Until(clock, func(bool) bool {
 		found, err := n.Client().DiscoveryV1().EndpointSlices(n.Namespace()).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})
 		Must(err)
-		return listsReady(found.Items, pod)
+		return listsPodAsReady(found.Items, pod)
 	})
 	if !r.Met {
 		Record("pace", "the controllers did not reconcile a baseline pod and Service within %.0f s either", bound.Seconds())
@@ -66,7 +66,7 @@ func (n *Network) controllerLatency(ctx context.Context, bound time.Duration) ti
 	return r.Took
 }
 
-func listsReady(found []discoveryv1.EndpointSlice, pod candidate.Pod) bool {
+func listsPodAsReady(found []discoveryv1.EndpointSlice, pod candidate.Pod) bool {
 	return slices.ContainsFunc(found, func(s discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(s.Endpoints, func(e discoveryv1.Endpoint) bool {
 			return e.Conditions.Ready != nil && *e.Conditions.Ready && slices.ContainsFunc(pod.Addresses, func(a netip.Addr) bool {

@@ -11,15 +11,15 @@ import (
 )
 
 var _ = ginkgo.Describe("the pace of the controllers", func() {
-	// slowly makes the EndpointSlices list the baseline pod only after idle reads.
+	// slowly makes the EndpointSlices list the pod that measures controller latency only after the number of reads given in idle.
 	slowly := func(net *Network, idle int) {
 		net.virtual = false
-		script.virtualIPs = []string{"10.96.0.9"}
+		fakeCandidate.nextClusterIPs = []string{"10.96.0.9"}
 		reads := 0
-		script.listed = func() (all []netip.Addr) {
+		fakeCandidate.readyAddresses = func() (all []netip.Addr) {
 			reads++
 			if reads > idle {
-				for a, pod := range script.pods {
+				for a, pod := range fakeCandidate.pods {
 					if strings.HasPrefix(pod.Name, "pace") {
 						all = append(all, a)
 					}
@@ -40,22 +40,22 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 	}
 	holds := func(net *Network, condition func() bool) {
 		ginkgo.GinkgoHelper()
-		net.Converge(context.Background(), "a pod is listed", pacedBound, func(g gomega.Gomega) { g.Expect(condition()).To(gomega.BeTrue(), "listed") })
+		net.Converge(context.Background(), "a pod is listed", realTimeLimit, func(g gomega.Gomega) { g.Expect(condition()).To(gomega.BeTrue(), "listed") })
 	}
 
-	it("gives a demand more time where a plain pod took as long", func(_ context.Context, net *Network) {
+	declareCheck("gives a demand more time where a plain pod took as long", func(_ context.Context, net *Network) {
 		slowly(net, 3)
 		holds(net, func() bool {
-			script.mu.Lock()
-			defer script.mu.Unlock()
-			return len(script.pods) > 0 // holds only once the baseline pod exists, which is after the limit
+			fakeCandidate.mu.Lock()
+			defer fakeCandidate.mu.Unlock()
+			return len(fakeCandidate.pods) > 0 // holds only once the baseline pod exists, which is after the limit
 		})
 	}, wantResult{verdict: Conformant, inspect: hasPaceEvidence("reconciled a baseline pod")})
-	it("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
+	declareCheck("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
 	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, inspect: hasPaceEvidence("reconciled a baseline pod")})
-	it("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
+	declareCheck("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
 	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed"}, inspect: hasPaceEvidence("did not reconcile a baseline pod")})

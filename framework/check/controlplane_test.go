@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// statusFunc is a fake server. It gets each request as "METHOD path" and returns a status code, or 0 for no response.
-type statusFunc func(request string) int
+// statusCodeTransport is a fake server. It gets each request as "METHOD path" and returns a status code, or 0 for no response.
+type statusCodeTransport func(request string) int
 
-func (f statusFunc) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f statusCodeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	code := f(r.Method + " " + r.URL.Path)
 	if code == 0 {
 		return nil, io.ErrUnexpectedEOF
@@ -34,7 +34,7 @@ func (f statusFunc) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		asked := map[string]int{}
-		client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: statusFunc(func(request string) int {
+		client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: statusCodeTransport(func(request string) int {
 			asked[request]++
 			switch {
 			case request == "DELETE /api/v1/namespaces/late/services" && asked[request] < 3:
@@ -68,7 +68,7 @@ func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
 	})
 }
 
-// No request may delete more than a page, and all Services must go. The cleanup must not keep retrying Services that a finalizer holds.
+// All Services must be deleted, at most one page per request. The cleanup must not keep retrying Services that a finalizer holds.
 func TestCleaningDeletesServicesByPages(t *testing.T) {
 	for name, want := range map[string]struct{ services, held, atOnce, requests int }{
 		"few": {3, 0, deletePage, 1}, "one page": {deletePage, 0, deletePage, 2}, "some": {2*deletePage + 7, 0, deletePage, 3},

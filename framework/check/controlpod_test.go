@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// poolingPlane returns a pooled pod whenever any name will do.
+// poolingPlane is a data plane that pretends to reuse a pod from a pool whenever Pod.AnyName is set.
 type poolingPlane struct{ candidate.DataPlane }
 
 func (p poolingPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidate.Pod, error) {
@@ -19,28 +19,28 @@ func (p poolingPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidat
 }
 
 var _ = ginkgo.Describe("the control of a failure", func() {
-	// unanswered expects answers from a pooled backend, in a network where only some pods can be reached at all.
+	// unanswered returns a check that expects responses from a pooled backend, in a network that drops all traffic except to reachable pods.
 	unanswered := func(reachable func(candidate.Pod) bool) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			net.plane = poolingPlane{net.plane}
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-				if !reachable(script.pods[p.To.Addr()]) {
-					return outcome(candidate.Dropped)
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+				if !reachable(fakeCandidate.pods[p.To.Addr()]) {
+					return outcomeWith(candidate.Dropped)
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
-			net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(net.Backends(ctx, "app", "node-1")...)})
+			net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(net.Backends(ctx, "app", "node-1")...)})
 		}
 	}
-	it("is unknown in a network that reaches pooled pods but no new one", unanswered(func(p candidate.Pod) bool { return p.AnyName }),
+	declareCheck("is unknown in a network that reaches pooled pods but no new one", unanswered(func(p candidate.Pod) bool { return p.AnyName }),
 		wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
-	it("lets the failure stand in a network that reaches new pods", unanswered(func(candidate.Pod) bool { return true }),
+	declareCheck("lets the failure stand in a network that reaches new pods", unanswered(func(candidate.Pod) bool { return true }),
 		wantResult{verdict: NonConformant})
 
-	it("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
+	declareCheck("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
 		net.plane = poolingPlane{net.plane}
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: Dropped()})
-		for _, p := range script.pods {
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: Dropped()})
+		for _, p := range fakeCandidate.pods {
 			if !p.AnyName {
 				Abort("pod %s was started", p.Name)
 			}

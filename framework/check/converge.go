@@ -16,15 +16,15 @@ import (
 
 const (
 	pollInterval = 20 * time.Millisecond
-	// A simulated candidate has nothing to catch up on, so Converge gives it only this much real time.
-	simulatedLimit = 2 * time.Second
+	// simulatedConvergeLimit is the most real time that Converge waits for a simulated implementation, which applies changes at once.
+	simulatedConvergeLimit = 2 * time.Second
 )
 
 // clock returns the candidate's clock, and a function that releases it.
 func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	sleep := func(d time.Duration) {
 		Must(n.plane.Pass(ctx, d))
-		n.passed.Add(int64(d))
+		n.virtualElapsed.Add(int64(d))
 		n.recorder.Passed(d, false)
 	}
 	if n.virtual {
@@ -34,15 +34,15 @@ func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	return watch, watch.Stop
 }
 
-// Now is the time on the candidate's clock. Only differences have a meaning.
+// Now returns the time on the candidate's clock, which may be virtual. Only the difference between two results is meaningful.
 func (n *Network) Now() time.Time {
 	if n.virtual {
-		return time.Unix(0, n.passed.Load())
+		return time.Unix(0, n.virtualElapsed.Load())
 	}
 	return time.Now()
 }
 
-func (n *Network) until(ctx context.Context, w wait.Wait, sample func() bool) wait.Result {
+func (n *Network) waitUntil(ctx context.Context, w wait.Wait, sample func() bool) wait.Result {
 	clock, stop := n.clock(ctx)
 	defer stop()
 	w.Interval = n.Patiently(pollInterval)
@@ -52,12 +52,12 @@ func (n *Network) until(ctx context.Context, w wait.Wait, sample func() bool) wa
 // Poll reports whether a condition becomes true in time. The limit is on the candidate's clock, and is multiplied by
 // the timeout factor (candidate.Description.Patience). Poll asserts nothing.
 func (n *Network) Poll(ctx context.Context, within time.Duration, condition func() bool) bool {
-	return n.until(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
+	return n.waitUntil(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
 }
 
-// Converge polls until the assertions made with g hold, and records how long that took under the name what. It fails
-// the check if they do not hold within the limit, multiplied by the timeout factor. Time in which this process was
-// stalled does not count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
+// Converge polls until the assertions made with g hold, and records how long that took; what describes the change. It fails the
+// check if they do not hold within the limit, multiplied by the timeout factor. Time in which this process was stalled does not
+// count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
 func Converge(ctx context.Context, what string, within time.Duration, assertions func(g gomega.Gomega)) {
 	ginkgo.GinkgoHelper()
 	if unmet, cases := converge(ctx, what, within, nil, assertions); unmet != "" {
@@ -69,14 +69,14 @@ func Converge(ctx context.Context, what string, within time.Duration, assertions
 	}
 }
 
-// converge implements Converge, and returns its failure message or "". n is set if the wait is for the controllers of
-// its cluster. Reads from the API server are consistent, so a correct sample needs no confirmation.
+// converge implements Converge, and returns its failure message, or "" on success. n is non-nil when waiting for the cluster's
+// controllers. Reads from the API server are consistent, so one successful poll is enough.
 func converge(ctx context.Context, what string, within time.Duration, n *Network, assertions func(g gomega.Gomega)) (unmet string, cases []verdict.Case) {
 	ginkgo.GinkgoHelper()
 	limit := Bounded(patiently(within))
 	w := wait.Wait{Limit: limit, Interval: patiently(pollInterval), MaxPause: 5 * patiently(pollInterval)}
 	if onVirtualClock() {
-		w = wait.Wait{Limit: min(limit, simulatedLimit), Interval: 100 * time.Microsecond, MaxPause: 3 * time.Millisecond}
+		w = wait.Wait{Limit: min(limit, simulatedConvergeLimit), Interval: 100 * time.Microsecond, MaxPause: 3 * time.Millisecond}
 	}
 	var last *failedAssertion
 	samples, controllers := 0, n != nil
@@ -85,14 +85,14 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		assertions(&recordingGomega{g, &last})
 	}, limit)
 	if n != nil && n.expectsFailure(within) {
-		w.Known = func() bool { return last != nil && onlyKnownFailures(gomegatext.Plain(unmet), last.record(what)) }
+		w.Known = func() bool { return last != nil && onlyKnownFailures(gomegatext.Plain(unmet), last.toCase(what)) }
 	}
-	givenUp, meter := readsGivenUp.Load(), meterMemory()
+	givenUp, meter := retriedReadCount.Load(), meterMemory()
 	w.Extend = func(time.Duration) (more time.Duration) {
-		if count := readsGivenUp.Load() - givenUp; count > 0 {
+		if count := retriedReadCount.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
-		// Polling may be what advances a virtual clock, so a busy machine must take at least half as many samples as an idle one.
+		// A virtual clock may advance only when polled. So on a busy machine, keep going until half the usual number of polls is reached.
 		if onVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
 			return w.Interval
 		}
@@ -107,12 +107,12 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	})
 	defer watch.Stop()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	r := w.Until(watch, func(bool) bool { // Eventually makes one attempt, and words the failure as released symptoms expect it
+	r := w.Until(watch, func(bool) bool { // Eventually runs once, only for its message format, which expectations files match
 		return g.Eventually(attempt).WithTimeout(0).WithPolling(time.Hour).Should(gomega.Succeed(), "%s: not met within %s", what, limit)
 	})
 	if r.Met {
 		Asserted()
-		record(what, r.Took)
+		recordConvergence(what, r.Took)
 		return "", nil
 	}
 	if short := meter.shortage(); short != "" && !onVirtualClock() {
@@ -122,7 +122,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		limit = r.Limit
 	}
 	if last != nil {
-		cases = append(cases, last.record(what))
+		cases = append(cases, last.toCase(what))
 		cases[0].Waited = limit.Seconds()
 	}
 	return unmet, cases

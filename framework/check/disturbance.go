@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// exposure records the facts about a check's requests that are needed to tell whether something else disturbed it.
+// exposure records what is needed to tell whether an outside event, such as an API server outage or a deleted namespace, disturbed a check.
 type exposure struct {
-	// cutOff is set if a request may have been hit by an API server outage.
-	cutOff  atomic.Bool
-	deleted sync.Map // the namespaces that the check itself has deleted
-	writes  writeLog
+	// mayHaveHitOutage is set after a watch, a transport error, a 403 or a 5xx.
+	mayHaveHitOutage  atomic.Bool
+	deletedNamespaces sync.Map // the namespaces that the check itself has deleted
+	writes            writeLog
 }
 
 type exposureTransport struct {
@@ -29,11 +29,11 @@ type exposureTransport struct {
 
 func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	if dir, name := gopath.Split(request.URL.Path); request.Method == http.MethodDelete && strings.HasSuffix(dir, "/namespaces/") {
-		t.deleted.Store(name, true)
+		t.deletedNamespaces.Store(name, true)
 	}
 	response, err := t.next.RoundTrip(request)
 	if err != nil || response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusForbidden || request.URL.Query().Has("watch") {
-		t.cutOff.Store(true)
+		t.mayHaveHitOutage.Store(true)
 	}
 	t.writes.add(request, response, err)
 	return response, err
@@ -50,50 +50,50 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	return evidence
 }
 
-// use summarizes how the check has used its lease so far.
-func (cp *ControlPlane) use(failed bool) candidate.Use {
-	use := candidate.Use{Failed: failed, Outage: cp.exposure.cutOff.Load() || failed && cp.traffic}
+// leaseUse summarizes how the check has used its lease so far.
+func (cp *ControlPlane) leaseUse(failed bool) candidate.Use {
+	use := candidate.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	for _, name := range cp.spaces {
-		if _, own := cp.exposure.deleted.Load(name); !own {
+		if _, own := cp.exposure.deletedNamespaces.Load(name); !own {
 			use.Namespaces = append(use.Namespaces, name)
 		}
 	}
 	return use
 }
 
-// noteDisturbance voids the result of a check that was disturbed, whether it passed or not, except for the failures that were
-// confirmed before that. It runs before the namespaces are deleted.
+// noteDisturbance invalidates the result of a check that an outside event disturbed, whether it passed or not. Failures that
+// were confirmed before the disturbance still count. It runs before the namespaces are deleted.
 func (cp *ControlPlane) noteDisturbance() {
 	r := current
 	if summary := cp.others.summary(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
-	use := cp.use(ginkgo.CurrentSpecReport().Failed())
+	use := cp.leaseUse(ginkgo.CurrentSpecReport().Failed())
 	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
 	r.disturbed = cp.disturbance(use)
-	if r.disturbed == "" && use.Failed && cp.others.stuck.Load() != nil {
-		r.unknown = *cp.others.stuck.Load()
+	if r.disturbed == "" && use.Failed && cp.others.stuckDeletionMessage.Load() != nil {
+		r.unknown = *cp.others.stuckDeletionMessage.Load()
 	}
 	if (r.disturbed != "" || r.unknown != "") && !r.confirmed {
-		r.findings = append(r.findings, cp.duplicates()...)
+		r.findings = append(r.findings, cp.findDuplicateAllocations()...)
 	}
 }
 
 // undisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
 func (r *running) undisturbed() bool {
-	if r.cp == nil || ended() || r.cp.others.stuck.Load() != nil {
+	if r.cp == nil || ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
 		return false
 	}
 	if l, ok := r.cp.lease.(candidate.Living); ok && l.Alive(r.ctx) != nil {
 		return false
 	}
-	return r.cp.disturbance(r.cp.use(true)) == ""
+	return r.cp.disturbance(r.cp.leaseUse(true)) == ""
 }
 
-// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first, and no request had
-// gone unanswered, its failure counts even if other goroutines later make the check inconclusive.
+// noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first to do so, and the check is neither
+// inconclusive nor disturbed yet, its failure is confirmed: it counts even if other goroutines later make the check inconclusive.
 func (r *running) noteGoroutineFailure() {
 	first := false
 	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })
@@ -106,22 +106,22 @@ func (r *running) dropUnconfirmed() {
 	r.findings = slices.DeleteFunc(r.findings, func(f Finding) bool { return !f.confirmed })
 }
 
-// withFewerNodes is a candidate while some of its nodes are drained.
-type withFewerNodes struct {
+// candidateWithFewerNodes wraps a candidate and hides the capabilities that need more nodes than are available, as when some are drained.
+type candidateWithFewerNodes struct {
 	candidate.Candidate
 	nodes int
 }
 
-func (c withFewerNodes) Describe() candidate.Description {
+func (c candidateWithFewerNodes) Describe() candidate.Description {
 	what := c.Candidate.Describe()
 	what.LimitNodes(c.nodes)
 	return what
 }
 
-// limitNodes removes the capabilities for which the lease has too few nodes, until the check ends. It returns the new description.
+// limitNodes hides the capabilities that need more nodes than plane has, until the check ends. It returns the candidate's new description.
 func limitNodes(plane candidate.DataPlane) candidate.Description {
 	if whole, n := setup.Candidate, len(plane.Nodes()); n < 3 {
-		setup.Candidate = withFewerNodes{whole, n}
+		setup.Candidate = candidateWithFewerNodes{whole, n}
 		ginkgo.DeferCleanup(func() { setup.Candidate = whole })
 	}
 	return setup.Candidate.Describe()

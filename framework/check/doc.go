@@ -10,8 +10,8 @@
 //		Expect(check.Field(svc, "spec.clusterIP")).NotTo(BeEmpty())
 //	})
 //
-// Options such as [Needs], [DualStack], [OnEachServiceCIDR] and [Exclusive] say what the check requires. It never knows its tier.
-// Checks run concurrently, each in a namespace that is cleaned up afterwards.
+// Options such as [Needs], [DualStack], [OnEachServiceCIDR] and [Exclusive] say what the check requires. A check never knows on
+// which tier it runs. Checks run concurrently, each in a namespace that is cleaned up afterwards.
 //
 // # The names that most checks need
 //
@@ -41,7 +41,7 @@
 // # Outcomes
 //
 // A requirement passes or fails only by an assertion about it that ran. [Also] adds requirements to a check, and [Deciding] and
-// [About] attribute an assertion or a case to one of them. A check that cannot decide says why:
+// [About] attribute an assertion or a case to one of them. A check that can neither pass nor fail says why:
 //
 //   - [Abort] and [Must]: the environment is broken, so the result is inconclusive.
 //   - [LeaveUnjudged]: the environment lacks something, so the requirement is not tested.

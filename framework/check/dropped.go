@@ -13,18 +13,18 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, as when its handler panics, yet
-// answers a control write in between. err is the error of the first try. In any other case it returns, and the check is inconclusive.
+// failIfAlwaysDropped fails the check's first requirement if the server closes the connection or stream on every retry of a write, as when its
+// handler panics, but responds to a control write in between. err is from the first try. Otherwise it returns, and the caller aborts.
 func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
 	ginkgo.GinkgoHelper()
 	dropped := func(err error) bool {
-		// A closed connection may mean a crash. On a cluster in use, a repeat must not take down the next API server.
+		// A closed connection may mean that the request crashed the server. On a cluster with real workloads, do not risk crashing another.
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		return current != nil && ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !inUse(new(setup.Candidate.Describe())))
 	}
-	// The control needs no address and is invalid, so nothing is stored.
+	// The control write is an invalid ExternalName Service, so the server allocates and stores nothing.
 	control := Service("control", OfType(corev1.ServiceTypeExternalName))
-	// A network that drops requests at random drops the write and passes the control with a probability of at most 1/4.
+	// If the network drops requests at random, the chance that it drops the write but delivers the control is at most 1/4 per pair.
 	pairs := TrialsUntil(3.0 / 4)
 	defer cp.journal.aside()()
 	for range pairs {

@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// duplicates inspects the Services that an inconclusive check created last. Two Services with the same cluster IP or
-// node port are a violation, even if the check never got to compare them, and even if a second attempt passes.
-func (cp *ControlPlane) duplicates() (findings []Finding) {
+// findDuplicateAllocations looks for a repeated cluster IP or node port among the last Services that an inconclusive check
+// created. That is a violation even if the check ended before comparing them, and even if a second attempt passes.
+func (cp *ControlPlane) findDuplicateAllocations() (findings []Finding) {
 	holders := map[string]string{}
-	for _, svc := range cp.journal.lastCreated() {
+	for _, svc := range cp.journal.lastCreatedServices() {
 		held := map[string]spec.ID{}
 		for _, ip := range svc.Spec.ClusterIPs {
 			if ip != corev1.ClusterIPNone {
@@ -45,14 +45,14 @@ func (cp *ControlPlane) duplicates() (findings []Finding) {
 			findings = append(findings, Finding{Requirement: id, Message: gomegatext.Describe(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
 		}
 	}
-	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.use(false).Namespaces}) != "" {
-		return nil // someone else deleted the first holder
+	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.leaseUse(false).Namespaces}) != "" {
+		return nil // another client may have deleted the first Service, which would free its address
 	}
 	return findings
 }
 
-// lastCreated returns the Services that were created since the check last changed or deleted anything.
-func (j *journal) lastCreated() (services []*corev1.Service) {
+// lastCreatedServices returns the Services that were created since the check last changed or deleted anything.
+func (j *journal) lastCreatedServices() (services []*corev1.Service) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	next := j.serial

@@ -16,8 +16,8 @@ import (
 // longer than a loaded machine may delay a backend, and longer than TCP takes to retransmit.
 const LossTimeout = 15 * time.Second
 
-// During sends the probe repeatedly while change runs, and at least once before and once after it. It returns all outcomes in order. A
-// connection whose SYN was lost can count as Dropped even if a retransmission was answered; see countLostSYNs.
+// During sends the probe repeatedly while change runs, and at least once before and once after it. It returns the outcomes in
+// order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see countLostSYNs.
 func (n *Network) During(ctx context.Context, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if probe.Protocol == "" {
@@ -27,17 +27,17 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 		probe.Timeout = LossTimeout
 	}
 	if n.virtual || probe.Protocol != corev1.ProtocolTCP || probe.Connection != "" { // there are no SYN retransmissions to account for
-		return n.sendThroughout(ctx, n.Send, probe, change)
+		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
-	probe = n.sendable([]candidate.Probe{probe})[0]
-	if n.isDirect(probe.From) { // this client has no route to a pod, so no control can show that the proxy caused a retransmission
-		return n.sendThroughout(ctx, n.Send, probe, change)
+	probe = n.withAvailableClients([]candidate.Probe{probe})[0]
+	if n.isUnroutedExternal(probe.From) { // this client cannot reach pod IPs, so no control request can show that the proxy caused a retransmission
+		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
 	control := candidate.Probe{From: probe.From, To: n.stablePodAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
 	var outcomes []candidate.Outcome
-	controls := n.sendThroughout(ctx, n.send, control, func() {
+	controls := n.sendDuringChange(ctx, n.send, control, func() {
 		ginkgo.GinkgoHelper()
-		outcomes = n.sendThroughout(ctx, n.Send, probe, change)
+		outcomes = n.sendDuringChange(ctx, n.Send, probe, change)
 	})
 	counted := countLostSYNs(outcomes, controls)
 	for i := range counted {
@@ -48,9 +48,9 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	return counted
 }
 
-// countLostSYNs returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. A connection is
-// excused if a concurrent control to a pod IP did no better, because then the machine is at fault. Any network can lose a packet, so a
-// single retransmission in the whole series is only recorded. An outage of over a second drops the retransmission too.
+// countLostSYNs returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. It leaves a connection alone
+// if a concurrent control request to a pod IP was also delayed or lost, because then the machine is at fault. A single retransmission in the whole
+// series is only recorded, since any network can lose a packet. An outage of over a second causes at least two.
 func countLostSYNs(outcomes, controls []candidate.Outcome) []candidate.Outcome {
 	var repeated []int
 	for i, o := range outcomes {
@@ -85,8 +85,8 @@ func overlapInTime(a, b candidate.Outcome) bool {
 	return a.Start.Before(b.Start.Add(b.Duration+slack)) && b.Start.Before(a.Start.Add(a.Duration+slack))
 }
 
-// stablePodAddress returns the address of a pod that only serves controls, and that no change affects. The address has
-// the family of like. The pod is on another node than the client, as most backends are.
+// stablePodAddress returns the address of a pod that only receives control requests, so the check's changes do not affect it.
+// The address is in the same IP family as like. The pod is not on the client's node, because most backends are not either.
 func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	node := n.otherNode(from)
@@ -94,7 +94,7 @@ func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, l
 	pod, started := n.stablePods[node]
 	n.mu.Unlock()
 	if !started {
-		pod = n.borrow(ctx, node)
+		pod = n.borrowSharedPod(ctx, node)
 		n.mu.Lock()
 		n.stablePods[node] = pod
 		n.mu.Unlock()
@@ -109,7 +109,7 @@ func (n *Network) otherNode(from candidate.Client) string {
 	return n.Node(1)
 }
 
-// nodeOf returns the node that a client runs on, or that is its gateway.
+// nodeOf returns the node that a client runs on or, for an external client, its gateway node.
 func (n *Network) nodeOf(from candidate.Client) string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -121,8 +121,8 @@ func (n *Network) nodeOf(from candidate.Client) string {
 	return from.Node + from.Gateway // at most one of the two is set
 }
 
-// sendThroughout calls send with the probe before, repeatedly during, and after change.
-func (n *Network) sendThroughout(ctx context.Context, send func(context.Context, ...candidate.Probe) [][]candidate.Outcome, probe candidate.Probe, change func()) []candidate.Outcome {
+// sendDuringChange sends the probe once before it calls change, repeatedly while change runs, and once afterwards.
+func (n *Network) sendDuringChange(ctx context.Context, send func(context.Context, ...candidate.Probe) [][]candidate.Outcome, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	outcomes := send(ctx, probe)[0]
 	stop, done := make(chan struct{}), make(chan []candidate.Outcome)
@@ -152,7 +152,7 @@ func (n *Network) sendThroughout(ctx context.Context, send func(context.Context,
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 
-// requestPause returns the pause between two probes of sendThroughout. It is negligible on a simulated network.
+// requestPause returns the pause between two probes of sendDuringChange. It is negligible on a simulated network.
 func (n *Network) requestPause() time.Duration {
 	if n.virtual {
 		return 100 * time.Microsecond

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// LoadBalancers says how many Services the check leaves to the implementation's load balancer provider at a time.
+// LoadBalancers declares that the check has at most n Services at a time for which the implementation provisions a real load balancer.
 func LoadBalancers(n int) Option { return func(d *Declaration) { d.loadBalancers = n } }
 
 // LoadBalancersOn returns how many load balancers the check requests at a time from a candidate.
@@ -45,7 +45,8 @@ func (d *Declaration) Effects(what *candidate.Description, serviceCIDR string) (
 	return all
 }
 
-// keepsDNS reports whether an exclusive check leaves the DNS Service in place. Checks of a fixed CIDR smaller than a /24 count on every address.
+// keepsDNS reports whether an exclusive check leaves the cluster's DNS Service in place. A check of a fixed CIDR smaller than a
+// /24 does not, because it needs every address.
 func (d *Declaration) keepsDNS(serviceCIDR string) bool {
 	if !d.exclusive || d.withoutDNS {
 		return false

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// CopySlicesToEndpoints writes the Endpoints object that matches the EndpointSlices of a Service without a selector. The DNS
-// specification defines records in terms of Endpoints, so a DNS server may read either. The object is not mirrored.
+// CopySlicesToEndpoints writes the Endpoints object that matches the EndpointSlices of a Service without a selector. The DNS specification defines
+// records in terms of Endpoints, so a DNS server may read either. The object is labeled to skip EndpointSlice mirroring.
 func (n *Network) CopySlicesToEndpoints(ctx context.Context, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	list, err := n.Client().DiscoveryV1().EndpointSlices(svc.Namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name})

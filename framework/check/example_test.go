@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The expected result of a Case is a Want. Network.Expect sends as many requests as it asks for, and passes it their outcomes.
+// The expected result of a Case is a Want. Network.Expect sends Want.Shots requests, and passes their outcomes to Want.Met.
 func Example() {
 	a, b := candidate.Pod{PodName: candidate.PodName{Name: "a"}}, candidate.Pod{PodName: candidate.PodName{Name: "b"}}
 	onlyA := []candidate.Outcome{{Result: candidate.Answered, Pod: a.PodName}}

@@ -24,7 +24,7 @@ type Case struct {
 	// Protocol defaults to TCP.
 	Protocol corev1.Protocol
 	Want     Want
-	// Shots, if set, overrides the number of requests that Want asks for.
+	// Shots is the number of requests to send. If it is 0, Want.Shots applies.
 	Shots int
 	// These fields are passed on to candidate.Probe.
 	SourcePort int
@@ -41,12 +41,12 @@ type Case struct {
 	Unconnected bool
 	// ToExternalIP says that To is in spec.externalIPs. It is needed only if the Service was written without Expose or Change.
 	ToExternalIP bool
-	// Essential and Decides say what the case means for the requirements of the check; see Essential and About.
+	// Essential marks a case that the requirement cannot be tested without. Decides, if set, is the requirement that it tests; see About.
 	Essential bool
 	Decides   spec.ID
-	// Circumstances are settings for known deviations that the check's objects do not show. Their Go type is not a stable API.
+	// Circumstances are extra settings, not visible in any API object, that known deviations can match. Their Go type is not a stable API.
 	Circumstances bug.Settings
-	// superseded, if set, ends the wait for an unmet assertion without a result; see ExpectAtPublished.
+	// superseded, if set, is called between polls. If it returns true, the wait ends without a result; see ExpectAtPublished.
 	superseded func() bool
 }
 
@@ -68,10 +68,10 @@ func (c *Case) probe() candidate.Probe {
 // the margin keeps a loaded machine from failing a check.
 const ConvergenceBound = 30 * time.Second
 
-// Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. what
-// describes the change, such as "the Service is created", and names the recorded convergence time. Expect returns the
-// outcomes of the deciding poll. On failure, the check ends with a table of expected and observed results. A case that
-// expects no answer needs a control: if its client cannot reach a pod IP either, the check is inconclusive.
+// Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. what describes
+// the change, such as "the Service is created", and labels the recorded convergence time. Expect returns the outcomes of the
+// last poll. On failure, the check ends with a table of expected and observed results. If a case expects no response, Expect
+// also verifies that its client can reach a pod IP. If the client cannot, the check is inconclusive.
 func (n *Network) Expect(ctx context.Context, what string, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	return n.ExpectWithin(ctx, what, ConvergenceBound, cases...)
@@ -93,28 +93,28 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return all
 	}
 	pathBroken := false
-	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.failedBefore(ctx, what, within, s.cases, &pathBroken))
-	if pathBroken || n.foundUnserved(ctx, s.cases, outcomes) {
+	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, n.earlyStopPredicate(ctx, what, within, s.cases, &pathBroken))
+	if pathBroken || n.failedOnUnservedPath(ctx, s.cases, outcomes) {
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
 	within, relapses := waited.Limit, waited.Relapses
-	if outcomes == nil && len(s.cases) > 0 { // superseded
+	if outcomes == nil && len(s.cases) > 0 { // Case.superseded ended the wait
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
 	n.notePasses(s.cases, failed, outcomes, true)
 	var reassigned []int
 	if failed != nil {
-		reassigned = n.fail(ctx, what, within, relapses, failed, outcomes)
+		reassigned = n.handleFailedCases(ctx, what, within, relapses, failed, outcomes)
 	}
-	rest := selection{left: s.left}
+	rest := caseSelection{omitted: s.omitted}
 	for k, c := range s.cases {
 		if slices.Contains(reassigned, k) {
-			rest.left = append(rest.left, leftOut{Case: &c})
+			rest.omitted = append(rest.omitted, omittedCase{Case: &c})
 			continue
 		}
-		all[s.places[k]], rest.cases = outcomes[k], append(rest.cases, c)
-		n.credit(&c, outcomes[k])
+		all[s.originalIndexes[k]], rest.cases = outcomes[k], append(rest.cases, c)
+		n.creditCase(&c, outcomes[k])
 	}
 	if len(reassigned) > 0 {
 		n.recordLeftOut(&rest)
@@ -122,21 +122,21 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	return all
 }
 
-// credit records that a case has held.
-func (n *Network) credit(c *Case, outcomes []candidate.Outcome) {
-	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isBroken(c) {
+// creditCase records that case c passed, as evidence for its network path and for the requirement that it tests.
+func (n *Network) creditCase(c *Case, outcomes []candidate.Outcome) {
+	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isPathBroken(c) {
 		n.notePathWorks(c, true)
 	}
 	switch {
 	case c.Decides != "":
-		note(func(l *ledger) { l.decided = append(l.decided, c.Decides) })
+		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, c.Decides) })
 	case !c.Aside:
 		Asserted()
 		endSetUp()
 	}
 }
 
-func record(what string, took time.Duration) {
+func recordConvergence(what string, took time.Duration) {
 	note(func(*ledger) {
 		current.result.Convergence = append(current.result.Convergence, Convergence{What: what, Seconds: took.Seconds()})
 	})
@@ -145,27 +145,27 @@ func record(what string, took time.Duration) {
 // Send sends the probes concurrently and returns the outcomes of each. A broken test client makes the check inconclusive.
 func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	probes = n.sendable(probes)
+	probes = n.withAvailableClients(probes)
 	record := n.recorder.Sending()
 	outcomes := n.send(ctx, probes...)
 	record(probes, outcomes)
 	return outcomes
 }
 
-// send is Send without recording in the timeline. Controls use it.
+// send is like Send, but does not record the probes in the timeline. It is used for control requests.
 func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	if n.patience > 1 {
+	if n.timeoutFactor > 1 {
 		probes = slices.Clone(probes)
 		for i := range probes {
 			if probes[i].Timeout == 0 {
 				probes[i].Timeout = candidate.DefaultProbeTimeout
 			}
-			probes[i].Timeout *= time.Duration(n.patience)
+			probes[i].Timeout *= time.Duration(n.timeoutFactor)
 		}
 	}
 	outcomes, err := n.plane.Send(ctx, probes)
-	mustOffer(err, "send probes")
+	endCheckOnError(err, "send probes")
 	for i, os := range outcomes {
 		n.noteOpenPath(&probes[i], os)
 		for _, o := range os {
@@ -183,20 +183,20 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	return outcomes
 }
 
-// control verifies that each client that expects no answer can reach a pod IP, and gets no answer from a closed port.
-func (n *Network) control(ctx context.Context, cases []Case) {
+// verifySilentClients verifies that each client that expects no response can reach a pod IP, and gets no response from a closed port.
+func (n *Network) verifySilentClients(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
-	// The client of a load balancer usually has no route to pods. A case in which it must be answered is its control.
+	// A load balancer's client usually has no route to pods. If another case expects it to get a response, that proves its connectivity.
 	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool {
 		return c.From.Balanced && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
 	})
-	n.controlClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }), true)
+	n.verifyClientConnectivity(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !c.Want.Silent || c.From.Balanced && balancerAnswers }), true)
 }
 
-// controlUnanswered verifies the network path of each client that expected an answer and got none. Pods reach each
-// other, and external clients reach the nodes, without the implementation's help. The control pod is newly started, so
-// that a network that is slow to connect new pods is not mistaken for a broken Service.
-func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
+// verifyUnansweredClients verifies basic connectivity for each client that expected a response and got none. That connectivity
+// does not depend on the implementation under test. The target is a newly started pod, so that a network that is slow to
+// connect new pods is not mistaken for a broken Service.
+func (n *Network) verifyUnansweredClients(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var unanswered []Case
 	for i, c := range cases {
@@ -205,17 +205,17 @@ func (n *Network) controlUnanswered(ctx context.Context, cases []Case, outcomes 
 			unanswered = append(unanswered, c)
 		}
 	}
-	n.controlClients(ctx, unanswered, false)
-	n.controlExternalRoute(ctx, unanswered)
-	n.controlStatus(ctx, unanswered)
-	n.controlFirewall(ctx, cases, outcomes)
+	n.verifyClientConnectivity(ctx, unanswered, false)
+	n.verifyExternalRoute(ctx, unanswered)
+	n.verifyIngressStatus(ctx, unanswered)
+	n.verifyNoFirewall(ctx, cases, outcomes)
 }
 
-// controlExternalRoute verifies that each external client that got no answer from an external IP can reach its node at
+// verifyExternalRoute verifies that each external client that got no answer from an external IP can reach its node at
 // candidate.Witness, an address in the same network. A firewall between them may drop traffic to unassigned networks.
-func (n *Network) controlExternalRoute(ctx context.Context, unanswered []Case) {
+func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 	ginkgo.GinkgoHelper()
-	if !n.what.Witnesses {
+	if !n.description.Witnesses {
 		return
 	}
 	var probes []candidate.Probe
@@ -224,7 +224,7 @@ func (n *Network) controlExternalRoute(ctx context.Context, unanswered []Case) {
 			continue
 		}
 		to := netip.AddrPortFrom(candidate.Witness(c.To.Addr().Is6()), closedPort)
-		p := candidate.Probe{From: c.From, To: to, Protocol: corev1.ProtocolTCP, Count: 1, Timeout: 10 * time.Second, Repeats: lossRepeats}
+		p := candidate.Probe{From: c.From, To: to, Protocol: corev1.ProtocolTCP, Count: 1, Timeout: 10 * time.Second, Repeats: udpRetransmissions}
 		if !slices.Contains(probes, p) {
 			probes = append(probes, p)
 		}
@@ -235,18 +235,18 @@ func (n *Network) controlExternalRoute(ctx context.Context, unanswered []Case) {
 	for i, o := range n.send(ctx, probes...) {
 		if o[0].Result != candidate.Refused {
 			Abort("positive control: the client (%s) cannot reach its node at %s, the node's address in the external IP network: %s",
-				probes[i].From, probes[i].To, describe(o))
+				probes[i].From, probes[i].To, describeOutcomes(o))
 		}
 	}
 }
 
-func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled bool) {
+func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, mayBePooled bool) {
 	ginkgo.GinkgoHelper()
-	n.controlDirect(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isDirect(c.From) }))
+	n.verifyUnroutedClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isUnroutedExternal(c.From) }))
 	var probes []candidate.Probe
 	var pods []candidate.PodName // the pod that should answer each probe
 	for _, c := range cases {
-		if n.isDirect(c.From) {
+		if n.isUnroutedExternal(c.From) {
 			continue
 		}
 		protocol := c.probe().Protocol
@@ -255,7 +255,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled 
 		}
 		pod := n.controlPod(ctx, c.From, protocol, mayBePooled)
 		to := controlAddress(pod, c.To.Addr())
-		p := candidate.Probe{From: c.From, To: to, Protocol: protocol, Count: 1, Timeout: 10 * time.Second, Repeats: lossRepeats}
+		p := candidate.Probe{From: c.From, To: to, Protocol: protocol, Count: 1, Timeout: 10 * time.Second, Repeats: udpRetransmissions}
 		negative := p
 		negative.To = netip.AddrPortFrom(to.Addr(), closedPort)
 		if !slices.Contains(probes, p) {
@@ -268,7 +268,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled 
 	outcomes := n.send(ctx, probes...)
 	for i := 0; i < len(probes); i += 2 {
 		if o := outcomes[i][0]; o.Result != candidate.Answered || o.Pod != pods[i] {
-			Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describe(outcomes[i]))
+			Abort("positive control: the client (%s) cannot reach pod %s directly at %s/%s: %s", probes[i].From, pods[i].Name, probes[i].To, probes[i].Protocol, describeOutcomes(outcomes[i]))
 		}
 		if o := outcomes[i+1][0]; o.Result == candidate.Answered {
 			Abort("negative control: the client (%s) got a response from %s, where nothing is listening", probes[i].From, probes[i+1].To)
@@ -277,7 +277,7 @@ func (n *Network) controlClients(ctx context.Context, cases []Case, mayBePooled 
 	Record("controls", "in %d attempts, a client reached a pod (%s) at its pod IP and could not connect to a closed port", len(probes)/2, pods[0].Name)
 }
 
-// controlAddress returns the address and port at which a pod answers controls, in the IP family of like.
+// controlAddress returns the pod's IP and BackendPort, as the target of a control request. The IP is in the same family as the address like.
 func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	family := familyOf(like)
@@ -288,22 +288,22 @@ func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(a, BackendPort)
 }
 
-// controlStrangers runs when cases fail because something other than a test pod answered. It verifies that nothing
-// answers the client at an unassigned address, nor at a free address next to the cluster IP, where traffic goes if no
-// proxy captures it. In some networks a transparent proxy answers for every address, and no verdict is possible.
-func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
+// verifyNoCatchAllResponder handles cases that failed because something other than a test pod responded. It verifies that the client gets
+// no response from an unassigned address, nor from a free address next to the cluster IP, which is routed like a cluster IP that no proxy
+// captures. In some networks a transparent proxy responds on every address, and the check is then inconclusive.
+func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
 	for i, c := range cases {
 		switch {
 		case c.Want.Met(outcomes[i]):
 			continue
-		case !slices.ContainsFunc(outcomes[i], byStranger):
+		case !slices.ContainsFunc(outcomes[i], byUnexpectedResponder):
 			return // this case fails regardless of unexpected responders
-		case n.isDirect(c.From): // controlDirect has already seen this client's connections refused
+		case n.isUnroutedExternal(c.From): // verifyUnroutedClients has already seen this client's connections refused
 			continue
 		}
-		controls := []netip.Addr{unassignedAddress(&n.what, c.To.Addr())}
+		controls := []netip.Addr{unassignedAddress(&n.description, c.To.Addr())}
 		if free := nextFreeAddress(c.To.Addr(), n.AddressesInUse(ctx, netip.PrefixFrom(c.To.Addr(), 0))); free.IsValid() {
 			controls = append(controls, free)
 		}
@@ -319,27 +319,27 @@ func (n *Network) controlStrangers(ctx context.Context, cases []Case, outcomes [
 		return
 	}
 	for i, o := range n.send(ctx, probes...) {
-		if byStranger(o[0]) {
+		if byUnexpectedResponder(o[0]) {
 			Abort("negative control: the client (%s) got a response from the unassigned address %s; the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
 		}
 	}
 }
 
-// byStranger reports whether something other than a test pod answered a request or accepted its connection.
-func byStranger(o candidate.Outcome) bool {
+// byUnexpectedResponder reports whether something other than a test pod answered a request or accepted its connection.
+func byUnexpectedResponder(o candidate.Outcome) bool {
 	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
 }
 
 const closedPort = 9
 
-// controlPod returns a pod of the check that serves the protocol on BackendPort, on another node than the client, and
-// starts one if necessary. A shared client pod would not do, because a network may isolate namespaces.
+// controlPod returns a target for control requests: a pod of the check that serves the protocol on BackendPort, on a different node from
+// the client. It starts one if necessary. A pod shared with other checks is unsuitable, because the network may isolate namespaces.
 func (n *Network) controlPod(ctx context.Context, from candidate.Client, protocol corev1.Protocol, mayBePooled bool) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	own := n.nodeOf(from)
 	n.mu.Lock()
 	i := slices.IndexFunc(n.pods, func(p candidate.Pod) bool {
-		return !n.lent[p.PodName] && (mayBePooled || !n.pooled[p.PodName]) && !p.HostNetwork && p.Node != own &&
+		return !n.sharedPods[p.PodName] && (mayBePooled || !n.pooledPods[p.PodName]) && !p.HostNetwork && p.Node != own &&
 			slices.ContainsFunc(p.Ports, func(q candidate.PodPort) bool { return q.Protocol == protocol && q.Number == BackendPort })
 	})
 	var pod candidate.Pod
@@ -353,9 +353,9 @@ func (n *Network) controlPod(ctx context.Context, from candidate.Client, protoco
 	return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: n.otherNode(from), AnyName: mayBePooled})
 }
 
-// fail handles an assertion whose cases do not all hold. If every failed case counts against another requirement, it returns their
-// indexes and the check continues. Otherwise it ends the check, with the table as its message and the nodes' state as evidence.
-func (n *Network) fail(ctx context.Context, what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (reassigned []int) {
+// handleFailedCases handles a failed assertion. If every failed case counts against another requirement, it returns their indexes and the
+// check continues. Otherwise it ends the check, with a table of the cases as the message and the state of the nodes as evidence.
+func (n *Network) handleFailedCases(ctx context.Context, what string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (reassigned []int) {
 	ginkgo.GinkgoHelper()
 	n.PodsLive(ctx)
 	var failed []int
@@ -366,16 +366,16 @@ func (n *Network) fail(ctx context.Context, what string, within time.Duration, r
 		}
 	}
 	n.Diagnose(ctx, destinations...)
-	unexplained := n.blamePaths(ctx, what, within, cases, outcomes, failed)
+	unexplained := n.diagnosePaths(ctx, what, within, cases, outcomes, failed)
 	table, seen, recorded := n.describeCases(what, within, relapses, cases, outcomes)
 	if len(failed) == 0 || slices.ContainsFunc(unexplained, func(i int) bool { return cases[i].Decides == "" }) {
-		uses := n.unmetUses(cases, outcomes)
+		uses := n.featureSetsOfFailedCases(cases, outcomes)
 		note(func(*ledger) { current.unmetUses, current.seen = uses, seen })
 		noteCases(recorded...)
 		ginkgo.Fail(table)
 	}
 	for _, i := range unexplained {
-		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOf(&cases[i]), cases: seen, Observations: recorded, Context: n.contextOf(recorded)})
+		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: seen, Observations: recorded, Context: n.trafficContext(recorded)})
 	}
 	return failed
 }
@@ -396,23 +396,22 @@ func (n *Network) Diagnose(ctx context.Context, unmet ...netip.AddrPort) {
 	}
 }
 
-// shortBody is the length of the longest HTTP body that fits in a table of cases.
-const shortBody = 200
+// maxTableBodyLength is the longest HTTP response body that a failure message shows.
+const maxTableBodyLength = 200
 
-// describeHTTP formats the status code of a response, its load balancing weight and its body.
 func describeHTTP(a *candidate.HTTPAnswer) string {
 	text := fmt.Sprintf("HTTP %d", a.Code)
 	if weight := http.Header(a.Header).Get("X-Load-Balancing-Endpoint-Weight"); weight != "" {
 		text += ", weight " + weight
 	}
-	if body := strings.Join(strings.Fields(a.Body), " "); body != "" && len(body) <= shortBody {
+	if body := strings.Join(strings.Fields(a.Body), " "); body != "" && len(body) <= maxTableBodyLength {
 		text += ", " + body
 	}
 	return text
 }
 
-// describe summarizes outcomes: "12× by a-1 on 8080, seen from 10.0.0.1, 3× dropped".
-func describe(outcomes []candidate.Outcome) string {
+// describeOutcomes summarizes outcomes: "12× by a-1 on 8080, seen from 10.0.0.1, 3× dropped".
+func describeOutcomes(outcomes []candidate.Outcome) string {
 	count := map[string]int{}
 	var order []string
 	for _, o := range outcomes {
@@ -420,9 +419,9 @@ func describe(outcomes []candidate.Outcome) string {
 		switch {
 		case o.HTTP != nil && o.Pod.Name == "":
 			text = describeHTTP(o.HTTP)
-		case byStranger(o) && o.Result == candidate.Answered:
+		case byUnexpectedResponder(o) && o.Result == candidate.Answered:
 			text = "answered by an unexpected responder"
-		case byStranger(o):
+		case byUnexpectedResponder(o):
 			text = "accepted by an unexpected responder, then " + text
 		case o.Mishap != "":
 			text = fmt.Sprintf("by %s, then %s", o.Pod.Name, o.Mishap)

@@ -26,20 +26,20 @@ import (
 )
 
 func TestDescribeSumsOutcomesUp(t *testing.T) {
-	refused, dropped := outcome(candidate.Refused), outcome(candidate.Dropped)
-	kinds := []candidate.Outcome{by("a"), by("b"), by("c"), by("d"), refused, dropped, outcome(candidate.Reset), outcome(candidate.Unreachable)}
+	refused, dropped := outcomeWith(candidate.Refused), outcomeWith(candidate.Dropped)
+	kinds := []candidate.Outcome{answerFrom("a"), answerFrom("b"), answerFrom("c"), answerFrom("d"), refused, dropped, outcomeWith(candidate.Reset), outcomeWith(candidate.Unreachable)}
 	for want, os := range map[string][]candidate.Outcome{
 		"nothing sent":                        nil,
-		"1× by a on 8080, seen from 10.0.0.1": {by("a")},
-		"3× dropped, 2× by a on 8080, seen from 10.0.0.1, 1× refused": {by("a"), dropped, refused, dropped, by("a"), dropped},
-		"2× HTTP 503, 1× dropped":                                     {httpCode(503), dropped, httpCode(503)},
+		"1× by a on 8080, seen from 10.0.0.1": {answerFrom("a")},
+		"3× dropped, 2× by a on 8080, seen from 10.0.0.1, 1× refused": {answerFrom("a"), dropped, refused, dropped, answerFrom("a"), dropped},
+		"2× HTTP 503, 1× dropped":                                     {httpOutcome(503), dropped, httpOutcome(503)},
 		`1× HTTP 200, weight 4, {"localEndpoints": 4}`: {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{
 			Code: 200, Header: http.Header{"X-Load-Balancing-Endpoint-Weight": {"4"}}, Body: "{\"localEndpoints\":\n 4}\n"}}},
-		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", shortBody+1)}}},
+		"1× HTTP 404": {{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: 404, Body: strings.Repeat("x", maxTableBodyLength+1)}}},
 		"1× by a on 8080, seen from 10.0.0.1, 1× by b on 8080, seen from 10.0.0.1, 1× by c on 8080, seen from 10.0.0.1, " +
 			"1× by d on 8080, seen from 10.0.0.1, 1× refused, 1× dropped, 2 more outcomes": kinds,
 	} {
-		if got := describe(os); got != want {
+		if got := describeOutcomes(os); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -47,7 +47,7 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 	for i := range many {
 		many[i] = kinds[i%len(kinds)]
 	}
-	if got := describe(many); len(got) > 350 {
+	if got := describeOutcomes(many); len(got) > 350 {
 		t.Errorf("10000 outcomes are described in %d bytes: %s", len(got), got)
 	}
 }
@@ -55,13 +55,13 @@ func TestDescribeSumsOutcomesUp(t *testing.T) {
 func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	at := func(second, repeated int) candidate.Outcome {
-		o := by("a")
+		o := answerFrom("a")
 		o.Start, o.Duration, o.Repeated = noon.Add(time.Duration(second)*time.Second), time.Duration(repeated)*time.Second+time.Millisecond, repeated
 		return o
 	}
 	slow := at(10, 0)
 	slow.Duration = 2 * time.Second
-	silent := outcome(candidate.Dropped)
+	silent := outcomeWith(candidate.Dropped)
 	silent.Start, silent.Duration = noon.Add(10*time.Second), time.Second
 	for name, c := range map[string]struct {
 		outcomes, controls []candidate.Outcome
@@ -92,18 +92,18 @@ func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) 
 	}
 }
 
-// scripted is a fake candidate. Each check of these tests sets how its data plane responds.
-type scripted struct {
+// scriptedCandidate is a fake implementation under test. Each test sets its fields to control how the data plane responds.
+type scriptedCandidate struct {
 	api *httptest.Server
 
-	mu         sync.Mutex
-	pods       map[netip.Addr]candidate.Pod
-	respond    func(p candidate.Probe, request int) candidate.Outcome // the outcome of each request; nil means podsOnly
-	resolver   func(candidate.Question) candidate.Resolution
-	virtualIPs []string            // the cluster IPs for the next Services, in order
-	listed     func() []netip.Addr // returns the ready addresses in EndpointSlices; nil lists none
-	calls      int                 // the number of calls to Send and Resolve
-	spent      time.Duration       // time on the virtual clock
+	mu             sync.Mutex
+	pods           map[netip.Addr]candidate.Pod
+	respond        func(p candidate.Probe, request int) candidate.Outcome // the outcome of each request; nil means respondWithoutProxy
+	resolver       func(candidate.Question) candidate.Resolution
+	nextClusterIPs []string            // the cluster IPs for the next Services, in order
+	readyAddresses func() []netip.Addr // returns the ready addresses in EndpointSlices; nil lists none
+	calls          int                 // the number of calls to Send and Resolve
+	virtualTime    time.Duration       // time on the virtual clock
 }
 
 const forbiddenPath = "/api/v1/namespaces/forbidden/services/there/proxy/"
@@ -122,10 +122,9 @@ var cannedResponses = map[string][]string{
 	"/api/v1/namespaces/own/proxy/busy": {`{"kind":"Status","apiVersion":"v1","status":"Failure","code":503}`},
 }
 
-func newScripted() *scripted {
-	s := &scripted{}
+func newScriptedCandidate() *scriptedCandidate {
+	s := &scriptedCandidate{}
 	asked := map[string]int{}
-	// This is just enough of an API server for the checks of these tests.
 	api := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if answers := cannedResponses[r.URL.Path]; answers != nil {
@@ -142,9 +141,9 @@ func newScripted() *scripted {
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			ip := "10.96.0.99" // the default, which a plain control Service gets
-			if len(s.virtualIPs) > 0 {
-				ip, s.virtualIPs = s.virtualIPs[0], s.virtualIPs[1:]
+			ip := "10.96.0.99" // used once nextClusterIPs is empty
+			if len(s.nextClusterIPs) > 0 {
+				ip, s.nextClusterIPs = s.nextClusterIPs[0], s.nextClusterIPs[1:]
 			}
 			_ = json.NewEncoder(w).Encode(map[string]any{"kind": "Service", "apiVersion": "v1", "spec": map[string]any{"clusterIP": ip}})
 			return
@@ -153,8 +152,8 @@ func newScripted() *scripted {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			var endpoints []map[string]any
-			if s.listed != nil {
-				for _, a := range s.listed() {
+			if s.readyAddresses != nil {
+				for _, a := range s.readyAddresses() {
 					endpoints = append(endpoints, map[string]any{"addresses": []string{a.String()}, "conditions": map[string]any{"ready": true}})
 				}
 			}
@@ -168,27 +167,27 @@ func newScripted() *scripted {
 	return s
 }
 
-func (s *scripted) Describe() candidate.Description {
+func (s *scriptedCandidate) Describe() candidate.Description {
 	return candidate.Description{Implementation: "scripted", Version: "v1.37.1", Capabilities: []spec.Capability{spec.DataPlane, spec.VirtualClock},
 		Declarations: map[spec.Declarable]string{spec.HostAccess: "served"}}
 }
-func (s *scripted) Close(context.Context) error { return nil }
-func (s *scripted) ControlPlane(context.Context, candidate.Request) (candidate.ControlPlane, error) {
+func (s *scriptedCandidate) Close(context.Context) error { return nil }
+func (s *scriptedCandidate) ControlPlane(context.Context, candidate.Request) (candidate.ControlPlane, error) {
 	return nil, candidate.Unavailable("data planes only")
 }
 
 // DataPlane resets the script for each check.
-func (s *scripted) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
+func (s *scriptedCandidate) DataPlane(context.Context, candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pods, s.respond, s.listed, s.calls, s.spent = map[netip.Addr]candidate.Pod{}, nil, nil, 0, 0
-	return &scriptedPlane{scripted: s}, nil
+	s.pods, s.respond, s.readyAddresses, s.calls, s.virtualTime = map[netip.Addr]candidate.Pod{}, nil, nil, 0, 0
+	return &scriptedPlane{scriptedCandidate: s}, nil
 }
 
 // scriptedPlane panics if a check calls a method that is not implemented here.
 type scriptedPlane struct {
 	candidate.DataPlane
-	*scripted
+	*scriptedCandidate
 }
 
 func (p *scriptedPlane) Access() candidate.Access { return candidate.Access{URL: p.api.URL} }
@@ -224,7 +223,7 @@ func (p *scriptedPlane) LendPod(ctx context.Context, node string, ports []candid
 func (p *scriptedPlane) Pass(_ context.Context, d time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.spent += d
+	p.virtualTime += d
 	return nil
 }
 
@@ -238,28 +237,28 @@ func (p *scriptedPlane) Send(_ context.Context, probes []candidate.Probe) ([][]c
 			if p.respond != nil {
 				outcomes[i] = append(outcomes[i], p.respond(probe, request))
 			} else {
-				outcomes[i] = append(outcomes[i], p.podsOnly(probe))
+				outcomes[i] = append(outcomes[i], p.respondWithoutProxy(probe))
 			}
 		}
 	}
 	return outcomes, nil
 }
 
-// podsOnly behaves like a network without a proxy: pod IPs answer, and everything else is dropped.
-func (s *scripted) podsOnly(p candidate.Probe) candidate.Outcome {
+// respondWithoutProxy behaves like a network without a proxy: pod IPs answer, and everything else is dropped.
+func (s *scriptedCandidate) respondWithoutProxy(p candidate.Probe) candidate.Outcome {
 	pod, ok := s.pods[p.To.Addr()]
 	switch {
 	case !ok:
-		return outcome(candidate.Dropped)
+		return outcomeWith(candidate.Dropped)
 	case int(p.To.Port()) != BackendPort:
-		return outcome(candidate.Refused)
+		return outcomeWith(candidate.Refused)
 	}
 	return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 }
 
 var (
-	script = newScripted()
-	vip    = netip.MustParseAddrPort("10.96.0.7:80")
+	fakeCandidate = newScriptedCandidate()
+	serviceVIP    = netip.MustParseAddrPort("10.96.0.7:80")
 )
 
 type wantResult struct {
@@ -271,8 +270,8 @@ type wantResult struct {
 
 var wantResults = map[string]wantResult{}
 
-// it declares a check, and records the result that it must have.
-func it(text string, body TrafficBody, want wantResult) {
+// declareCheck declares a check, and records the result that TestDemandsOnTrafficAreJudged expects of it.
+func declareCheck(text string, body TrafficBody, want wantResult) {
 	const id = "proxy-clusterip-reachable"
 	wantResults[id+": "+text] = want
 	It(id, text, body)
@@ -283,111 +282,111 @@ func hasControls(r *Result) bool {
 }
 
 var _ = ginkgo.Describe("a demand on traffic", func() {
-	silence := Case{From: Host("node-0"), To: vip, Want: Dropped()}
+	silence := Case{From: Host("node-0"), To: serviceVIP, Want: Dropped()}
 
-	it("that is silent holds beside controls", func(ctx context.Context, net *Network) {
+	declareCheck("that is silent holds beside controls", func(ctx context.Context, net *Network) {
 		net.Expect(ctx, "nothing", silence)
 	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if !hasControls(f.Result) {
 			t.Errorf("no controls among %+v", f.Evidence)
 		}
 	}})
-	it("that is silent is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
+	declareCheck("that is silent is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
 		net.Expect(ctx, "nothing", silence)
 	}, wantResult{verdict: Unknown, reason: "positive control: the client (host of node-0) cannot reach pod control-"})
-	it("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Refused) }
-		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: Unanswered()})
+	declareCheck("that is silent and must hold at once is not proven by a client that reaches nothing", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Refused) }
+		net.ExpectNow(ctx, "nothing", Case{From: Outside("node-1"), To: serviceVIP, Want: Unanswered()})
 	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
-	it("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == vip {
-				return outcome(candidate.Dropped)
+	declareCheck("that is silent is not proven where the wrong pod answers the control", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == serviceVIP {
+				return outcomeWith(candidate.Dropped)
 			}
-			return by("another")
+			return answerFrom("another")
 		}
 		net.Expect(ctx, "nothing", silence)
 	}, wantResult{verdict: Unknown, reason: "positive control: "})
-	it("that is silent is not proven where everything is answered", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == vip {
-				return outcome(candidate.Dropped)
+	declareCheck("that is silent is not proven where everything is answered", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == serviceVIP {
+				return outcomeWith(candidate.Dropped)
 			}
 			p.To = netip.AddrPortFrom(p.To.Addr(), BackendPort)
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", silence)
 	}, wantResult{verdict: Unknown, reason: "negative control: the client (host of node-0) got a response from 10.1.0.1:9"})
-	it("that is silent and unmet is no violation for a client that reaches nothing", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
+	declareCheck("that is silent and unmet is no violation for a client that reaches nothing", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
 	}, wantResult{verdict: Unknown, reason: "positive control: "})
 	routerErrors := func(refused candidate.Result) func(candidate.Probe, int) candidate.Outcome {
 		return func(p candidate.Probe, _ int) candidate.Outcome {
-			o := script.podsOnly(p)
+			o := fakeCandidate.respondWithoutProxy(p)
 			switch {
-			case p.To == vip:
-				return outcome(candidate.Unreachable)
+			case p.To == serviceVIP:
+				return outcomeWith(candidate.Unreachable)
 			case o.Result == candidate.Dropped: // an unassigned address
-				return outcome(refused)
+				return outcomeWith(refused)
 			}
 			return o
 		}
 	}
-	it("to be refused is met by the ICMP error of a network that leaves others without answer", func(ctx context.Context, net *Network) {
-		script.respond = routerErrors(candidate.Dropped)
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
+	declareCheck("to be refused is met by the ICMP error of a network that leaves others without answer", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = routerErrors(candidate.Dropped)
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
 	}, wantResult{verdict: Conformant})
-	it("to be refused is met by another ICMP error than the network has for everybody", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+	declareCheck("to be refused is met by another ICMP error than the network has for everybody", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			o := routerErrors(candidate.Unreachable)(p, request)
-			if p.To == vip {
+			if p.To == serviceVIP {
 				o.Error = "no route to host"
 			}
 			return o
 		}
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: ConnectionRefused()})
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: ConnectionRefused()})
 	}, wantResult{verdict: Conformant})
-	it("to be refused is not met by what the network says of everybody", func(ctx context.Context, net *Network) {
-		script.respond = routerErrors(candidate.Unreachable)
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AllOf(ConnectionRefused(), Unanswered())})
+	declareCheck("to be refused is not met by what the network says of everybody", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = routerErrors(candidate.Unreachable)
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AllOf(ConnectionRefused(), Unanswered())})
 	}, wantResult{verdict: NonConformant, message: []string{"2× unreachable, like any unassigned address"}})
-	it("is undecided for a pod that does not reach another by the protocol either", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+	declareCheck("is undecided for a pod that does not reach another by the protocol either", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.Protocol == corev1.ProtocolUDP {
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-0-client-"})
-	it("that is silent is not proven by a client that reaches itself alone", func(ctx context.Context, net *Network) {
+	declareCheck("that is silent is not proven by a client that reaches itself alone", func(ctx context.Context, net *Network) {
 		self := net.ClientPod(ctx, "node-1")
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if pod := script.pods[p.To.Addr()]; pod.PodName != self.Pod {
-				return outcome(candidate.Dropped)
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if pod := fakeCandidate.pods[p.To.Addr()]; pod.PodName != self.Pod {
+				return outcomeWith(candidate.Dropped)
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.Expect(ctx, "nothing", Case{From: self, To: vip, Want: Dropped()})
+		net.Expect(ctx, "nothing", Case{From: self, To: serviceVIP, Want: Dropped()})
 	}, wantResult{verdict: Unknown, reason: "positive control: the client (pod node-1-client-"})
 	lossy := func(every int, patient bool) func(candidate.Probe, int) candidate.Outcome {
 		sent := 0
 		return func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To != vip {
-				return script.podsOnly(p)
+			if p.To != serviceVIP {
+				return fakeCandidate.respondWithoutProxy(p)
 			}
 			sent++
 			if sent%every == 0 && (p.Timeout != LossTimeout || !patient) {
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return by("a")
+			return answerFrom("a")
 		}
 	}
-	it("is not violated by a packet that is lost once", func(ctx context.Context, net *Network) {
-		script.respond = lossy(24, true)
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
+	declareCheck("is not violated by a packet that is lost once", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = lossy(24, true)
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
 	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if !slices.ContainsFunc(f.Evidence, func(e Evidence) bool { return e.Name == "lost packets" }) {
 			t.Errorf("the loss is not among the evidence: %+v", f.Evidence)
@@ -397,105 +396,105 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	rateLimited := func(drops bool) func(candidate.Probe, int) candidate.Outcome {
 		return func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
-			case p.To != vip:
-				return script.podsOnly(p)
+			case p.To != serviceVIP:
+				return fakeCandidate.respondWithoutProxy(p)
 			case drops || request > 0 && p.Timeout/time.Duration(1+p.Repeats) < time.Second:
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return outcome(candidate.Refused)
+			return outcomeWith(candidate.Refused)
 		}
 	}
-	refused := Case{From: Host("node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: ConnectionRefused()}
-	it("to be refused is met by a kernel that tells a peer once a second", func(ctx context.Context, net *Network) {
-		script.respond = rateLimited(false)
+	refused := Case{From: Host("node-0"), To: serviceVIP, Protocol: corev1.ProtocolUDP, Want: ConnectionRefused()}
+	declareCheck("to be refused is met by a kernel that tells a peer once a second", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refused)
 	}, wantResult{verdict: Conformant})
 	refusedConnection := refused
 	refusedConnection.Protocol = corev1.ProtocolTCP
-	it("to be refused is met by a kernel that tells a peer once a second, when it connects", func(ctx context.Context, net *Network) {
-		script.respond = rateLimited(false)
+	declareCheck("to be refused is met by a kernel that tells a peer once a second, when it connects", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = rateLimited(false)
 		net.Expect(ctx, "nothing", refusedConnection)
 	}, wantResult{verdict: Conformant})
 	for verdict, drops := range map[Verdict]bool{Conformant: false, NonConformant: true} {
-		it("to be refused on a port whose ICMP errors another port used up, or that drops, is "+string(verdict), func(ctx context.Context, net *Network) {
+		declareCheck("to be refused on a port whose ICMP errors another port used up, or that drops, is "+string(verdict), func(ctx context.Context, net *Network) {
 			starved := refusedConnection
-			starved.To = netip.AddrPortFrom(vip.Addr(), vip.Port()+1)
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			starved.To = netip.AddrPortFrom(serviceVIP.Addr(), serviceVIP.Port()+1)
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				switch {
-				case p.To.Addr() != vip.Addr():
-					return script.podsOnly(p)
+				case p.To.Addr() != serviceVIP.Addr():
+					return fakeCandidate.respondWithoutProxy(p)
 				case p.To == starved.To && (drops || p.Timeout < LossTimeout):
-					return outcome(candidate.Dropped)
+					return outcomeWith(candidate.Dropped)
 				}
-				return outcome(candidate.Refused)
+				return outcomeWith(candidate.Refused)
 			}
 			net.Expect(ctx, "nothing", refusedConnection, starved)
 		}, wantResult{verdict: verdict})
 	}
-	it("to be refused is violated by who drops every second connection", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+	declareCheck("to be refused is violated by who drops every second connection", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
-			case p.To != vip:
-				return script.podsOnly(p)
+			case p.To != serviceVIP:
+				return fakeCandidate.respondWithoutProxy(p)
 			case request%2 > 0:
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return outcome(candidate.Refused)
+			return outcomeWith(candidate.Refused)
 		}
 		net.Expect(ctx, "nothing", refusedConnection)
 	}, wantResult{verdict: NonConformant, message: []string{"1× dropped"}})
-	it("to be refused is violated by who drops", func(ctx context.Context, net *Network) {
-		script.respond = rateLimited(true)
+	declareCheck("to be refused is violated by who drops", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = rateLimited(true)
 		net.Expect(ctx, "nothing", refused)
 	}, wantResult{verdict: NonConformant, message: []string{"2× dropped"}})
-	it("is undecided where the network accepts what nobody has", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if o := script.podsOnly(p); o.Result == candidate.Answered {
+	declareCheck("is undecided where the network accepts what nobody has", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if o := fakeCandidate.respondWithoutProxy(p); o.Result == candidate.Answered {
 				return o
 			}
 			return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 		}
-		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Unknown, reason: "negative control: the client (pod node-0-client-"})
-	it("is violated where a stranger accepts what somebody has", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == vip {
+	declareCheck("is violated where a stranger accepts what somebody has", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == serviceVIP {
 				return candidate.Outcome{Result: candidate.Reset, Stranger: true}
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "nothing", Case{From: net.ClientPod(ctx, "node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"accepted by an unexpected responder, then reset"}})
-	it("is violated by packets that are lost again", func(ctx context.Context, net *Network) {
-		script.respond = lossy(24, false)
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
+	declareCheck("is violated by packets that are lost again", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = lossy(24, false)
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
 	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
-	it("is violated by one packet that is lost where every one counts", func(ctx context.Context, net *Network) {
-		script.respond = lossy(24, true)
-		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
-		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+	declareCheck("is violated by one packet that is lost where every one counts", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = lossy(24, true)
+		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
+		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			if request == 3 {
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return by("a")
+			return answerFrom("a")
 		}
-		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
+		net.ExpectNow(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
 	}, wantResult{verdict: NonConformant, message: []string{"23× by a", "1× dropped"}})
-	it("is violated by an answer that a lost packet stands beside", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+	declareCheck("is violated by an answer that a lost packet stands beside", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
 			case request == 3:
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			case request == 4 && p.Timeout != LossTimeout:
-				return by("wrong")
+				return answerFrom("wrong")
 			}
-			return by("a")
+			return answerFrom("a")
 		}
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
 	}, wantResult{verdict: NonConformant, message: []string{"1× dropped", "by wrong"}})
-	it("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
-		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: vip, Want: AnsweredBy(podNamed("a"))})
+	declareCheck("is undecided for a client outside that does not reach a pod either", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
+		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach pod control-"})
 	external := netip.MustParseAddrPort("198.19.0.1:80")
 	for _, witnesses := range []bool{false, true} {
@@ -503,74 +502,74 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		if witnesses {
 			want = wantResult{verdict: Unknown, reason: "positive control: the client (external client via node-1) cannot reach its node at 198.19.255.254:9"}
 		}
-		it(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
-			net.what.Witnesses = witnesses
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+		declareCheck(fmt.Sprintf("of a network that a firewall drops, with witnesses %v", witnesses), func(ctx context.Context, net *Network) {
+			net.description.Witnesses = witnesses
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if candidate.IsExternal(p.To.Addr()) {
-					return outcome(candidate.Dropped)
+					return outcomeWith(candidate.Dropped)
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
 			net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: external, Want: AnsweredBy(podNamed("a"))})
 		}, want)
 	}
-	it("is violated where the node answers at the witness", func(ctx context.Context, net *Network) {
-		net.what.Witnesses = true
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+	declareCheck("is violated where the node answers at the witness", func(ctx context.Context, net *Network) {
+		net.description.Witnesses = true
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			switch {
 			case p.To.Addr() == candidate.Witness(false):
-				return outcome(candidate.Refused)
+				return outcomeWith(candidate.Refused)
 			case candidate.IsExternal(p.To.Addr()):
-				return outcome(candidate.Dropped)
+				return outcomeWith(candidate.Dropped)
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
 		net.Expect(ctx, "nothing", Case{From: Outside("node-1"), To: external, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"dropped"}})
-	it("is violated by many packets that are lost, which are not sent again", func(ctx context.Context, net *Network) {
-		script.respond = lossy(4, true)
-		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 24})
+	declareCheck("is violated by many packets that are lost, which are not sent again", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = lossy(4, true)
+		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
 	}, wantResult{verdict: NonConformant, message: []string{"18× by a", "6× dropped"}})
-	it("is undecided by a prober that is broken", func(ctx context.Context, net *Network) {
-		script.respond = func(_ candidate.Probe, request int) candidate.Outcome {
+	declareCheck("is undecided by a prober that is broken", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(_ candidate.Probe, request int) candidate.Outcome {
 			if request == 1 {
 				return candidate.Outcome{Result: candidate.Broken, Error: "too many open files"}
 			}
-			return by("a")
+			return answerFrom("a")
 		}
-		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Unknown, reason: "the test client (host of node-2) could not send to 10.96.0.7:80/TCP: too many open files"})
-	it("is about a virtual IP that no further Service of the check gets", func(ctx context.Context, net *Network) {
-		script.virtualIPs = []string{"10.96.0.7", "10.96.0.7", "10.96.0.7", "10.96.0.8"}
+	declareCheck("is about a virtual IP that no further Service of the check gets", func(ctx context.Context, net *Network) {
+		fakeCandidate.nextClusterIPs = []string{"10.96.0.7", "10.96.0.7", "10.96.0.7", "10.96.0.8"}
 		net.Expose(ctx, Service("first"))
 		marker := net.ExposeApart(ctx, func() *corev1.Service { return Service(net.Name("marker")) })
 		gomega.Expect(marker.Spec.ClusterIP).To(gomega.Equal("10.96.0.8"))
 	}, wantResult{verdict: Conformant})
-	it("is undecided by a request that the client may not send", func(ctx context.Context, net *Network) {
+	declareCheck("is undecided by a request that the client may not send", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, forbiddenPath, "", nil).Code).To(gomega.Equal(http.StatusNotFound))
 	}, wantResult{verdict: Unknown, reason: "GET " + forbiddenPath + ": 403"})
 	for _, namespace := range []string{"denied", "deaf", "against", "away", "stuck"} {
 		path := "/api/v1/namespaces/" + namespace + "/pods"
-		it("is undecided by an answer that is not the API server's own, "+namespace, func(ctx context.Context, net *Network) {
+		declareCheck("is undecided by an answer that is not the API server's own, "+namespace, func(ctx context.Context, net *Network) {
 			net.Do(ctx, http.MethodGet, path, "", nil)
 		}, wantResult{verdict: Unknown, reason: "GET " + path + ": "})
 	}
-	it("is decided by the answer that a server gives when it is no longer overloaded", func(ctx context.Context, net *Network) {
+	declareCheck("is decided by the answer that a server gives when it is no longer overloaded", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/overrun/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
 	}, wantResult{verdict: Conformant})
-	it("is decided by the answer that a server gives to a read that it gave up before", func(ctx context.Context, net *Network) {
+	declareCheck("is decided by the answer that a server gives to a read that it gave up before", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slow/pods", "", nil).Code).To(gomega.Equal(http.StatusOK))
 	}, wantResult{verdict: Conformant})
-	it("is undecided where time ran out while the server gave up reads", func(ctx context.Context, net *Network) {
+	declareCheck("is undecided where time ran out while the server gave up reads", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) {
 			net.Do(ctx, http.MethodGet, "/api/v1/namespaces/slower/pods", "", nil)
 			g.Expect("this").To(gomega.Equal("that"))
 		})
 	}, wantResult{verdict: Unknown, reason: "the API server failed to complete 1 read requests during the wait; "})
-	it("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
+	declareCheck("is violated where time ran out after the server gave up reads of earlier", func(ctx context.Context, net *Network) {
 		Converge(ctx, "nothing", time.Millisecond, func(g gomega.Gomega) { g.Expect("this").To(gomega.Equal("that")) })
 	}, wantResult{verdict: NonConformant, message: []string{"that"}})
-	it("takes enough samples on a virtual clock, however slow one of them is", func(ctx context.Context, _ *Network) {
+	declareCheck("takes enough samples on a virtual clock, however slow one of them is", func(ctx context.Context, _ *Network) {
 		const limit = 60 * time.Millisecond
 		samples := 0
 		Converge(ctx, "the fifth sample", limit, func(g gomega.Gomega) {
@@ -581,47 +580,47 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			g.Expect(samples).To(gomega.Equal(5))
 		})
 	}, wantResult{verdict: Conformant})
-	it("is undecided by a typed client that got no answer", func(ctx context.Context, net *Network) {
+	declareCheck("is undecided by a typed client that got no answer", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("stuck").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
 	}, wantResult{verdict: Unknown, reason: "etcdserver: request timed out"})
-	it("is violated by what a typed client was answered", func(ctx context.Context, net *Network) {
+	declareCheck("is violated by what a typed client was answered", func(ctx context.Context, net *Network) {
 		_, err := net.Client().CoreV1().Pods("denied").List(ctx, metav1.ListOptions{})
 		gomega.Expect(Responded(err)).NotTo(gomega.HaveOccurred())
 	}, wantResult{verdict: NonConformant, message: []string{"denied the request"}})
-	it("is decided by a backend's answer, whatever it is", func(ctx context.Context, net *Network) {
+	declareCheck("is decided by a backend's answer, whatever it is", func(ctx context.Context, net *Network) {
 		gomega.Expect(net.Do(ctx, http.MethodGet, "/api/v1/namespaces/own/proxy/busy", "", nil).Code).To(gomega.Equal(http.StatusServiceUnavailable))
 	}, wantResult{verdict: Conformant})
-	it("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Answered) }
-		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
+	declareCheck("is undecided where the network answers for every address", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Answered) }
+		net.Expect(ctx, "nothing", Case{From: Outside("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Unknown, reason: "negative control: the client (external client via node-2) got a response from the unassigned address 203.0.113.113:80"})
-	it("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == vip {
-				return outcome(candidate.Answered)
+	declareCheck("that a stranger answers is a violation where nobody answers for every address", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			if p.To == serviceVIP {
+				return outcomeWith(candidate.Answered)
 			}
-			return outcome(candidate.Dropped)
+			return outcomeWith(candidate.Dropped)
 		}
-		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: vip, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "nothing", Case{From: Host("node-2"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
-	it("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
-		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
+	declareCheck("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
+		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, inspect: func(t *testing.T, f checkRun) {
-		if f.calls != 2 || f.spent != 0 { // one poll, and one call for the controls
-			t.Errorf("looked %d times in %s", f.calls, f.spent)
+		if f.calls != 2 || f.virtualTime != 0 { // one poll, and one call for the controls
+			t.Errorf("looked %d times in %s", f.calls, f.virtualTime)
 		}
 	}})
-	it("that comes to hold is met, and how long it took is recorded", func(ctx context.Context, net *Network) {
-		script.respond = func(candidate.Probe, int) candidate.Outcome {
-			if script.spent < 5*time.Second {
-				return outcome(candidate.Refused)
+	declareCheck("that comes to hold is met, and how long it took is recorded", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome {
+			if fakeCandidate.virtualTime < 5*time.Second {
+				return outcomeWith(candidate.Refused)
 			}
-			return by("a")
+			return answerFrom("a")
 		}
-		os := net.Expect(ctx, "the Service is created", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a")), Shots: 7})
+		os := net.Expect(ctx, "the Service is created", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 7})
 		if len(os) != 1 || len(os[0]) != 7 || os[0][6].Pod.Name != "a" {
-			ginkgo.Fail("the outcomes are not those of the look that decided: " + describe(os[0]))
+			ginkgo.Fail("the outcomes are not those of the look that decided: " + describeOutcomes(os[0]))
 		}
 	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {
@@ -631,44 +630,44 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			t.Error("controls were sent for a demand that is not silent")
 		}
 	}})
-	it("that ceases to hold each time is a violation", func(ctx context.Context, net *Network) {
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+	declareCheck("that ceases to hold each time is a violation", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			switch {
-			case p.To != vip:
-				return script.podsOnly(p)
-			case script.calls%2 == 0:
-				return outcome(candidate.Refused)
+			case p.To != serviceVIP:
+				return fakeCandidate.respondWithoutProxy(p)
+			case fakeCandidate.calls%2 == 0:
+				return outcomeWith(candidate.Refused)
 			}
-			return by("a")
+			return answerFrom("a")
 		}
-		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))})
+		net.Expect(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"after: a node has gone\nthe expected state was reached ", " times but never remained stable\n", "✗", "3× refused"}})
-	it("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
+	declareCheck("that ceases to hold does not accuse one that holds", func(ctx context.Context, net *Network) {
 		pods := []candidate.Pod{podNamed("p0"), podNamed("p1")}
-		script.respond = func(p candidate.Probe, request int) candidate.Outcome {
+		fakeCandidate.respond = func(p candidate.Probe, request int) candidate.Outcome {
 			switch {
-			case p.To == vip && script.calls%2 == 0:
-				return outcome(candidate.Refused)
-			case p.To == vip:
-				return by("a")
+			case p.To == serviceVIP && fakeCandidate.calls%2 == 0:
+				return outcomeWith(candidate.Refused)
+			case p.To == serviceVIP:
+				return answerFrom("a")
 			case p.To.Addr().String() != "10.96.0.8":
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
-			return by(pods[request/recheckRequests%2].Name) // a small sample reaches only one pod, which is allowed
+			return answerFrom(pods[request/recheckRequests%2].Name) // a small sample reaches only one pod, which is allowed
 		}
 		net.Expect(ctx, "a node has gone",
-			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed("a"))},
+			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))},
 			Case{From: Host("node-1"), To: netip.MustParseAddrPort("10.96.0.8:80"), Want: AnsweredByEach(pods...)},
 		)
 	}, wantResult{verdict: NonConformant, message: []string{"✗  host of node-0  10.96.0.7:80/TCP", "✓  host of node-1  10.96.0.8:80/TCP"}})
 })
 
 var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
-	it("that never holds is a violation", func(ctx context.Context, net *Network) {
+	declareCheck("that never holds is a violation", func(ctx context.Context, net *Network) {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		net.Expect(ctx, "the Service is created",
 			Case{From: Host("node-0"), To: netip.AddrPortFrom(pod.Addresses[0], BackendPort), Want: AnsweredBy(pod)},
-			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(pod)},
+			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 		)
 	}, wantResult{
 		verdict: NonConformant,
@@ -683,45 +682,44 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 			if len(f.Convergence) > 0 {
 				t.Errorf("a convergence is recorded that never was: %+v", f.Convergence)
 			}
-			if f.spent < ConvergenceBound-time.Second || f.spent > ConvergenceBound+2*time.Second {
-				t.Errorf("gave up after %s", f.spent)
+			if f.virtualTime < ConvergenceBound-time.Second || f.virtualTime > ConvergenceBound+2*time.Second {
+				t.Errorf("gave up after %s", f.virtualTime)
 			}
 		},
 	})
 })
 
-// ignoreFailures is the GinkgoTestingT of a suite whose checks are meant to fail.
-type ignoreFailures struct{}
+type failureIgnoringT struct{}
 
-func (ignoreFailures) Fail() {}
+func (failureIgnoringT) Fail() {}
 
 // checkRun is the result of a check, its position in the run, and the counters of the fake candidate.
 type checkRun struct {
 	*Result
-	position int
-	calls    int
-	spent    time.Duration
+	position    int
+	calls       int
+	virtualTime time.Duration
 }
 
-// checkRuns runs the checks of these tests, only once, because Ginkgo runs its suite once per process.
+// checkRuns runs the checks of these tests and returns their results by name. It runs them once, because Ginkgo cannot run twice.
 var checkRuns = sync.OnceValue(func() map[string]checkRun {
 	out := formatter.ColorableStdOut
 	formatter.ColorableStdOut = io.Discard
-	defer func() { formatter.ColorableStdOut = out; script.api.Close() }()
+	defer func() { formatter.ColorableStdOut = out; fakeCandidate.api.Close() }()
 	all := map[string]checkRun{}
-	Run(ignoreFailures{}, Setup{Candidate: script, ExpectedToFail: []string{neverHolds}, Sink: func(e Event) {
+	Run(failureIgnoringT{}, Setup{Candidate: fakeCandidate, ExpectedToFail: []string{neverHoldsCheckName}, Sink: func(e Event) {
 		if e.Result != nil {
-			all[e.Check] = checkRun{e.Result, len(all), script.calls, script.spent}
+			all[e.Check] = checkRun{e.Result, len(all), fakeCandidate.calls, fakeCandidate.virtualTime}
 		}
 	}})
 	return all
 })
 
-// neverHolds is the name of a check in the last container of this file.
-const neverHolds = "proxy-clusterip-reachable: that never holds is a violation"
+// neverHoldsCheckName is the name of the check that this file declares last.
+const neverHoldsCheckName = "proxy-clusterip-reachable: that never holds is a violation"
 
 func TestChecksThatAreExpectedToFailBeginFirst(t *testing.T) {
-	if f, ok := checkRuns()[neverHolds]; !ok || f.position != 0 {
+	if f, ok := checkRuns()[neverHoldsCheckName]; !ok || f.position != 0 {
 		t.Errorf("the check that is expected to fail ran (%t) after %d others", ok, f.position)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Exploring marks a check that searches for bugs at random, for as long as Setup.Explore says. Such checks run only if that is
-// set, and then no others do. They are in no catalogue, so no other run or certificate lacks their results.
+// Exploring marks a check that searches for bugs at random, for the duration in Setup.Explore. Such checks run only if that field is set,
+// and then no other checks run. They are not in the catalogue, so other runs and certificates do not count them as missing.
 func Exploring() Option { return func(d *Declaration) { d.exploring = true } }
 
 // Explore calls round until the time for exploring is up, or until round returns false. Each round must delete its Services.
@@ -18,7 +18,7 @@ func (cp *ControlPlane) Explore(round func() (goOn bool)) {
 	}
 }
 
-// dropRepeatedEvidence keeps the report of a long search short, although each round records the same controls.
+// dropRepeatedEvidence removes duplicate evidence. Each round records the same entries, which would bloat the report of a long search.
 func dropRepeatedEvidence() {
 	note(func(*ledger) {
 		seen := map[[2]string]bool{}
@@ -31,8 +31,8 @@ func dropRepeatedEvidence() {
 	})
 }
 
-// forget drops what the invariants know about earlier Services. Otherwise a long check would soon count every value of a range
-// as possibly taken, and stop testing the bands.
+// forget clears the tracked Services and allocations. Otherwise a long check would soon count every value of a range as
+// possibly taken, and stop verifying that the upper band is used first.
 func (m *invariants) forget() {
 	m.mu.Lock()
 	clear(m.services)

@@ -26,7 +26,7 @@ func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Servic
 	for range freshIPAttempts {
 		svc := n.create(ctx, service())
 		n.mu.Lock()
-		again := n.exposed[svc.Spec.ClusterIP]
+		again := n.usedClusterIPs[svc.Spec.ClusterIP]
 		n.mu.Unlock()
 		if !again {
 			return n.trackService(svc)
@@ -36,25 +36,24 @@ func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Servic
 	return nil
 }
 
-// freshIPAttempts exceeds the number of addresses that a check releases. Each unsuitable Service stays, and keeps its address taken.
+// freshIPAttempts exceeds the number of addresses that any check releases. That suffices, because each failed attempt keeps its address taken.
 const freshIPAttempts = 20
 
-// trackService records the cluster IP, traffic policy and ports of a Service, and returns the Service.
 func (n *Network) trackService(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	n.needNodesFor(svc)
+	n.needTwoNodesIfLocal(svc)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.exposed[svc.Spec.ClusterIP] = true
-	n.notePolicy(svc)
-	n.notePorts(svc)
+	n.usedClusterIPs[svc.Spec.ClusterIP] = true
+	n.noteTrafficPolicy(svc)
+	n.noteLaterPorts(svc)
 	return svc
 }
 
 // create adapts a Service to the claim and the cluster, and creates it. Its name must be unique within the check.
 func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.withoutUnclaimed(svc))))
+	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.withoutUnclaimedFeatures(svc))))
 }
 
 func (n *Network) createAsIs(ctx context.Context, svc *corev1.Service) *corev1.Service {
@@ -83,7 +82,7 @@ func (n *Network) ChangeStatus(ctx context.Context, name, patch string) *corev1.
 	ginkgo.GinkgoHelper()
 	ips := ingressAddresses(patch)
 	n.noteFeatureAddresses(spec.FeatureLoadBalancer, ips...)
-	if len(ips) > 0 && !claimed(spec.FeatureLoadBalancer) {
+	if len(ips) > 0 && !isClaimed(spec.FeatureLoadBalancer) {
 		return mustBeAccepted(n.Get(ctx, name)).Service
 	}
 	return n.patch(ctx, n.Path(name)+"/status", patch)
@@ -127,7 +126,7 @@ func (n *Network) sendRemoval(ctx context.Context, method, name, contentType str
 	}
 }
 
-// doWithRetries is Do for a setup request, which is retried after a server error or timeout. again reports a retry, in
+// doWithRetries is like Do, for a setup request. It retries after a server error or timeout. again is true if it retried, in
 // which case an earlier try may have taken effect; see candidate.Insist.
 func (n *Network) doWithRetries(ctx context.Context, method, path, contentType string, body []byte) (a Response, again bool) {
 	ginkgo.GinkgoHelper()

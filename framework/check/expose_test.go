@@ -16,21 +16,21 @@ import (
 
 // timeoutServer is an API server with one Service. It carries out the first write of each method, but then reports a timeout.
 type timeoutServer struct {
-	code     int    // the status code of the timeout
-	message  string // the message of the timeout
-	taken    int    // the status code for creating a Service that exists
-	stored   *corev1.Service
-	deleting bool     // the Service is being deleted, and waits for its last finalizer
-	asked    []string // the methods of the requests so far
+	code              int // the status code of the timeout
+	message           string
+	alreadyExistsCode int // the status code for creating a Service that already exists
+	stored            *corev1.Service
+	deleting          bool // the Service is being deleted, and waits for its last finalizer
+	methods           []string
 }
 
 func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
-	first := !slices.Contains(h.asked, q.Method)
-	h.asked = append(h.asked, q.Method)
+	first := !slices.Contains(h.methods, q.Method)
+	h.methods = append(h.methods, q.Method)
 	code := http.StatusOK
 	switch {
 	case q.Method == http.MethodPost && h.stored != nil:
-		code = h.taken
+		code = h.alreadyExistsCode
 	case q.Method == http.MethodPost:
 		h.stored = &corev1.Service{}
 		if err := json.NewDecoder(q.Body).Decode(h.stored); err != nil {
@@ -58,32 +58,32 @@ func (h *timeoutServer) RoundTrip(q *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(string(body))), Request: q}, nil
 }
 
-func networkOf(server http.RoundTripper) *Network {
+func networkWithServer(server http.RoundTripper) *Network {
 	cp := &ControlPlane{journal: &journal{}, serial: &atomic.Int64{}, http: &http.Client{Transport: server}, base: "http://server", spaces: []string{"ns"}}
-	return &Network{ControlPlane: cp, exposed: map[string]bool{}}
+	return &Network{ControlPlane: cp, usedClusterIPs: map[string]bool{}}
 }
 
 // Setup requests must succeed against an API server that carries them out and then reports a timeout.
 func TestServicesAreInsistedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
-		insistOnServices(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", taken: http.StatusConflict})
-		insistOnServices(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", taken: http.StatusUnprocessableEntity}) // its address is allocated
-		insistOnServices(t, &timeoutServer{code: http.StatusForbidden, taken: http.StatusConflict, message: `services "app" is forbidden: the server was unable to return a response in the time allotted, but may still be processing the request`})
+		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", alreadyExistsCode: http.StatusConflict})
+		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", alreadyExistsCode: http.StatusUnprocessableEntity}) // its address is allocated
+		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusForbidden, alreadyExistsCode: http.StatusConflict, message: `services "app" is forbidden: the server was unable to return a response in the time allotted, but may still be processing the request`})
 	})
 }
 
-func insistOnServices(t *testing.T, server *timeoutServer) {
+func assertSetupRequestsAreRetried(t *testing.T, server *timeoutServer) {
 	t.Helper()
-	n := networkOf(server)
-	if svc := n.Expose(t.Context(), Service("app")); svc == nil || svc.Spec.ClusterIP != "10.0.0.1" || !n.exposed["10.0.0.1"] {
+	n := networkWithServer(server)
+	if svc := n.Expose(t.Context(), Service("app")); svc == nil || svc.Spec.ClusterIP != "10.0.0.1" || !n.usedClusterIPs["10.0.0.1"] {
 		t.Errorf("exposed %v", svc)
 	}
 	if svc := n.Change(t.Context(), "app", `{"spec":{"externalIPs":["192.0.2.1"]}}`); svc == nil || !slices.Equal(svc.Spec.ExternalIPs, []string{"192.0.2.1"}) {
 		t.Errorf("changed into %v", svc)
 	}
 	n.Unexpose(t.Context(), "app")
-	if want := []string{"POST", "POST", "GET", "PATCH", "PATCH", "DELETE", "DELETE"}; !slices.Equal(server.asked, want) || server.stored != nil {
-		t.Errorf("asked %q, want %q; stored %v", server.asked, want, server.stored)
+	if want := []string{"POST", "POST", "GET", "PATCH", "PATCH", "DELETE", "DELETE"}; !slices.Equal(server.methods, want) || server.stored != nil {
+		t.Errorf("asked %q, want %q; stored %v", server.methods, want, server.stored)
 	}
 }
 
@@ -91,9 +91,9 @@ func insistOnServices(t *testing.T, server *timeoutServer) {
 func TestLastFinalizerIsInsistedOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", stored: &corev1.Service{}, deleting: true}
-		networkOf(server).LetGo(t.Context(), "app")
-		if want := []string{"PATCH", "PATCH"}; !slices.Equal(server.asked, want) {
-			t.Errorf("asked %q, want %q", server.asked, want)
+		networkWithServer(server).LetGo(t.Context(), "app")
+		if want := []string{"PATCH", "PATCH"}; !slices.Equal(server.methods, want) {
+			t.Errorf("asked %q, want %q", server.methods, want)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestRefusedArrangementsAreNotInsistedOn(t *testing.T) {
 		"no credentials":              {http.StatusUnauthorized, func(n *Network) { n.Change(t.Context(), "app", `{}`) }},
 	} {
 		asked := 0
-		n := networkOf(statusFunc(func(string) int {
+		n := networkWithServer(statusCodeTransport(func(string) int {
 			asked++
 			return c.code
 		}))
@@ -125,7 +125,7 @@ func TestArrangementsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // the pauses take no time
 		for _, code := range []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
 			asked := 0
-			n := networkOf(statusFunc(func(string) int {
+			n := networkWithServer(statusCodeTransport(func(string) int {
 				asked++
 				return code
 			}))

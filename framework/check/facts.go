@@ -21,9 +21,9 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file gives each case the facts by which a known deviation recognizes it.
+// This file derives the facts of each case (bug.Facts): the structured description that known deviations are matched against.
 
-// withCluster calls f with the Services and endpoints as the check has left them so far.
+// withCluster calls f with a model of the check's Services and endpoints, after applying all changes recorded so far.
 func (j *journal) withCluster(f func(*recap.Cluster)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -41,32 +41,32 @@ func (j *journal) withCluster(f func(*recap.Cluster)) {
 	f(j.cluster)
 }
 
-// follow keeps an entry of a traffic check for withCluster, even if the journal drops it. The caller holds the lock.
+// follow queues a pod action, write or Service read of a traffic check for withCluster to apply later. The caller holds j.mu.
 func (j *journal) follow(e *entry) {
 	if j.traffic && (e.pod != nil || e.code/100 == 2 && (e.writes() || e.method == http.MethodGet && strings.Contains(e.target, "/services/"))) {
 		j.changes = append(j.changes, e)
 	}
 }
 
-// FactsOf returns the facts of a case that the caller has found to fail with a kind of result. Its Go type is not a stable API.
+// FactsOf returns the facts of a failed case. observed is the kind of wrong result, such as bug.NoAnswer. The type is not a stable API.
 func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 	f := n.trafficFacts(&c, nil)
 	f.Observed = observed
 	return f
 }
 
-// trafficFacts returns the facts of a traffic case. wrong has its outcomes if it failed.
+// trafficFacts returns the facts that known deviations match for case c. wrong has the outcomes of c if it failed, and is nil otherwise.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
 	n.withRoute(c, func(route *recap.Route) {
 		f = route.Facts
 		if len(wrong) > 0 {
-			f.Observed = route.WrongResult(c.expectation(make([]candidate.Outcome, len(wrong))), wrong)
+			f.Observed = route.WrongResult(c.recapExpectation(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})
 	return f
 }
 
-// notePasses records the kind of each case that passed, so that a baseline can exclude it. failed is the result of awaitUnless.
+// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. failed comes from awaitUnless.
 func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
@@ -76,7 +76,7 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 		}
 		var pass bug.Pass
 		buffer = append(buffer[:0], seen...)
-		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.expectation(buffer), seen) })
+		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.recapExpectation(buffer), seen) })
 		pass.Unconfirmed = !confirmed
 		note(func(l *ledger) { l.passes = append(l.passes, pass) })
 	}
@@ -94,8 +94,8 @@ func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	})
 }
 
-// expectation lets package recap test hypothetical results against the case. It overwrites buffer, which has one element per request.
-func (c *Case) expectation(buffer []candidate.Outcome) recap.Expectation {
+// recapExpectation wraps c.Want so that package recap can test hypothetical outcomes. buffer is scratch space, with one element per request.
+func (c *Case) recapExpectation(buffer []candidate.Outcome) recap.Expectation {
 	always := func(w *Want) func(candidate.Outcome) bool {
 		return func(o candidate.Outcome) bool {
 			for i := range buffer {
@@ -116,8 +116,8 @@ func (n *Network) recordedLookups(step string, within time.Duration, relapses in
 		}
 		n.journal.withCluster(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
-			c.Line = frozenLine(step, within, relapses, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
-			c.Facts.Observed = cmp.Or(wrongAnswers[answers[i].Said], bug.NoAnswer)
+			c.Line = formatSymptomLine(step, within, relapses, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
+			c.Facts.Observed = cmp.Or(wrongResultByDNSAnswer[answers[i].Said], bug.NoAnswer)
 			if l.Want.Absent && answers[i].Said == candidate.Found {
 				c.Facts.Observed = bug.Unexpected
 			}
@@ -127,9 +127,9 @@ func (n *Network) recordedLookups(step string, within time.Duration, relapses in
 	return cases
 }
 
-var wrongAnswers = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
+var wrongResultByDNSAnswer = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
 
-// facts returns the facts of a wrong response. field is the field that the server should have rejected, if that is known.
+// facts describes a wrong response for matching known deviations. field is the field that the server should have rejected, or "" if unknown.
 func (a Response) facts(field string) bug.Facts {
 	r := recap.Request{Code: a.Code, Response: a.Body}
 	r.Method, r.Target, _ = strings.Cut(a.Request, " ")
@@ -149,7 +149,7 @@ func (a Response) facts(field string) bug.Facts {
 	return f
 }
 
-// valueFacts returns the facts of a value that does not satisfy a matcher, or that does although want is false.
+// valueFacts describes a failed assertion on actual for matching known deviations. want is true for To(m) and false for NotTo(m).
 func valueFacts(actual any, m types.GomegaMatcher, want bool) bug.Facts {
 	if response, ok := actual.(Response); ok {
 		if m, ok := m.(*matcher); ok {
@@ -161,14 +161,14 @@ func valueFacts(actual any, m types.GomegaMatcher, want bool) bug.Facts {
 		return bug.Facts{Observed: bug.Status(int(err.Status().Code))}
 	}
 	v := reflect.Indirect(reflect.ValueOf(actual))
-	f := bug.Facts{Observed: wrongValue(v, m, want)}
+	f := bug.Facts{Observed: wrongValueKind(v, m, want)}
 	if v.IsValid() && (f.Observed == bug.WrongValue || f.Observed == bug.Unexpected) {
 		f.Value = recap.StableValue(v)
 	}
 	return f
 }
 
-func wrongValue(v reflect.Value, m types.GomegaMatcher, want bool) string {
+func wrongValueKind(v reflect.Value, m types.GomegaMatcher, want bool) string {
 	either := func(first bool, a, b string) string { return map[bool]string{true: a, false: b}[first] }
 	list := v.Kind() == reflect.Slice || v.Kind() == reflect.Map
 	switch m := m.(type) {
@@ -194,16 +194,16 @@ func (s *Subject) Kind(observed string) *Subject {
 	return s
 }
 
-// Kind returns a Subject that only sets the kind of wrong result. The description of the assertion serves as its name.
+// Kind returns a Subject that only sets the kind of wrong result, such as bug.Leaked. The assertion's description says what was examined.
 func Kind(observed string) *Subject { return &Subject{kind: observed} }
 
-// completeFacts adds what the subject knows to the facts that follow from the matcher.
+// completeFacts adds the subject's field, object and request to c.Facts, which so far has only what the matcher revealed.
 func (s *Subject) completeFacts(c *verdict.Case) {
 	f := &c.Facts
 	if s.object != nil {
 		f.Field = strings.Trim(recap.FieldName(s.name.format)+"."+f.Field, ".")
 	}
-	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") { // a count, a name or a version
+	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") { // the value may differ between runs, like a count, a name or a resourceVersion
 		f.Value = ""
 	}
 	if svc, ok := s.object.(*corev1.Service); ok && svc != nil {
@@ -231,7 +231,7 @@ func (r *running) addCheckFacts(o *Outcome) {
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
 			r.cp.journal.withCluster(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
-			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // set even though the check's helper Services have no affinity
+			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits it if a helper Service has no affinity
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}
 	}

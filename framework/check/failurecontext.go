@@ -14,19 +14,18 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file turns the journal of a failed check into the context of each failure.
+// This file uses the journal (the recorded steps of a check) to describe the objects and steps that led to each failure.
 
-// keptCases bounds the failed cases of an outcome, and separately those that held.
-const keptCases = 64
+// maxKeptCases limits how many failed cases are stored for a requirement. The same limit applies separately to passed cases.
+const maxKeptCases = 64
 
-// shownPause is the shortest pause that is a step of its own.
-const shownPause = 100 * time.Millisecond
+// minShownPause is the shortest pause that a failure message lists as a step.
+const minShownPause = 100 * time.Millisecond
 
-// explain adds facts and context to the outcomes of the requirements that failed.
-func (r *running) explain(failures []Outcome) {
+func (r *running) addFailureContext(failures []Outcome) {
 	for i := range failures {
 		o := &failures[i]
-		o.Observations = boundCases(o.Observations)
+		o.Observations = limitCases(o.Observations)
 		r.addCheckFacts(o)
 		if k := slices.IndexFunc(r.findings, func(f Finding) bool { return f.Requirement == o.Requirement && f.Message == o.Evidence }); k >= 0 {
 			o.Context = r.findings[k].Context
@@ -34,16 +33,16 @@ func (r *running) explain(failures []Outcome) {
 		switch {
 		case o.Context != nil || r.cp == nil:
 		case r.declared.Traffic:
-			o.Context = r.cp.contextOf(o.Observations)
+			o.Context = r.cp.trafficContext(o.Observations)
 		default:
 			o.Context = r.cp.requestsBefore(r.cp.journal, o)
 		}
 	}
 }
 
-// boundCases returns a copy with at most keptCases cases that failed and as many that held. Beyond that, it keeps each
-// failed case that is the first of its kind.
-func boundCases(cases []verdict.Case) (kept []verdict.Case) {
+// limitCases returns the first maxKeptCases failed cases and the first maxKeptCases passed ones. Beyond the limit, it also
+// keeps each failed case that differs from all earlier failed ones.
+func limitCases(cases []verdict.Case) (kept []verdict.Case) {
 	count, kinds := map[bool]int{}, map[string]bool{}
 	for _, c := range cases {
 		kind := fmt.Sprint(c.Facts, c.Similar, c.Step, c.Subject, c.Request, c.Client.Kind, c.Destination.Kind, c.Destination.Protocol, c.Expected, c.Observed.Text, c.Observed.Status)
@@ -51,7 +50,7 @@ func boundCases(cases []verdict.Case) (kept []verdict.Case) {
 			kind += fmt.Sprint(t.Result, t.Backend, t.Port)
 		}
 		count[c.Met]++
-		if count[c.Met] <= keptCases || !c.Met && !kinds[kind] {
+		if count[c.Met] <= maxKeptCases || !c.Met && !kinds[kind] {
 			kept = append(kept, c)
 		}
 		kinds[kind] = kinds[kind] || !c.Met
@@ -59,8 +58,8 @@ func boundCases(cases []verdict.Case) (kept []verdict.Case) {
 	return kept
 }
 
-// contextOf returns the present context of a traffic check, and names the Service of each case's destination.
-func (cp *ControlPlane) contextOf(cases []verdict.Case) *verdict.Context {
+// trafficContext returns the Services, backends and recent steps of a traffic check. It also sets the Service name in each case's Destination.
+func (cp *ControlPlane) trafficContext(cases []verdict.Case) *verdict.Context {
 	j := cp.journal
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -69,7 +68,7 @@ func (cp *ControlPlane) contextOf(cases []verdict.Case) *verdict.Context {
 		switch {
 		case e.pod != nil:
 			e.pod.addTo(&log)
-		case e.pause >= shownPause && e.within == 0:
+		case e.pause >= minShownPause && e.within == 0:
 			log.Did(fmt.Sprint("waited ", e.pause))
 		case e.probes != nil && !e.probes.failed:
 			log.Did(recap.TrafficPassed)
@@ -114,7 +113,7 @@ func (e *entry) request() recap.Request {
 	}
 }
 
-// requestsBefore returns the context of a failure of an API check: its requests up to the wrong response, and the ranges.
+// requestsBefore describes what led to the failure o of an API check: the requests up to the wrong response, and any relevant allocation range.
 func (cp *ControlPlane) requestsBefore(j *journal, o *Outcome) *verdict.Context {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.
 func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return setup.canTest(ids...) }
 
-// CanRelyOn is CanTest, except that the core profile need not be claimed. An implementation that claims only its own
-// part, such as load balancers, runs in a cluster that provides the rest.
+// CanRelyOn is like CanTest, except that the core profile need not be claimed. An implementation that claims only its own part,
+// such as load balancers, runs in a cluster that provides the rest.
 func (cp *ControlPlane) CanRelyOn(ids ...spec.ID) bool {
 	withCore := setup
 	if setup.Profiles != nil {
@@ -47,10 +47,10 @@ func (s *Setup) canTest(ids ...spec.ID) bool {
 func NeedClaimed(ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, id := range ids {
-		if feature := spec.Default().Get(id).Feature; !claimed(feature) {
-			skip(verdict.UsesUnclaimed, notClaimed(feature))
+		if feature := spec.Default().Get(id).Feature; !isClaimed(feature) {
+			skip(verdict.UsesUnclaimed, unclaimedReason(feature))
 		} else if spec.IsOptional(feature) {
-			noteUse(feature)
+			noteFeatureUse(feature)
 		}
 	}
 }
@@ -62,11 +62,11 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
-// expectsFailure reports whether a wait has the default limit, in a check that is known to fail and whose set-up works.
+// expectsFailure reports whether a wait may end early: the check is known to fail, its set-up has worked, and limit is the default.
 func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
-		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.what.Has(spec.KubeProxy)
+		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.description.Has(spec.KubeProxy)
 		expected = known && limit == ConvergenceBound && len(d.Requirements) == 1 && (l.pastSetUp || l.converged)
 	})
 	return expected
@@ -76,34 +76,34 @@ func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 type Observation struct {
 	// Outcomes is nil if the case needs something that the implementation does not claim, or the environment lacks.
 	Outcomes []candidate.Outcome
-	// Failure is a table with the expected and observed result, or empty if the case holds.
+	// Failure is the failure message, a table of the expected and observed result. It is empty if the case passed.
 	Failure string
-	// Case is the same as data, for Finding.Observations. Its Go type is not a stable API.
+	// Case has the expected and observed result in structured form, for Finding.Observations. Its Go type is not a stable API.
 	Case verdict.Case
 }
 
-// Await is ExpectWithin, except that it returns the result of each case instead of failing the check.
+// Await is like ExpectWithin, except that it returns the result of each case instead of failing the check.
 func (n *Network) Await(ctx context.Context, what string, within time.Duration, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	return n.AwaitUnless(ctx, what, within, nil, cases...)
 }
 
-// AwaitUnless is like Await, but stops after a quarter of the time if known is true of every failing case. known may be nil.
+// AwaitUnless is like Await, but gives up after a quarter of the time limit if known returns true for every failing case. known may be nil.
 func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Duration, known func(index int, o Observation) bool, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
-	var onlyKnown knownFailure
+	var onlyKnown knownFailurePredicate
 	if known != nil {
 		onlyKnown = func(sent []Case, outcomes [][]candidate.Outcome) bool {
-			seen := n.observations(what, wait.Result{Limit: within}, len(cases), s.places, sent, outcomes)
-			return !slices.ContainsFunc(s.places, func(i int) bool { return seen[i].Failure != "" && !known(i, seen[i]) })
+			seen := n.observations(what, wait.Result{Limit: within}, len(cases), s.originalIndexes, sent, outcomes)
+			return !slices.ContainsFunc(s.originalIndexes, func(i int) bool { return seen[i].Failure != "" && !known(i, seen[i]) })
 		}
 	}
 	outcomes, failed, waited := n.awaitUnless(ctx, what, Bounded(n.Patiently(within)), s.cases, onlyKnown)
-	if n.foundUnserved(ctx, s.cases, outcomes) {
+	if n.failedOnUnservedPath(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
 	n.notePasses(s.cases, failed, outcomes, true)
@@ -112,27 +112,27 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 		n.noteUnrecordedFailure()
 		s.cases = failed
 	}
-	return n.observations(what, waited, len(cases), s.places, s.cases, outcomes)
+	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
-// Glance sends the cases once, without waiting or controls. Its results can explain a failure, but must not be its only evidence.
+// Glance sends the cases once, without polling or control requests. Its results can explain a failure, but must not be the only evidence of one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
-	p := polling{Network: n, cases: s.cases, scoutTimeout: candidate.DefaultProbeTimeout}
+	p := casePoller{Network: n, cases: s.cases, scoutTimeout: candidate.DefaultProbeTimeout}
 	for i := range s.cases {
 		p.probes = append(p.probes, s.cases[i].probe())
 	}
-	silent, _ := p.scout(ctx, indexes(len(s.cases)))
-	outcomes := n.sendExcept(ctx, silent, p.probes)
+	silent, _ := p.scout(ctx, indexesUpTo(len(s.cases)))
+	outcomes := n.sendUnlessKnown(ctx, silent, p.probes)
 	n.notePasses(s.cases, nil, outcomes, false)
-	return n.observations(what, wait.Result{}, len(cases), s.places, s.cases, outcomes)
+	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
-// observations returns count entries. Only those at the indexes in places were sent; the others are empty.
+// observations returns a slice of length count, with the result of sent[k] at index places[k]. The other elements are zero.
 func (n *Network) observations(what string, waited wait.Result, count int, places []int, sent []Case, outcomes [][]candidate.Outcome) []Observation {
 	Asserted()
 	all := make([]Observation, count)
@@ -140,23 +140,23 @@ func (n *Network) observations(what string, waited wait.Result, count int, place
 		o := &all[places[k]]
 		o.Outcomes, o.Case = outcomes[k], c
 		if !c.Met {
-			o.Failure = tableOf(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
+			o.Failure = formatCaseTable(what, waited.Limit, waited.Relapses, sent[k:k+1], outcomes[k:k+1])
 		}
 	}
 	return all
 }
 
-// Finding is a broken requirement.
+// Finding records that a check saw a requirement violated.
 type Finding struct {
 	Requirement spec.ID
 	Message     string
 	// Uses are the optional features without which the failure does not occur.
 	Uses []string
-	// Commands reproduce it.
+	// Commands are shell commands that reproduce the failure.
 	Commands []string
-	// Observations are the cases that show it. Their Go type is not a stable API.
+	// Observations are the cases that show the failure. Their Go type is not a stable API.
 	Observations []verdict.Case
-	// Context replaces the one that follows from the check's requests. Its Go type is not a stable API.
+	// Context, if set, replaces the objects and steps that would be derived from the check's requests. Its Go type is not a stable API.
 	Context *verdict.Context
 
 	cases []CaseSeen
@@ -166,19 +166,19 @@ type Finding struct {
 	confirmed bool
 }
 
-// FailWith fails the check with findings, whose requirements it need not have declared. othersMet says whether the
-// declared requirements that no finding names were seen to hold. Otherwise they are undecided.
+// FailWith fails the check with the given findings, which may be about requirements that the check did not declare. If
+// othersMet is true, the check's other requirements were seen to hold. If it is false, they get no verdict.
 func FailWith(othersMet bool, findings ...Finding) {
 	ginkgo.GinkgoHelper()
 	if current == nil {
 		ginkgo.Fail(findingsText(findings))
 	}
 	current.findings, current.diagnosed = append(current.findings, findings...), true
-	current.stopped = !othersMet
+	current.stoppedEarly = !othersMet
 	current.finish()
 }
 
-func firstOfEach(findings []Finding) (first []Finding) {
+func firstFindingPerRequirement(findings []Finding) (first []Finding) {
 	for _, f := range findings {
 		if !slices.ContainsFunc(first, func(g Finding) bool { return g.Requirement == f.Requirement }) {
 			first = append(first, f)
@@ -189,7 +189,7 @@ func firstOfEach(findings []Finding) (first []Finding) {
 
 func findingsText(findings []Finding) string {
 	var messages []string
-	for _, f := range firstOfEach(findings) {
+	for _, f := range firstFindingPerRequirement(findings) {
 		messages = append(messages, string(f.Requirement)+" is broken, "+f.Message)
 	}
 	return strings.Join(messages, "\n\n")
@@ -198,13 +198,13 @@ func findingsText(findings []Finding) string {
 func (r *running) describeFindings(failure *Failure) {
 	var commands []string
 	failure.Uses = nil
-	for _, f := range firstOfEach(r.findings) {
+	for _, f := range firstFindingPerRequirement(r.findings) {
 		failure.Cases, commands = append(failure.Cases, f.cases...), append(commands, f.Commands...)
 		if r.diagnosed || f.cases != nil {
 			failure.Uses = append(failure.Uses, f.Uses)
 		}
 	}
-	failure.Cases = failure.Cases[:min(len(failure.Cases), tableRows)]
+	failure.Cases = failure.Cases[:min(len(failure.Cases), maxTableRows)]
 	if r.diagnosed {
 		failure.Reproduce = commands
 	}

@@ -14,26 +14,26 @@ import (
 )
 
 var _ = ginkgo.Describe("Await", func() {
-	it("does not fail a case whose last scout was slow, beside one that never holds", func(ctx context.Context, net *Network) {
+	declareCheck("does not fail a case whose last scout was slow, beside one that never holds", func(ctx context.Context, net *Network) {
 		pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
 		slow := netip.MustParseAddrPort("10.96.0.8:80")
-		script.virtualIPs = []string{"10.96.0.9"}
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+		fakeCandidate.nextClusterIPs = []string{"10.96.0.9"}
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			if p.To == slow && p.Timeout != firstScoutTimeout {
-				return by(pod.Name)
+				return answerFrom(pod.Name)
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.virtual = false // scouts are sent only in real time
+		net.virtual = false // the advance requests of casePoller.scout are sent only on a real clock
 		seen := net.Await(ctx, "a change", time.Nanosecond,
-			Case{From: Host("node-0"), To: vip, Want: AnsweredBy(pod)},
+			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 			Case{From: Host("node-0"), To: slow, Want: AnsweredBy(podNamed(pod.Name))},
 		)
 		gomega.Expect(seen[0].Failure).NotTo(gomega.BeEmpty())
 		gomega.Expect(seen[1].Failure).To(gomega.BeEmpty())
 	}, wantResult{verdict: Conformant})
 
-	it("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
+	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
 		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeFalse())
 		setup.KnownDeviations = map[spec.ID][]string{spec.ProxyClusterIPReachable: {"*"}}
@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("Await", func() {
 		gomega.Expect(net.expectsFailure(time.Minute)).To(gomega.BeFalse())
 	}, wantResult{verdict: Conformant})
 
-	it("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
+	declareCheck("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
 		Concurrently(2, func(i int) { gomega.Expect(i).To(gomega.BeZero(), "the second step") })
 		Record("went on", "after the failure")
 	}, wantResult{verdict: NonConformant, message: []string{"the second step"}, inspect: func(t *testing.T, f checkRun) {
@@ -54,19 +54,19 @@ var _ = ginkgo.Describe("Await", func() {
 	}})
 
 	throughBalancer := func(p candidate.Probe, _ int) candidate.Outcome {
-		if p.To == vip {
-			return by("a")
+		if p.To == serviceVIP {
+			return answerFrom("a")
 		}
-		return outcome(candidate.Dropped)
+		return outcomeWith(candidate.Dropped)
 	}
-	formerPort := Case{From: Balanced(), To: netip.AddrPortFrom(vip.Addr(), 81), Want: Unanswered()}
-	it("takes an answer through a load balancer as the control of its client", func(ctx context.Context, net *Network) {
-		script.respond = throughBalancer
-		net.Expect(ctx, "a change", formerPort, Case{From: Balanced(), To: vip, Want: AnsweredBy(podNamed("a"))})
+	formerPort := Case{From: Balanced(), To: netip.AddrPortFrom(serviceVIP.Addr(), 81), Want: Unanswered()}
+	declareCheck("takes an answer through a load balancer as the control of its client", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = throughBalancer
+		net.Expect(ctx, "a change", formerPort, Case{From: Balanced(), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: Conformant})
-	it("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
-		script.respond = throughBalancer
-		lenient := formerPort // a timeout meets this case too, so it is not a control
+	declareCheck("does not trust the silence of a load balancer without a control", func(ctx context.Context, net *Network) {
+		fakeCandidate.respond = throughBalancer
+		lenient := formerPort // a timeout also satisfies this case, so it does not prove that the client has connectivity
 		lenient.Want.Silent = false
 		net.Expect(ctx, "a change", formerPort, lenient)
 	}, wantResult{verdict: Unknown, reason: "positive control: "})

@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// controlFirewall ends the check as unknown if a case lost packets on a path that also drops them without any Service: to a
-// backend's own address and port, or to unused node ports of another node. Only a real cluster has such firewalls.
-func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
+// verifyNoFirewall ends the check as inconclusive if a case lost packets on a path that drops them even without a Service: to a
+// backend's pod IP and port, or to unused node ports of another node. Only a real cluster has such firewalls.
+func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	if n.what.Tier != "cluster" {
+	if n.description.Tier != "cluster" {
 		return
 	}
 	dropped := func(o candidate.Outcome) bool { return o.Result == candidate.Dropped }
@@ -30,7 +30,7 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 				continue
 			}
 			tried[path[0]] = true
-			if every(slices.Concat(n.send(ctx, path...)...), dropped) {
+			if everyOutcome(slices.Concat(n.send(ctx, path...)...), dropped) {
 				Abort("positive control: the network drops %s from the client (%s) to %s, which no Service has; allow it in the firewall, or see --host-ports",
 					path[0].Protocol, path[0].From, path[0].To)
 			}
@@ -38,10 +38,10 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 	}
 }
 
-// noteOpenPath remembers that a client's UDP reaches the node ports of a node. A control cannot always show that later: it needs
-// an ICMP error, and Linux sends each client only one a second (net.ipv4.icmp_ratelimit), which failing probes use up.
+// noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. A later control request cannot always prove that:
+// it relies on an ICMP error, and failing probes use up the one per second that Linux sends to each client (net.ipv4.icmp_ratelimit).
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
-	if n.what.Tier != "cluster" {
+	if n.description.Tier != "cluster" {
 		return
 	}
 	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }
@@ -50,7 +50,7 @@ func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome)
 	}
 }
 
-// nodePortPath reduces a probe of a UDP node port to its client and node address. For any other probe it returns the zero value.
+// nodePortPath returns a map key with the client and node address of a UDP node port probe. For any other probe it returns the zero value.
 func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
 	if p.Protocol != corev1.ProtocolUDP || !n.isNodePort(&Case{To: p.To}) {
 		return candidate.Probe{}
@@ -58,11 +58,11 @@ func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
 	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
-// underlyingPaths returns controls for each network path that a case relies on. A path is open if a probe is answered or refused.
+// underlyingPaths returns control probes for each network path that c relies on. A path is open if a probe is answered or refused.
 func (n *Network) underlyingPaths(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
-	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: lossRepeats}
-	if node := n.nodeWith(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {
+	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: udpRetransmissions}
+	if node := n.sharedNodeWithAddress(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {
 		_, last := n.NodePorts()
 		controls := candidate.NodePortControls(c.From, c.To.Addr(), last, direct.Timeout)
 		for i := range controls {
@@ -77,7 +77,7 @@ func (n *Network) underlyingPaths(ctx context.Context, c *Case) (paths [][]candi
 	defer n.mu.Unlock()
 	for _, pod := range n.pods {
 		for _, port := range pod.Ports {
-			if a := AddressOf(pod.Addresses, familyOf(c.To.Addr())); a.IsValid() && port.Protocol == direct.Protocol && !n.ending[pod.PodName] && !n.lent[pod.PodName] {
+			if a := AddressOf(pod.Addresses, familyOf(c.To.Addr())); a.IsValid() && port.Protocol == direct.Protocol && !n.terminatingPods[pod.PodName] && !n.sharedPods[pod.PodName] {
 				direct.To = netip.AddrPortFrom(a, uint16(port.Number))
 				paths = append(paths, []candidate.Probe{direct})
 			}

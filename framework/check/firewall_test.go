@@ -11,41 +11,41 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-type withNodeAddress struct {
+type planeWithNodeAddress struct {
 	candidate.DataPlane
 	address netip.Addr
 }
 
-func (p withNodeAddress) Nodes() []candidate.Node {
+func (p planeWithNodeAddress) Nodes() []candidate.Node {
 	nodes := p.DataPlane.Nodes()
 	nodes[1].Addresses = []netip.Addr{p.address}
 	return nodes
 }
 
-// An unused port is silent both behind a firewall and when the node has no ICMP errors left to send.
+// An unused UDP port sends no response either behind a firewall, or when the node has reached its ICMP rate limit.
 var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", func() {
 	for earlier, want := range map[corev1.Protocol]wantResult{
 		corev1.ProtocolUDP: {verdict: NonConformant, message: []string{"dropped"}},
 		corev1.ProtocolTCP: {verdict: Unknown, reason: "positive control: the network drops UDP"},
 	} {
-		it(fmt.Sprintf("after another node port has answered over %s", earlier), func(ctx context.Context, net *Network) {
-			net.what.Tier = "cluster"
+		declareCheck(fmt.Sprintf("after another node port has answered over %s", earlier), func(ctx context.Context, net *Network) {
+			net.description.Tier = "cluster"
 			first, _ := net.NodePorts()
 			node := netip.MustParseAddr("192.0.2.1")
-			net.plane = withNodeAddress{net.plane, node}
+			net.plane = planeWithNodeAddress{net.plane, node}
 			working, broken := netip.AddrPortFrom(node, uint16(first)), netip.AddrPortFrom(node, uint16(first+1))
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				switch {
 				case p.To == working:
-					return by("a")
+					return answerFrom("a")
 				case p.To.Addr() == node:
-					return outcome(candidate.Dropped)
+					return outcomeWith(candidate.Dropped)
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
 			net.send(ctx, candidate.Probe{From: Host("node-0"), To: working, Protocol: earlier, Count: 1})
 			cases := []Case{{From: Host("node-0"), To: broken, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(podNamed("a"))}}
-			net.controlFirewall(ctx, cases, [][]candidate.Outcome{{outcome(candidate.Dropped)}})
+			net.verifyNoFirewall(ctx, cases, [][]candidate.Outcome{{outcomeWith(candidate.Dropped)}})
 			ginkgo.Fail("dropped")
 		}, want)
 	}

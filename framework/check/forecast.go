@@ -9,13 +9,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Forecast returns the best results that a run could have on a candidate: a pass for each check whose declared needs it meets. They
-// are for planning, and never go into a stored report.
+// Forecast returns the best possible results of a run on a candidate, without running anything: every check that could run
+// passes. The results are for planning, and never go into a stored report.
 func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 	for d, cidr := range s.Each() {
 		var outcomes []Outcome
 		for _, id := range d.Requirements {
-			o := s.obstacle(what, d)
+			o := s.forecastOutcome(what, d)
 			o.Requirement = id
 			if s.unclaimed(id) != "" {
 				o.State = verdict.Inapplicable
@@ -27,15 +27,15 @@ func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 	return results
 }
 
-// obstacle returns the outcome of a check that cannot start on a candidate, and Held for one that can.
-func (s *Setup) obstacle(what *candidate.Description, d *Declaration) Outcome {
+// forecastOutcome returns the outcome that says why check d cannot run on the candidate. If d can run, the state is verdict.Held.
+func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Outcome {
 	if reason, text := s.inapplicable(what, d); reason != "" {
 		return Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}
 	}
 	if slices.ContainsFunc(d.claiming, func(feature string) bool { return !s.claims(feature) }) {
 		return Outcome{State: verdict.Inapplicable}
 	}
-	o, _ := lacking(what, d)
+	o, _ := missingCapabilityOutcome(what, d)
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
 	case d.disruptive != "" && inUse(what):

@@ -23,40 +23,40 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// foreignMetadata separates the labels, annotations and finalizers of other writers from those of a check. A key is foreign if the
-// check never sent it, and it either appears after the Service was created or is known to come from admission control. Whatever
-// happens to spec and status stays visible.
+// foreignMetadata tracks the labels, annotations and finalizers that other writers add to a check's Services, so that they can
+// be hidden from the check. A key is foreign if the check never sent it, and it either appeared after the Service was created
+// or is known to come from admission control. Changes to spec and status are never hidden.
 type foreignMetadata struct {
-	mu        sync.Mutex
-	sent      [][]byte // the check's request bodies that contain labels, annotations or finalizers
-	owns      func(namespace string) bool
-	keys      map[string]bool // the foreign keys
-	late      map[string]bool // for each key that admission control does not explain, whether it appeared after the creation
-	providers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
-	listeners map[types.NamespacedName]healthListener
-	versions  map[types.UID][]seenVersion
-	released  map[string]time.Time // when a delayed deletion released each address and node port
-	mayFill   bool                 // the check has the ranges to itself, and may exhaust one
+	mu                 sync.Mutex
+	sentBodies         [][]byte // the check's request bodies that contain labels, annotations or finalizers
+	ownsNamespace      func(namespace string) bool
+	foreignKeys        map[string]bool // the label keys, annotation keys and finalizers that other writers added
+	addedAfterCreate   map[string]bool // for each new key, whether it first appeared after its Service was created
+	providerFinalizers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
+	listeners          map[types.NamespacedName]healthListener
+	versions           map[types.UID][]seenVersion
+	releasedAt         map[string]time.Time // when a delayed deletion released each address and node port
+	mayFill            bool                 // the check has the ranges to itself, and may exhaust one
 
-	repeated        atomic.Int64
-	annotationBytes atomic.Int64 // the size of the foreign annotations on the last Service seen
-	stuck           atomic.Pointer[string]
+	retriedWrites        atomic.Int64
+	annotationBytes      atomic.Int64 // the size of the foreign annotations on the last Service seen
+	stuckDeletionMessage atomic.Pointer[string]
 }
 
-func newForeignMetadata(a *candidate.Admission, owns func(namespace string) bool) *foreignMetadata {
+func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *foreignMetadata {
 	f := &foreignMetadata{
-		owns: owns, keys: map[string]bool{}, late: map[string]bool{}, providers: map[string]bool{candidate.BalancerCleanup: true},
-		listeners: map[types.NamespacedName]healthListener{}, versions: map[types.UID][]seenVersion{}, released: map[string]time.Time{},
+		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, addedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{candidate.BalancerCleanup: true},
+		listeners: map[types.NamespacedName]healthListener{}, versions: map[types.UID][]seenVersion{}, releasedAt: map[string]time.Time{},
 	}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
-			f.keys[key] = true
+			f.foreignKeys[key] = true
 		}
 	}
 	return f
 }
 
-// seenVersion has a real resourceVersion, the version shown to the check in its place, and digests of the own and foreign parts.
+// seenVersion maps a real resourceVersion to the one shown to the check. It has digests of the visible and the hidden part of that Service.
 type seenVersion struct {
 	version, shown string
 	own, foreign   [sha256.Size]byte
@@ -67,80 +67,81 @@ type serviceState struct {
 	Metadata     metav1.ObjectMeta
 	Spec, Status json.RawMessage
 
-	version string            // the real resourceVersion
-	foreign metav1.ObjectMeta // what was taken out of Metadata
-	leaving bool              // only foreign finalizers keep it
-	handled bool              // a controller has written to it
+	version                 string            // the real resourceVersion
+	foreign                 metav1.ObjectMeta // what was taken out of Metadata
+	heldByForeignFinalizers bool              // the Service is being deleted, and only foreign finalizers remain
+	touchedByOtherWriter    bool              // another writer has added metadata since the Service was created
 }
 
-var hasMetadata = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
+var metadataPattern = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
 
 func (f *foreignMetadata) noteSent(body []byte) {
-	if hasMetadata.Match(body) {
+	if metadataPattern.Match(body) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.sent = append(f.sent, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // as a JSON pointer escapes it
+		f.sentBodies = append(f.sentBodies, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // a JSON patch writes "/" in a key as "~1"
 	}
 }
 
-func (f *foreignMetadata) isOwn(key string) bool {
+func (f *foreignMetadata) isCheckKey(key string) bool {
 	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
-	return slices.Contains(documented, key) || slices.ContainsFunc(f.sent, func(body []byte) bool { return containsWord(body, key) })
+	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
 
-// ownsFinalizer also knows the finalizers of checks that use the framework as a library.
+// ownsFinalizer reports whether a check added the finalizer: it is one of the suite's, or a third-party check has sent it in a request.
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return candidate.OwnFinalizer(name) || f.isOwn(name) && !f.providers[name] && !f.keys[name]
+	return candidate.OwnFinalizer(name) || f.isCheckKey(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
-func (f *foreignMetadata) found() bool {
+func (f *foreignMetadata) hasForeignKeys() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.keys) > 0
+	return len(f.foreignKeys) > 0
 }
 
 func (f *foreignMetadata) summary() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.late)), func(key string) bool { return !f.late[key] })
+	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.addedAfterCreate)), func(key string) bool { return !f.addedAfterCreate[key] })
 	if len(added) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.repeated.Load())
+	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.retriedWrites.Load())
 }
 
-// isForeign reports whether a key belongs to another writer. It classifies a key when it first sees it.
+// isForeign reports whether a key belongs to another writer. A key is classified once, when it is first seen.
 func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
-	if f.isOwn(key) {
+	if f.isCheckKey(key) {
 		return false
 	}
-	if _, seen := f.late[key]; !seen && !f.keys[key] {
-		f.late[key] = len(f.versions[s.Metadata.UID]) > 0
-		if f.late[key] {
-			f.keys[key] = true
+	if _, seen := f.addedAfterCreate[key]; !seen && !f.foreignKeys[key] {
+		f.addedAfterCreate[key] = len(f.versions[s.Metadata.UID]) > 0
+		if f.addedAfterCreate[key] {
+			f.foreignKeys[key] = true
 			otherWriterActive.Store(true)
 		}
 	}
-	s.handled = s.handled || f.late[key]
-	return f.keys[key]
+	s.touchedByOtherWriter = s.touchedByOtherWriter || f.addedAfterCreate[key]
+	return f.foreignKeys[key]
 }
 
 // isForeignEntry reports whether an entry of managedFields owns a foreign key and no part of the spec.
 func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
-	for key := range f.keys {
-		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isOwn(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
+	for key := range f.foreignKeys {
+		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isCheckKey(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
 			return true
 		}
 	}
 	return false
 }
 
-// split separates a Service of the check from its foreign metadata. It returns nil for any other object. stored is false for a dry run.
-func (f *foreignMetadata) split(object []byte, stored bool) *serviceState {
+// splitForeignMetadata decodes a Service of the check and moves its foreign metadata aside. It returns nil for any other
+// object. stored is false if the Service is the result of a dry run.
+func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serviceState {
 	var s serviceState
-	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.owns(s.Metadata.Namespace) {
+	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.ownsNamespace(s.Metadata.Namespace) {
 		return nil
 	}
 	f.mu.Lock()
@@ -155,31 +156,31 @@ func (f *foreignMetadata) split(object []byte, stored bool) *serviceState {
 		f.noteHealthCheck(m, &svcSpec)
 	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if candidate.NeedsProvider(&svcSpec) && !f.keys[key] && !f.isOwn(key) {
-			f.providers[key] = true
+		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isCheckKey(key) {
+			f.providerFinalizers[key] = true
 		}
-		return !f.providers[key] && isForeign(key)
+		return !f.providerFinalizers[key] && isForeign(key)
 	})
-	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, takeKeys(m.Labels, isForeign), takeKeys(m.Annotations, isForeign)
+	s.version, s.foreign.Labels, s.foreign.Annotations = m.ResourceVersion, extractKeys(m.Labels, isForeign), extractKeys(m.Annotations, isForeign)
 	m.ManagedFields, s.foreign.ManagedFields = partition(m.ManagedFields, f.isForeignEntry)
 	f.annotationBytes.Store(0)
 	for key, value := range s.foreign.Annotations {
 		f.annotationBytes.Add(int64(len(key) + len(value)))
 	}
-	s.leaving = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0
-	if s.leaving {
+	s.heldByForeignFinalizers = m.DeletionTimestamp != nil && len(m.Finalizers) == 0 && len(s.foreign.Finalizers) > 0
+	if s.heldByForeignFinalizers {
 		m.DeletionTimestamp, m.DeletionGracePeriodSeconds = nil, nil
 	}
 	m.ResourceVersion = f.shownVersion(&s, stored)
-	if stored && !s.leaving && len(f.released) > 0 {
+	if stored && !s.heldByForeignFinalizers && len(f.releasedAt) > 0 {
 		for _, held := range s.allocations() {
-			delete(f.released, held)
+			delete(f.releasedAt, held)
 		}
 	}
 	return &s
 }
 
-// shownVersion keeps the previous resourceVersion if only foreign metadata has changed. A new version without any change stays visible.
+// shownVersion returns the resourceVersion to show to the check: the previous one if only foreign metadata changed, and otherwise the real one.
 func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
 	known := f.versions[s.Metadata.UID]
 	i, found := slices.BinarySearchFunc(known, s.version, func(v seenVersion, version string) int {
@@ -216,14 +217,14 @@ func partition[T any](all []T, take func(T) bool) (kept, taken []T) {
 	return kept, taken
 }
 
-func takeKeys(m map[string]string, take func(string) bool) map[string]string {
+func extractKeys(m map[string]string, take func(string) bool) map[string]string {
 	taken := maps.Clone(m)
 	maps.DeleteFunc(taken, func(key, _ string) bool { return !take(key) })
 	maps.DeleteFunc(m, func(key, _ string) bool { return take(key) })
 	return taken
 }
 
-// hide returns the Service with the metadata that the check sees. One that nobody else has touched keeps its bytes.
+// hide returns the JSON of the Service without its foreign metadata. If there is nothing to hide, it returns object unchanged.
 func (s *serviceState) hide(object []byte) []byte {
 	if s == nil || s.version == s.Metadata.ResourceVersion && len(s.foreign.Labels)+len(s.foreign.Annotations)+len(s.foreign.Finalizers) == 0 {
 		return object
@@ -231,7 +232,7 @@ func (s *serviceState) hide(object []byte) []byte {
 	return editMember(object, "metadata", func([]byte) []byte { return mustJSON(&s.Metadata) })
 }
 
-// restore adds the foreign metadata to that of an update.
+// restore adds the hidden foreign metadata back to the JSON metadata of an update request.
 func (s *serviceState) restore(metadata []byte) []byte {
 	for name, entries := range map[string]map[string]string{"labels": s.foreign.Labels, "annotations": s.foreign.Annotations} {
 		for key, value := range entries {
@@ -241,23 +242,23 @@ func (s *serviceState) restore(metadata []byte) []byte {
 	appendTo := func(name string, entry any) {
 		metadata = editMember(metadata, name, func(list []byte) []byte {
 			var entries []json.RawMessage
-			_ = json.Unmarshal(list, &entries) // it may be absent
+			_ = json.Unmarshal(list, &entries) // a missing list counts as empty
 			return mustJSON(append(entries, mustJSON(entry)))
 		})
 	}
 	for _, entry := range s.foreign.ManagedFields {
-		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // otherwise the server keeps or clears all entries
+		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // only if the update sends entries; otherwise the server keeps or clears them all
 			appendTo("managedFields", entry)
 		}
 	}
 	return metadata
 }
 
-// hideInResponse edits a Service or a list, and also returns the Services that have only foreign finalizers.
+// hideInResponse removes foreign metadata from a JSON Service or list. It also returns the Services whose finalizers are all foreign.
 func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byte, leaving []*serviceState) {
 	edited := false
 	hide := func(object []byte) []byte {
-		s := f.split(object, stored)
+		s := f.splitForeignMetadata(object, stored)
 		if s != nil && len(s.Metadata.Finalizers) == 0 && len(s.foreign.Finalizers) > 0 {
 			leaving = append(leaving, s)
 		}
@@ -287,7 +288,7 @@ func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 		return data
 	}
 	var edited bytes.Buffer
-	if s := f.split(mustJSON(svc), true); s != nil && f.found() {
+	if s := f.splitForeignMetadata(mustJSON(svc), true); s != nil && f.hasForeignKeys() {
 		svc.ObjectMeta = s.Metadata
 		if codec.Encode(svc, &edited) == nil {
 			return edited.Bytes()
@@ -296,7 +297,7 @@ func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 	return data
 }
 
-// hideInEvent drops the events that only another writer has caused.
+// hideInEvent removes foreign metadata from a watch event. It returns nil for an event that only another writer caused.
 func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 	var event struct {
 		Type   string
@@ -305,11 +306,11 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 	if json.Unmarshal(line, &event) != nil {
 		return line
 	}
-	s := f.split(event.Object, true)
+	s := f.splitForeignMetadata(event.Object, true)
 	switch {
 	case s == nil:
 		return line
-	case event.Type == "MODIFIED" && (s.leaving || s.version != s.Metadata.ResourceVersion):
+	case event.Type == "MODIFIED" && (s.heldByForeignFinalizers || s.version != s.Metadata.ResourceVersion):
 		return nil
 	case event.Type == "DELETED":
 		s.Metadata.ResourceVersion = s.version
@@ -331,21 +332,21 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, value := range s.allocations() {
-		f.released[value] = time.Now()
+		f.releasedAt[value] = time.Now()
 	}
 }
 
-// stillHeld reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases
-// these in the request that removes the last finalizer, after the Service is gone. This explains a full range only if mayFill is set.
-func (f *foreignMetadata) stillHeld(request, rejection []byte) bool {
+// isReleasePending reports whether a rejection may be due to an address or port of a Service that was just deleted. kube-apiserver releases these
+// only after the Service is gone, in the request that removes the last finalizer. "Range is full" counts only if mayFill is set.
+func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.released, func(_ string, at time.Time) bool { return time.Since(at) > releaseLag })
+	maps.DeleteFunc(f.releasedAt, func(_ string, at time.Time) bool { return time.Since(at) > maxReleaseDelay })
 	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
-	for value, at := range f.released {
-		// A check that fills a range is alone, so the server is not busy.
-		if full && time.Since(at) < 2*writerLag || taken && (slices.Contains(named, value) || slices.Contains(named, ":"+value)) {
+	for value, at := range f.releasedAt {
+		// A check that fills a range has the server to itself, so the release is quick and a shorter time limit applies.
+		if full && time.Since(at) < 2*maxWriterDelay || taken && (slices.Contains(named, value) || slices.Contains(named, ":"+value)) {
 			return true
 		}
 	}

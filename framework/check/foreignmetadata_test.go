@@ -10,11 +10,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-func storedService(version, metadata, spec string) []byte {
+func storedServiceJSON(version, metadata, spec string) []byte {
 	return fmt.Appendf(nil, `{"metadata":{"namespace":"conformance-a","uid":"1","resourceVersion":%q%s},"spec":{%s}}`, version, metadata, spec)
 }
 
-const annotatedByOther = `,"annotations":{"theirs":"1"},"managedFields":[{"manager":"other","fieldsV1":{"f:metadata":{"f:annotations":{".":{},"f:theirs":{}}}}}]`
+const otherWriterMetadataJSON = `,"annotations":{"theirs":"1"},"managedFields":[{"manager":"other","fieldsV1":{"f:metadata":{"f:annotations":{".":{},"f:theirs":{}}}}}]`
 
 func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 	defer otherWriterActive.Store(false)
@@ -22,18 +22,18 @@ func TestOnlyForeignMetadataIsHidden(t *testing.T) {
 		sent, metadata, spec string
 		hidden               bool
 	}{
-		"a controller's annotation":            {metadata: annotatedByOther, hidden: true},
+		"a controller's annotation":            {metadata: otherWriterMetadataJSON, hidden: true},
 		"what admission adds":                  {metadata: `,"labels":{"team":"a"},"finalizers":["guard"]`, hidden: true},
-		"an annotation that the check sent":    {sent: `{"annotations":{"theirs":"1"}}`, metadata: annotatedByOther},
+		"an annotation that the check sent":    {sent: `{"annotations":{"theirs":"1"}}`, metadata: otherWriterMetadataJSON},
 		"a finalizer of garbage collection":    {metadata: `,"finalizers":["orphan"]`},
 		"a new version without a change":       {},
-		"a change of spec beside the metadata": {metadata: annotatedByOther, spec: `"type":"NodePort"`},
+		"a change of spec beside the metadata": {metadata: otherWriterMetadataJSON, spec: `"type":"NodePort"`},
 		"the finalizer of load balancers":      {metadata: `,"finalizers":["` + candidate.BalancerCleanup + `"]`},
 	} {
 		f := newForeignMetadata(&candidate.Admission{Labels: []string{"team"}, Finalizers: []string{"guard", candidate.BalancerCleanup}}, anyNamespace)
 		f.noteSent([]byte(c.sent))
-		first, _ := f.hideInResponse(storedService("9", "", ""), true)
-		next := storedService("10", c.metadata, c.spec)
+		first, _ := f.hideInResponse(storedServiceJSON("9", "", ""), true)
+		next := storedServiceJSON("10", c.metadata, c.spec)
 		event := f.hideInEvent(fmt.Appendf(nil, `{"type":"MODIFIED","object":%s}`, next))
 		if shown, _ := f.hideInResponse(next, true); bytes.Equal(shown, first) != c.hidden || (event == nil) != c.hidden {
 			t.Errorf("%s: the check sees %s, and the event %s", name, shown, event)
@@ -46,14 +46,14 @@ func anyNamespace(string) bool { return true }
 func TestALabelThatTheServerMakesUpStaysVisible(t *testing.T) {
 	f := newForeignMetadata(nil, anyNamespace)
 	for _, version := range []string{"1", "2"} {
-		if shown, _ := f.hideInResponse(storedService(version, `,"labels":{"alien":"1"}`, ""), true); !bytes.Contains(shown, []byte("alien")) {
+		if shown, _ := f.hideInResponse(storedServiceJSON(version, `,"labels":{"alien":"1"}`, ""), true); !bytes.Contains(shown, []byte("alien")) {
 			t.Errorf("the check sees %s", shown)
 		}
 	}
 }
 
 func FuzzForeignMetadata(f *testing.F) {
-	f.Add(storedService("1", annotatedByOther, ""))
+	f.Add(storedServiceJSON("1", otherWriterMetadataJSON, ""))
 	f.Add([]byte(`{"items":[null,{}]}`))
 	f.Fuzz(func(t *testing.T, response []byte) {
 		defer otherWriterActive.Store(false)
@@ -66,8 +66,8 @@ func FuzzForeignMetadata(f *testing.F) {
 func TestADelayedReleaseExplainsAFullRangeOnlyInACheckThatFillsIt(t *testing.T) {
 	for _, mayFill := range []bool{false, true} {
 		f := newForeignMetadata(nil, anyNamespace)
-		f.mayFill, f.released["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // recent, however slow the test is
-		if retried := f.stillHeld([]byte(`{}`), []byte("failed to allocate a serviceIP: range is full")); retried != mayFill {
+		f.mayFill, f.releasedAt["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // recent, however slow the test is
+		if retried := f.isReleasePending([]byte(`{}`), []byte("failed to allocate a serviceIP: range is full")); retried != mayFill {
 			t.Errorf("may fill the range: %t, retried: %t", mayFill, retried)
 		}
 	}

@@ -2,8 +2,8 @@ package check
 
 import "github.com/service-conformance/conformance/framework/candidate"
 
-// passedWithoutFragments reports whether all probes succeeded, but a pod could not send the fragments that it was asked for.
-// Nodes do not count: for their own addresses they see the MTU of the loopback interface, and fragment after translation.
+// passedWithoutFragments reports whether all probes succeeded, but a pod's datagram that should have been fragmented was not.
+// Host-network clients are ignored: for their node's addresses they see the MTU of the loopback interface, and fragment only after NAT.
 func passedWithoutFragments(probes []candidate.Probe, outcomes [][]candidate.Outcome) (unfragmented bool) {
 	for i := range outcomes {
 		for _, o := range outcomes[i] {

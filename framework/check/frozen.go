@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Frozen: this file reads the text of results that have no typed record, and writes the text that symptoms match. Stored
-// reports and users' expectation files depend on both.
+// The text formats in this file must not change. It parses the messages in older reports, which lack structured outcomes, and
+// it formats the lines that the `symptom` regular expressions in users' expectations files match.
 
-// impliedOutcomes returns the outcomes of a result that stores none.
+// impliedOutcomes derives the outcome of each requirement from the other fields of a result whose Outcomes is empty.
 func (r *Result) impliedOutcomes() []Outcome {
 	var all []Outcome
 	for i, id := range r.Requirements {
@@ -33,33 +33,33 @@ func (r *Result) impliedOutcomes() []Outcome {
 			if gap != nil {
 				o.Evidence, o.TestedBy = gap.Reason, gap.TestedBy
 			}
-			if o.Evidence == notReached {
+			if o.Evidence == noAssertionReason {
 				o.State = verdict.NoCase
 			}
 		case on == NonConformant:
 			o.State = verdict.Violated
 			if f != nil {
-				o.Evidence, o.Cases, o.Incidental = f.Message, failedCases(f.Message), f.Diagnosed
+				o.Evidence, o.Cases, o.Incidental = f.Message, symptomLinesOfMessage(f.Message), f.Diagnosed
 				o.SetUp = f.SetUp && slices.Index(f.Violated, id) == 0
 			}
 		case f != nil:
 			o.State = verdict.NotReached
 		}
-		all = append(all, withReasonOfText(o))
+		all = append(all, withReasonFromText(o))
 	}
 	return all
 }
 
-// RecordedBeforeReasons is Recorded for a result of a report below revision 4, whose outcomes have no Reason.
+// RecordedBeforeReasons is like Recorded, for reports older than revision 4. It infers each outcome's missing Reason from its text.
 func (r *Result) RecordedBeforeReasons() []Outcome {
 	all := slices.Clone(r.Recorded())
 	for i := range all {
-		all[i] = withReasonOfText(all[i])
+		all[i] = withReasonFromText(all[i])
 	}
 	return all
 }
 
-func withReasonOfText(o Outcome) Outcome {
+func withReasonFromText(o Outcome) Outcome {
 	switch {
 	case o.State == verdict.Inconclusive && o.Evidence == Interrupted:
 		o.Reason = verdict.Interrupted
@@ -71,73 +71,73 @@ func withReasonOfText(o Outcome) Outcome {
 	return o
 }
 
-// failedCases turns a failure message into one line for each failed row of its table, each with the text above the table. A
-// message without a table is one case.
-func failedCases(message string) (cases []string) {
+// symptomLinesOfMessage returns one line for each failed row of the table in a failure message, prefixed with the text above
+// the table. A message without a table becomes a single line.
+func symptomLinesOfMessage(message string) (cases []string) {
 	heading, rows, isTable := strings.Cut(message, "\n✗")
 	if !isTable {
-		return []string{flat(message)}
+		return []string{collapseWhitespace(message)}
 	}
 	heading = heading[:max(0, strings.LastIndex(heading, "\n"))] // without the names of the columns
 	for row := range strings.Lines("✗" + rows) {
 		if strings.HasPrefix(row, "✗") || strings.Contains(row, "more failing rows") && !strings.HasPrefix(row, "and 0 ") {
-			cases = append(cases, flat(heading+" "+betweenCells.ReplaceAllString(strings.TrimSpace(row), " | ")))
+			cases = append(cases, collapseWhitespace(heading+" "+cellSeparator.ReplaceAllString(strings.TrimSpace(row), " | ")))
 		}
 	}
 	return cases
 }
 
-var betweenCells = regexp.MustCompile(` {2,}`)
+var cellSeparator = regexp.MustCompile(` {2,}`)
 
-func flat(text string) string { return strings.Join(strings.Fields(text), " ") }
+func collapseWhitespace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-const inSetUp = "the set-up failed, before the change that the check is about"
+const setUpFailurePrefix = "the set-up failed, before the change that the check is about"
 
-// frozenCases returns what a symptom matches of a failed assertion: the lines of its cases, or else its whole message.
-func frozenCases(message string, cases []verdict.Case) (lines []string) {
+// symptomLines returns the lines that a known deviation's symptom regexp must match: one per failed case, or else the whole message.
+func symptomLines(message string, cases []verdict.Case) (lines []string) {
 	for i := range cases {
 		if line := cases[i].Line; line != "" && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
 	if len(lines) == 0 {
-		return []string{flat(message)}
+		return []string{collapseWhitespace(message)}
 	}
 	return lines
 }
 
-func frozenLine(step string, within time.Duration, relapses int, cells ...string) string {
+func formatSymptomLine(step string, within time.Duration, relapses int, cells ...string) string {
 	heading := "when: " + step + " not met"
 	if relapses > maxStableRelapses {
 		heading = fmt.Sprintf("after: %s the expected state was reached %d times but never remained stable", step, relapses)
 	} else if within > 0 {
 		heading = fmt.Sprintf("after: %s not met within %s", step, within)
 	}
-	return flat(heading + " ✗ | " + strings.Join(cells, " | "))
+	return collapseWhitespace(heading + " ✗ | " + strings.Join(cells, " | "))
 }
 
-// addFrozenLines gives each failed case of traffic the line of the row that it shares with others.
-func addFrozenLines(recorded []verdict.Case, within time.Duration, relapses int, failed []Case, outcomes [][]candidate.Outcome) {
-	rows := foldCases(failed, outcomes)
+// addSymptomLines sets the Line of each failed case in recorded to the text of its row in the failure table. Cases may share a row.
+func addSymptomLines(recorded []verdict.Case, within time.Duration, relapses int, failed []Case, outcomes [][]candidate.Outcome) {
+	rows := groupIntoRows(failed, outcomes)
 	for i := range recorded {
 		if recorded[i].Met {
 			continue
 		}
-		own := foldCases(failed[:1], outcomes)[0]
-		r := rows[slices.IndexFunc(rows, func(r row) bool {
-			return r.with == own.with && r.expected == own.expected && r.observed == own.observed &&
+		own := groupIntoRows(failed[:1], outcomes)[0]
+		r := rows[slices.IndexFunc(rows, func(r tableRow) bool {
+			return r.clientDetails == own.clientDetails && r.expected == own.expected && r.observed == own.observed &&
 				slices.Contains(r.clients, own.clients[0]) && slices.Contains(r.destinations, own.destinations[0])
 		})]
-		recorded[i].Line = frozenLine(recorded[i].Step, within, relapses, clientsText(r.clients)+r.with, listed(r.destinations, listedDestinations), r.expected, r.observed)
+		recorded[i].Line = formatSymptomLine(recorded[i].Step, within, relapses, clientsText(r.clients)+r.clientDetails, joinTruncated(r.destinations, maxListedDestinations), r.expected, r.observed)
 		failed, outcomes = failed[1:], outcomes[1:]
 	}
 }
 
-// KnownSymptom reports whether a failure message shows only the symptom of a known deviation of the running check. It knows
-// only entries with a symptom or without any description.
+// KnownSymptom reports whether every failed case in a failure message matches the symptom of a known deviation of the running
+// check. It considers only deviations that have a `symptom` regexp or no description at all.
 //
 // Deprecated: Use [KnownBug], which matches facts instead of a message.
-func KnownSymptom(message string) bool { return knownSymptom(failedCases(message)) }
+func KnownSymptom(message string) bool { return knownSymptom(symptomLinesOfMessage(message)) }
 
 func knownSymptom(lines []string) bool {
 	for glob, symptoms := range setup.KnownSymptoms {

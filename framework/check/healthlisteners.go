@@ -11,20 +11,20 @@ import (
 )
 
 // OVN-Kubernetes closes a health check node port only if externalTrafficPolicy becomes Cluster, or if the Service still has the
-// port when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node.
-// A check sees that bug. Its cleanup then releases the port, by creating and deleting a Service of the same name.
+// port when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node. A
+// check still detects that bug, but its cleanup then releases the port, by creating and deleting a Service of the same name.
 
-// healthListener is the last health check node port of a Service, and whether the Service has lost it since.
+// healthListener records the last healthCheckNodePort of a Service, and whether an update has ever removed that port from the Service.
 type healthListener struct {
-	port    int32
-	dropped bool
+	port        int32
+	portRemoved bool
 }
 
-// noteHealthCheck follows the health check node port of a stored Service. The caller holds f.mu.
+// noteHealthCheck tracks the health check node port of a stored Service. The caller holds f.mu.
 func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
 	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
 	if l, known := f.listeners[name]; known || s.HealthCheckNodePort != 0 {
-		f.listeners[name] = healthListener{cmp.Or(s.HealthCheckNodePort, l.port), l.dropped || s.HealthCheckNodePort == 0}
+		f.listeners[name] = healthListener{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}
 	}
 }
 
@@ -34,7 +34,7 @@ func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string
 	listeners := maps.Clone(cp.others.listeners)
 	cp.others.mu.Unlock()
 	for name, l := range listeners {
-		if name.Namespace != namespace || !l.dropped {
+		if name.Namespace != namespace || !l.portRemoved {
 			continue
 		}
 		svc := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name.Name}, Spec: corev1.ServiceSpec{

@@ -6,14 +6,14 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 )
 
-// helper is ginkgo.GinkgoHelper for one function that is called for every request. Ginkgo walks the stack on each
-// call, although it needs to be told only once.
-type helper struct{ marked atomic.Bool }
+// helperMarker replaces ginkgo.GinkgoHelper in a function that is called for every request. GinkgoHelper walks the stack on
+// each call, whereas helperMarker does so only once.
+type helperMarker struct{ marked atomic.Bool }
 
-var createHelper, doHelper, askHelper helper
+var createHelper, doHelper, askHelper helperMarker
 
-// mark keeps the calling function out of the locations of failures.
-func (h *helper) mark() {
+// mark tells Ginkgo to skip the calling function when it reports where a failure occurred.
+func (h *helperMarker) mark() {
 	if !h.marked.Load() {
 		types.MarkAsHelper(1)
 		h.marked.Store(true)

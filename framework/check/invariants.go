@@ -31,27 +31,26 @@ type invariants struct {
 	clock   serverClock
 
 	mu         sync.Mutex
-	services   map[types.NamespacedName]*tracked
+	services   map[types.NamespacedName]*trackedService
 	violations []Violation
 }
 
-// tracked is the state of one Service, as far as the responses have shown it.
-type tracked struct {
-	stored   *corev1.Service // nil if that is unknown
-	lastSeen *corev1.Service // even if it may have changed since
-	// unchangedBy is the requirement that the last write breaks if a read returns something else.
-	unchangedBy spec.ID
-	// begun and ended count the writes. One that got no response never ends, because the server may still store it.
-	begun, ended int
+type trackedService struct {
+	stored   *corev1.Service // the Service as currently stored; nil if unknown
+	lastSeen *corev1.Service // the last version seen, which may be outdated
+	// requirementIfChanged is the requirement that is violated if a read returns a Service that differs from stored. The last write sets it.
+	requirementIfChanged spec.ID
+	// A write that got no response never counts as ended, because the server may still store it.
+	writesBegun, writesEnded int
 }
 
 func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
-	m := &invariants{cp: cp, services: map[types.NamespacedName]*tracked{}}
+	m := &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
 	for _, cidr := range cp.lease.ServiceCIDRs() {
 		m.cluster.Families = append(m.cluster.Families, writes.FamilyOf(cidr.Addr().String()))
 	}
 	m.cluster.PolicyOfExternalIPs = hasVersion(what, ">=1.29")
-	m.bands.watch(cp)
+	m.bands.initPools(cp)
 	return m
 }
 
@@ -60,16 +59,16 @@ func hasVersion(what *candidate.Description, constraint string) bool {
 	return constraint == "" || err == nil && !spec.UnreadableVersion(what.Version) && admits(what.Version)
 }
 
-// Model returns what the model of writes knows about the cluster. Its Go type is not a stable API.
+// Model returns the cluster properties that package writes needs to predict the result of a write. Its Go type is not a stable API.
 func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 
-// serviceTarget matches the path of a Service request, and captures the namespace, name and subresource.
-var serviceTarget = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
+// serviceRequestPathPattern matches the path of a Service request, and captures the namespace, name and subresource.
+var serviceRequestPathPattern = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
 // observe is called before a request is sent. The caller passes the response to the returned function, with code 0 if there was none.
 func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
 	write, query := q.Method != http.MethodGet, q.URL.Query()
-	target := serviceTarget.FindStringSubmatch(q.URL.Path)
+	target := serviceRequestPathPattern.FindStringSubmatch(q.URL.Path)
 	if m != nil && write && strings.Contains(q.URL.Path, "/networking.k8s.io/") {
 		m.bands.rangesChanged.Store(true)
 	}
@@ -92,7 +91,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	return func(code int, body []byte) { x.end(q.Context(), code, body) }
 }
 
-// serviceRequest is one request for a Service, which the invariants follow.
+// serviceRequest is an API request for one Service, whose response is compared with the model in package writes.
 type serviceRequest struct {
 	*invariants
 	entry               *entry
@@ -102,8 +101,8 @@ type serviceRequest struct {
 	name                types.NamespacedName
 	status              bool
 
-	service *tracked
-	before  tracked
+	service *trackedService
+	before  trackedService
 }
 
 func (x *serviceRequest) request() writes.Request {
@@ -116,24 +115,24 @@ func (x *serviceRequest) allocates() bool {
 
 func (x *serviceRequest) begin() {
 	if x.allocates() {
-		x.bands.mayHold(x.body, 1)
+		x.bands.adjustUnaccounted(x.body, 1)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.service = x.services[x.name]
 	if x.service == nil {
-		x.service = &tracked{}
+		x.service = &trackedService{}
 	}
 	if x.name.Name != "" {
 		x.services[x.name] = x.service
 	}
 	x.before = *x.service
 	if x.method != http.MethodGet {
-		x.service.begun++
+		x.service.writesBegun++
 	}
 }
 
-// track records a response, and returns the Service as it was before the request. That is unknown if another write overlapped it.
+// track records a response, and returns the Service as it was before the request. It returns nil if that is unknown, as after overlapping writes.
 func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Service) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -141,10 +140,10 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	if x.method != http.MethodGet {
 		own = 1
 		if code != 0 && code <= http.StatusInternalServerError {
-			t.ended++
+			t.writesEnded++
 		}
 	}
-	if x.before.begun != x.before.ended || t.begun != x.before.begun+own || t.begun != t.ended {
+	if x.before.writesBegun != x.before.writesEnded || t.writesBegun != x.before.writesBegun+own || t.writesBegun != t.writesEnded {
 		t.stored = nil
 		return nil
 	}
@@ -152,13 +151,13 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	case code == http.StatusInternalServerError: // this may be a storage timeout, so the write may have been stored
 		t.stored = nil
 	case x.query.Has("dryRun"):
-		t.unchangedBy = spec.APIDryRunUpdate
+		t.requirementIfChanged = spec.APIDryRunUpdate
 	case code >= http.StatusBadRequest:
-		t.unchangedBy = spec.APIPatchValidation
+		t.requirementIfChanged = spec.APIPatchValidation
 	case x.method == http.MethodDelete:
 		delete(x.services, x.name)
 	default:
-		t.stored, t.lastSeen, t.unchangedBy = now, now, spec.APISpecPreserved
+		t.stored, t.lastSeen, t.requirementIfChanged = now, now, spec.APISpecPreserved
 		if x.method == http.MethodPost && now != nil {
 			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
 		}
@@ -179,7 +178,7 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 	switch {
 	case now == nil, old == nil && (code != http.StatusCreated || x.status):
 	case x.method == http.MethodGet || x.status:
-		if id := x.before.unchangedBy; !writes.Provisioned(&old.Spec) { // a provider may write to the spec
+		if id := x.before.requirementIfChanged; !writes.Provisioned(&old.Spec) { // a load balancer provider may change the spec
 			if x.status {
 				id = spec.APIStatusKeepsSpec
 			}
@@ -187,7 +186,7 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 		}
 	default:
 		w, err := x.request().Resolve(old)
-		if err != nil { // whether a malformed request is rejected has checks of its own
+		if err != nil { // other checks test that malformed requests are rejected
 			return
 		}
 		x.reportDifferences(now, x.cluster.Compare(w, now))
@@ -195,7 +194,7 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 			for _, v := range x.bands.check(ctx, now, w) {
 				x.add(x.entry, v)
 			}
-			x.bands.mayHold(x.body, -1)
+			x.bands.adjustUnaccounted(x.body, -1)
 		}
 	}
 }

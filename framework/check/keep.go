@@ -6,7 +6,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 )
 
-// KeptNamespace names the evidence of a namespace that stays after a failed check (Setup.KeepFailed).
+// KeptNamespace is the Evidence.Name under which a failed check lists each namespace that it did not delete (Setup.KeepFailed).
 const KeptNamespace = "kept namespace"
 
 // keep reports whether the check's objects are kept for inspection, and records their namespaces. They are not kept if

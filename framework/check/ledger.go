@@ -17,44 +17,44 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ledger records what the running check has shown about each of its requirements. A requirement passes only if an
-// assertion about it ran, and none of its essential cases was left out.
+// ledger records what the running check has shown about each of its requirements. A requirement passes only if an assertion
+// about it ran, and none of the cases that are essential to it was skipped.
 type ledger struct {
 	mu sync.Mutex
-	// deciding are the requirements that the current assertions are about; empty outside of Deciding.
-	deciding []spec.ID
-	// assertions counts those made in the current block, or outside of any.
+	// blockRequirements are the requirements passed to the innermost running Deciding call. It is empty outside of Deciding.
+	blockRequirements []spec.ID
+	// assertions counts the assertions in the current Deciding block or, outside of Deciding, those made outside any block.
 	assertions int
-	// usedDeciding is set once a Deciding block has begun. decided has the requirements of the blocks that passed.
-	usedDeciding bool
-	decided      []spec.ID
+	// usedDeciding is set once Deciding has been called. passedRequirements lists the requirements that a block or a case has proven.
+	usedDeciding       bool
+	passedRequirements []spec.ID
 	// gaps are requirements whose essential cases could not run.
 	gaps    []Gap
 	omitted []Omission
-	// bounded has the reason for each requirement that the assertions prove only in part.
-	bounded map[spec.ID]string
+	// partlyProven maps each requirement that the assertions prove only in part to the reason.
+	partlyProven map[spec.ID]string
 	// inconclusive has the reason for each requirement that the check could neither pass nor fail.
 	inconclusive map[spec.ID]string
-	// errored is set if the check was ended by an error of the environment, rather than by a response of the implementation.
-	errored bool
-	// stopped is set if findings ended the check before it tested its own requirements.
-	stopped bool
+	// environmentError is set if the check was ended by an error of the environment, rather than by a response of the implementation.
+	environmentError bool
+	// stoppedEarly is set if FailWith ended the check before it had tested its declared requirements.
+	stoppedEarly bool
 	// findings are failures after which the check went on.
 	findings []Finding
-	// cases are those of the assertion that ended the check.
+	// cases are the cases of the failed assertion that ended the check.
 	cases  []verdict.Case
 	passes []bug.Pass
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.
 	converged bool
-	// goroutineFailed is set when an assertion has ended a goroutine, until that has ended the check too.
+	// goroutineFailed is set when an assertion fails in a goroutine. endIfGoroutineFailed clears it and ends the check.
 	goroutineFailed bool
-	// confirmed is set if that assertion failed before anything disturbed the check or made it inconclusive.
+	// confirmed is set if an assertion failed before anything disturbed the check or made it inconclusive, so the failure still counts.
 	confirmed bool
 }
 
-// Guarded runs f as the body of a goroutine. If an assertion in it fails, the check gets no credit for what follows.
+// Guarded must wrap the body f of every goroutine in a check. It recovers from a failed assertion, and notes the failure for the check.
 func Guarded(f func()) {
 	completed := false
 	defer func() {
@@ -76,7 +76,7 @@ func endIfGoroutineFailed() {
 	}
 }
 
-// note changes the ledger of the running check, if there is one.
+// note calls change with the ledger of the running check, while holding its lock. It does nothing if no check is running.
 func note(change func(l *ledger)) {
 	if r := current; r != nil {
 		r.ledger.mu.Lock()
@@ -85,25 +85,25 @@ func note(change func(l *ledger)) {
 	}
 }
 
-// Asserted counts an assertion that a check makes without Gomega, by calling ginkgo.Fail if it does not hold.
+// Asserted records that the check made an assertion. Call it for assertions that use ginkgo.Fail directly instead of Gomega.
 func Asserted() { note(func(l *ledger) { l.assertions++ }) }
 
 func noteError(err error) {
 	var status apierrors.APIStatus
 	note(func(l *ledger) {
-		l.errored = l.errored || !errors.As(err, &status) || apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
+		l.environmentError = l.environmentError || !errors.As(err, &status) || apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
 	})
 }
 
 func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
 
-// Deciding makes assertions that are about some of the check's requirements only. If one fails, those are violated and
-// the check ends: the requirements of earlier blocks are met, and those of later ones undecided. A failure outside of
-// Deciding counts against all requirements but those of Aside.
+// Deciding runs a block of assertions that test only the requirements in ids. If an assertion fails, those requirements are
+// violated and the check ends: the requirements of earlier blocks pass, and those of later blocks get no verdict. A failure
+// outside of Deciding counts against all of the check's requirements, except those declared with Aside.
 //
-// In a check that uses Deciding, a requirement passes only by a block that asserted something, or, if the check has an
-// Aside, by an assertion outside. The others are reported as not tested. A block is skipped if the check declares its
-// requirements and none of them is claimed, unless one is in core, on which every check may rely. Not for use in Concurrently.
+// In a check that uses Deciding, a requirement passes only if one of its blocks made an assertion. If the check uses the Aside option,
+// assertions outside any block also count. Other requirements are reported as not tested. A block is skipped if the check declares all of
+// its requirements, and none is claimed or in the core profile, on which every check may rely. Do not call Deciding inside Concurrently.
 func Deciding(assertions func(), ids ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	if current != nil && len(ids) > 0 && !slices.ContainsFunc(ids, func(id spec.ID) bool {
@@ -114,42 +114,42 @@ func Deciding(assertions func(), ids ...spec.ID) {
 	var outer []spec.ID
 	var before int
 	note(func(l *ledger) {
-		outer, before = l.deciding, l.assertions
-		l.deciding, l.assertions, l.usedDeciding = ids, 0, true
+		outer, before = l.blockRequirements, l.assertions
+		l.blockRequirements, l.assertions, l.usedDeciding = ids, 0, true
 	})
 	assertions() // does not return after a failure
 	endIfGoroutineFailed()
 	note(func(l *ledger) {
 		if l.assertions > 0 || !current.declared.builtIn() {
-			l.decided = append(l.decided, ids...)
+			l.passedRequirements = append(l.passedRequirements, ids...)
 		}
 		if len(outer) > 0 { // the assertions of a nested block count for the outer block too
 			before += l.assertions
 		}
-		l.deciding, l.assertions = outer, before
+		l.blockRequirements, l.assertions = outer, before
 	})
 }
 
-// Separately is Deciding for assertions that the rest of the check does not build on. If an Expect fails, the check goes on after the
-// block, so that a known deviation there hides nothing that follows.
+// Separately is like Deciding, for assertions that the rest of the check does not depend on. If an Expect fails, the check
+// continues after the block, so that a known deviation in the block does not hide later failures.
 func Separately(assertions func(), id spec.ID) {
 	ginkgo.GinkgoHelper()
 	Deciding(func() { Probing(id, assertions) }, id)
 }
 
-// Probing makes assertions about a requirement that need not be the check's own, such as that an address is still in use. If an Expect
-// fails, only that requirement is violated, and the check goes on after the block. A block that passes credits nothing more.
+// Probing runs assertions about requirement id, which the check need not have declared, such as that an address is still in use. If an
+// Expect fails, only that requirement is violated, and the check continues after the block. A passing block does not make id pass.
 func Probing(id spec.ID, assertions func()) {
 	ginkgo.GinkgoHelper()
 	if err := gomega.InterceptGomegaFailure(assertions); err != nil {
 		f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
-		note(func(l *ledger) { f.Observations, l.cases = current.movedTo(id, l.cases), nil })
+		note(func(l *ledger) { f.Observations, l.cases = current.markReassigned(id, l.cases), nil })
 		failLater(f)
 	}
 }
 
-// movedTo marks failed cases that count against id, if the current assertions are about other requirements. It returns the cases.
-func (r *running) movedTo(id spec.ID, cases []verdict.Case) []verdict.Case {
+// markReassigned notes in each failed case the requirements that were being tested, if it now counts against id instead. It returns cases.
+func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.subject(), id) {
 			cases[i].Formerly = r.subject()
@@ -158,23 +158,23 @@ func (r *running) movedTo(id spec.ID, cases []verdict.Case) []verdict.Case {
 	return cases
 }
 
-// Shown credits requirements that the assertions of another block have shown as well.
+// Shown marks the given requirements as passed, for when assertions made elsewhere in the check have proven them too.
 func Shown(ids ...spec.ID) { Deciding(Asserted, ids...) }
 
-// InPart records that the assertions of the check prove requirements only in part, such as within the bounds of a sample. They
-// then pass in part, unless another check proves them.
+// InPart records that the check proves the given requirements only in part, for example because it tests only a sample. They
+// are reported as passing in part, unless another check proves them fully.
 func InPart(why string, ids ...spec.ID) {
 	note(func(l *ledger) {
-		if l.bounded == nil {
-			l.bounded = map[spec.ID]string{}
+		if l.partlyProven == nil {
+			l.partlyProven = map[spec.ID]string{}
 		}
 		for _, id := range ids {
-			l.bounded[id] = why
+			l.partlyProven[id] = why
 		}
 	})
 }
 
-// Inconclusive makes a requirement unknown, unless the check also fails it. The check goes on, and need not have declared it.
+// Inconclusive marks requirement id as inconclusive, unless the check also fails it. The check continues, and need not have declared id.
 func Inconclusive(id spec.ID, why string) {
 	note(func(l *ledger) {
 		if l.inconclusive == nil {
@@ -189,16 +189,16 @@ func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "sui
 
 // subject returns the requirements that the current assertions are about.
 func (r *running) subject() []spec.ID {
-	if len(r.deciding) > 0 {
-		return r.deciding
+	if len(r.blockRequirements) > 0 {
+		return r.blockRequirements
 	}
 	return slices.DeleteFunc(slices.Clone(r.declared.Requirements), func(id spec.ID) bool { return slices.Contains(r.declared.aside, id) })
 }
 
-// reached reports whether a check that ran to its end made an assertion about a requirement.
-func (r *running) reached(id spec.ID) bool {
+// assertedAbout reports whether the finished check made any assertion about requirement id.
+func (r *running) assertedAbout(id spec.ID) bool {
 	d := r.declared
-	return slices.Contains(r.decided, id) || !d.builtIn() ||
+	return slices.Contains(r.passedRequirements, id) || !d.builtIn() ||
 		r.assertions > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
 }
 
@@ -206,7 +206,7 @@ func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// recordGap records that the current assertions' essential cases could not run, and ends the check if nothing is left to test.
+// recordGap marks the current requirements as not tested because their essential cases could not run. It ends the check if no others remain.
 func recordGap(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true
@@ -227,19 +227,19 @@ func recordGap(why *Omission) {
 	}
 }
 
-// NeedSent returns the outcomes of an assertion that the rest of the check builds on. If none of its cases could be sent, it ends
-// the check, and all its requirements are not tested for that reason.
+// NeedSent returns outcomes unchanged. Wrap it around an assertion that the rest of the check depends on: if none of the
+// assertion's cases could be sent, it ends the check, and all the check's requirements are reported as not tested.
 func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if r := current; r != nil && len(r.gaps) > 0 && len(slices.Concat(outcomes...)) == 0 {
-		r.deciding = r.declared.Requirements
+		r.blockRequirements = r.declared.Requirements
 		recordGap(&Omission{Reason: r.gaps[0].Reason, TestedBy: r.gaps[0].TestedBy})
 	}
 	return outcomes
 }
 
-// omit records that the running check leaves out a path.
-func omit(o Omission) {
+// recordOmission records that the running check skips a kind of case that the environment does not allow.
+func recordOmission(o Omission) {
 	note(func(l *ledger) {
 		if !slices.Contains(l.omitted, o) {
 			l.omitted = append(l.omitted, o)
@@ -261,7 +261,7 @@ func failLater(f Finding) {
 	})
 }
 
-// finish is the end of a check whose assertions have all been made. It fails the check if there are findings.
+// finish is called once the check has made all its assertions. It fails the check if failures were recorded along the way.
 func (r *running) finish() {
 	ginkgo.GinkgoHelper()
 	endIfGoroutineFailed()

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// PodsLive makes the check inconclusive if one of its pods has stopped unexpectedly. A kubelet stops pods when it is short of memory or
-// its container runtime times out, which is no fault of the implementation. Without kubelets, PodsLive does nothing.
+// PodsLive makes the check inconclusive if one of its pods has stopped unexpectedly. A kubelet stops pods when it is short of
+// memory or its container runtime times out, which is not the implementation's fault. Without kubelets, PodsLive does nothing.
 func (n *Network) PodsLive(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if n.virtual || !n.Has(spec.Kubelet) {
@@ -25,13 +25,13 @@ func (n *Network) PodsLive(ctx context.Context) {
 	n.mu.Lock()
 	pods := slices.Clone(n.pods)
 	n.mu.Unlock()
-	if p, ended := firstEnded(list.Items, pods, n.Namespace()); ended {
+	if p, ended := firstEndedPod(list.Items, pods, n.Namespace()); ended {
 		Must(fmt.Errorf("pod %s stopped unexpectedly; check the kubelet on node %s", p.Name, p.Node))
 	}
 }
 
-// firstEnded returns the first pod that was started in the namespace and is not running.
-func firstEnded(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
+// firstEndedPod returns the first pod in started that belongs to the namespace and has no running Pod among objects.
+func firstEndedPod(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
 	for _, p := range started {
 		running := slices.ContainsFunc(objects, func(o corev1.Pod) bool { return o.Name == p.Name && o.Status.Phase == corev1.PodRunning })
 		if p.Namespace == namespace && !running {

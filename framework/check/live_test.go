@@ -27,7 +27,7 @@ func TestFirstEnded(t *testing.T) {
 		{[]candidate.Pod{pod("ns", "done")}, "done"},
 		{[]candidate.Pod{pod("ns", "gone"), pod("ns", "failed")}, "gone"},
 	} {
-		if p, ended := firstEnded(objects, c.started, "ns"); p.Name != c.ended || ended != (c.ended != "") {
+		if p, ended := firstEndedPod(objects, c.started, "ns"); p.Name != c.ended || ended != (c.ended != "") {
 			t.Errorf("of %v %q (%t) has ended, want %q", c.started, p.Name, ended, c.ended)
 		}
 	}

@@ -22,33 +22,33 @@ import (
 // It ends the check as not tested if the run may not provision load balancers.
 func (n *Network) LoadBalancerSettings() (class *string, annotations map[string]string) {
 	ginkgo.GinkgoHelper()
-	if n.what.Careful {
+	if n.description.Careful {
 		note(func(*ledger) { current.reason = verdict.NeedsLoadBalancer })
-		LeaveUnjudged(ByDisruptive, provisionsLoadBalancer)
+		LeaveUnjudged(ByDisruptive, provisionsLoadBalancerReason)
 	}
-	if name := n.what.LoadBalancer.Class; name != "" {
+	if name := n.description.LoadBalancer.Class; name != "" {
 		class = &name
 	}
-	return class, maps.Clone(n.what.LoadBalancer.Annotations)
+	return class, maps.Clone(n.description.LoadBalancer.Annotations)
 }
 
 // SingleAddressPool returns the annotations that select a pool with one address. Without such a pool, the check is not applicable.
 func (n *Network) SingleAddressPool() map[string]string {
 	ginkgo.GinkgoHelper()
-	if len(n.what.LoadBalancer.SingleAddressPool) == 0 {
+	if len(n.description.LoadBalancer.SingleAddressPool) == 0 {
 		DoesNotBind("the implementation file sets no loadBalancer.singleAddressPool")
 	}
-	return maps.Clone(n.what.LoadBalancer.SingleAddressPool)
+	return maps.Clone(n.description.LoadBalancer.SingleAddressPool)
 }
 
-const provisionsLoadBalancer = "it provisions a load balancer, which may cost money and affect other workloads"
+const provisionsLoadBalancerReason = "it provisions a load balancer, which may cost money and affect other workloads"
 
 func (n *Network) needsLoadBalancerSettings(svc *corev1.Service) bool {
-	settings := &n.what.LoadBalancer
+	settings := &n.description.LoadBalancer
 	return (settings.Class != "" || len(settings.Annotations) > 0) && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && svc.Spec.LoadBalancerClass == nil
 }
 
-// withLoadBalancerSettings adds the settings to a copy of a Service that needs them. Its own annotations take precedence.
+// withLoadBalancerSettings returns svc with the configured class and annotations, if it needs them. Annotations that svc already has win.
 func (n *Network) withLoadBalancerSettings(svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	if !n.needsLoadBalancerSettings(svc) {
@@ -72,7 +72,7 @@ func (n *Network) patchWithLoadBalancerSettings(ctx context.Context, name, patch
 		return patch
 	}
 	if mustBeAccepted(n.Get(ctx, name)).Service.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		return patch // its class is immutable
+		return patch // the Service is already a LoadBalancer, so its class is immutable
 	}
 	var fields map[string]any
 	Must(json.Unmarshal([]byte(patch), &fields))

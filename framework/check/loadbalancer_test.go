@@ -29,8 +29,8 @@ func TestLoadBalancerSettingsAreApplied(t *testing.T) {
 	} {
 		for _, careful := range []bool{false, true} {
 			server := &timeoutServer{code: http.StatusOK}
-			n := networkOf(server)
-			n.what = candidate.Description{LoadBalancer: settings, Careful: careful, Disposable: true}
+			n := networkWithServer(server)
+			n.description = candidate.Description{LoadBalancer: settings, Careful: careful, Disposable: true}
 			withheld := endsCheck(func() {
 				n.Expose(t.Context(), c.service)
 				n.Change(t.Context(), "app", c.patch)

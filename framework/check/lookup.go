@@ -37,7 +37,7 @@ func (l Lookup) From(pod candidate.Pod) Lookup {
 // RecordsWant is an expectation about a DNS answer.
 type RecordsWant struct {
 	Text string
-	// Absent marks an expectation of no records. A DNS server that knows no names would meet it too, so it needs a control.
+	// Absent is set if no records are expected. A DNS server that knows no names would pass too, so a control query is also sent.
 	Absent bool
 	Met    func(candidate.Question, candidate.Resolution) bool
 }
@@ -48,7 +48,7 @@ func ResolvesTo(addresses ...netip.Addr) RecordsWant {
 	for _, a := range addresses {
 		want = append(want, candidate.Record{Address: a})
 	}
-	return exactly(want, func(r candidate.Record) candidate.Record { return candidate.Record{Address: r.Address} })
+	return wantExactRecords(want, func(r candidate.Record) candidate.Record { return candidate.Record{Address: r.Address} })
 }
 
 // Target is the host and port of an SRV record.
@@ -63,7 +63,7 @@ func LeadsTo(targets ...Target) RecordsWant {
 	for _, t := range targets {
 		want = append(want, candidate.Record{Type: candidate.SRV, Target: t.Name, Port: t.Port})
 	}
-	return exactly(want, func(r candidate.Record) candidate.Record {
+	return wantExactRecords(want, func(r candidate.Record) candidate.Record {
 		return candidate.Record{Type: r.Type, Target: strings.ToLower(r.Target), Port: r.Port}
 	})
 }
@@ -74,7 +74,7 @@ func Names(names ...string) RecordsWant {
 	for _, n := range names {
 		want = append(want, candidate.Record{Type: candidate.PTR, Target: n})
 	}
-	return exactly(want, func(r candidate.Record) candidate.Record {
+	return wantExactRecords(want, func(r candidate.Record) candidate.Record {
 		return candidate.Record{Type: r.Type, Target: strings.ToLower(r.Target)}
 	})
 }
@@ -88,7 +88,7 @@ func NamesWith(name string) RecordsWant {
 	}}
 }
 
-// SemanticVersion expects one TXT record with a semantic version.
+// SemanticVersion expects one TXT record whose text is a semantic version.
 func SemanticVersion() RecordsWant {
 	return RecordsWant{Text: "a semantic version", Met: func(q candidate.Question, got candidate.Resolution) bool {
 		if got.Said != candidate.Found || len(got.Records) != 1 || got.Records[0].Type != candidate.TXT || !strings.EqualFold(got.Records[0].Name, q.Name) {
@@ -99,8 +99,8 @@ func SemanticVersion() RecordsWant {
 	}}
 }
 
-// exactly expects these records for the queried name and type, in any order. reduced strips the fields that are not compared.
-func exactly(want []candidate.Record, reduced func(candidate.Record) candidate.Record) RecordsWant {
+// wantExactRecords expects exactly the records in want, in any order, for the queried name and type. reduced clears the fields to ignore.
+func wantExactRecords(want []candidate.Record, reduced func(candidate.Record) candidate.Record) RecordsWant {
 	var texts []string
 	for _, r := range want {
 		if r.Type == "" {
@@ -150,27 +150,27 @@ func SomeRecords(n int) RecordsWant {
 }
 
 // ExpectRecords asserts that the cluster DNS answers all lookups as expected within ConvergenceBound, and repeats them to cover every
-// replica. what describes the change, and names the recorded convergence time. It returns the deciding answers. The check is
-// inconclusive if the DNS does not respond, or if a lookup expects no records and the "kubernetes" Service does not resolve either.
+// replica. what describes the change, and labels the recorded convergence time. It returns the last answers. The check is inconclusive if
+// the DNS does not respond, or if a lookup expects no records and the "kubernetes" Service does not resolve either.
 func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
 	return n.ExpectRecordsWithin(ctx, what, ConvergenceBound, lookups...)
 }
 
-// ExpectRecordsWithin is ExpectRecords with another bound.
+// ExpectRecordsWithin is like ExpectRecords, with a custom time limit.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, last: make([]candidate.Resolution, len(lookups))}
+	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, lastWrong: make([]candidate.Resolution, len(lookups))}
 	var got []candidate.Resolution
-	// ask sends every lookup the given number of times, and keeps a wrong answer to each if there is one.
+	// ask sends every lookup the given number of times, and reports whether all answers were right. A wrong answer is left in got.
 	ask := func(times int) bool {
-		for batch := max(1, queriesAtOnce/max(1, len(lookups))); times > 0; times -= batch {
+		for batch := max(1, maxConcurrentQueries/max(1, len(lookups))); times > 0; times -= batch {
 			queries := slices.Repeat(lookups, min(times, batch))
 			answers := n.resolve(ctx, queries)
-			// Among so many queries, a network may lose one.
-			lost := slices.DeleteFunc(indexes(len(answers)), func(k int) bool { return answers[k].Said != candidate.Unanswered })
+			// Among so many queries the network may lose one, so retry a single lost query.
+			lost := slices.DeleteFunc(indexesUpTo(len(answers)), func(k int) bool { return answers[k].Said != candidate.Unanswered })
 			if len(lost) == 1 {
-				answers[lost[0]] = n.resolve(ctx, pick(queries, lost))[0]
+				answers[lost[0]] = n.resolve(ctx, elementsAt(queries, lost))[0]
 			}
 			got = answers[:len(lookups)]
 			for k, answer := range answers {
@@ -179,7 +179,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 				}
 			}
 			cache.observe(got)
-			if !allAnswered(lookups, got) {
+			if !allLookupsMet(lookups, got) {
 				return false
 			}
 		}
@@ -196,25 +196,25 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 	if n.expectsFailure(bound) {
 		w.Known = func() bool { return onlyKnownFailures("", n.recordedLookups(what, within, 0, lookups, got)...) }
 	}
-	r := n.until(ctx, w, func() bool { return ask(1) })
-	n.controlDNS(ctx, lookups, got)
+	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
+	n.verifyDNSWorks(ctx, lookups, got)
 	if !r.Met {
 		within += r.Limit - w.Limit
-		n.keepQuestions(lookups, got)
+		n.journalFailedQueries(lookups, got)
 		noteCases(n.recordedLookups(what, within, r.Relapses, lookups, got)...)
 		ginkgo.Fail(answersTable(what, within, r.Relapses, lookups, got))
 	}
 	Asserted()
 	endSetUp()
-	record(what, r.Took)
+	recordConvergence(what, r.Took)
 	return got
 }
 
 const (
-	// dnsReplicas is how many DNS servers the repeated queries must cover to find a wrong one. kubeadm runs two.
+	// dnsReplicas is the assumed number of DNS servers. Queries are repeated often enough to find one faulty server. kubeadm runs two.
 	dnsReplicas = 3
-	// queriesAtOnce keeps repeated queries from overflowing a server's socket buffer.
-	queriesAtOnce = 32
+	// maxConcurrentQueries keeps repeated queries from overflowing a server's socket buffer.
+	maxConcurrentQueries = 32
 )
 
 func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Resolution {
@@ -224,11 +224,11 @@ func (n *Network) resolve(ctx context.Context, lookups []Lookup) []candidate.Res
 		questions[i] = l.Question
 	}
 	got, err := n.plane.Resolve(ctx, questions)
-	mustOffer(err, "query the cluster DNS")
+	endCheckOnError(err, "query the cluster DNS")
 	return got
 }
 
-func allAnswered(lookups []Lookup, got []candidate.Resolution) bool {
+func allLookupsMet(lookups []Lookup, got []candidate.Resolution) bool {
 	for i, l := range lookups {
 		if !l.Want.Met(l.Question, got[i]) {
 			return false
@@ -237,8 +237,8 @@ func allAnswered(lookups []Lookup, got []candidate.Resolution) bool {
 	return true
 }
 
-// controlDNS resolves a name that every cluster has, if a query failed or a lookup expects no records.
-func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, got []candidate.Resolution) {
+// verifyDNSWorks aborts the check if kubernetes.default.svc does not resolve. It tests that only if a query failed or no records are expected.
+func (n *Network) verifyDNSWorks(ctx context.Context, lookups []Lookup, got []candidate.Resolution) {
 	ginkgo.GinkgoHelper()
 	failed, absent := false, false
 	for i, l := range lookups {
@@ -253,7 +253,7 @@ func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, got []candid
 		control.Type = candidate.AAAA
 	}
 	answer := n.resolve(ctx, []Lookup{control})[0]
-	for tries := 1; queryFailed(answer) && tries <= n.patience; tries++ { // a datagram may be lost, and a slow machine slow to answer
+	for tries := 1; queryFailed(answer) && tries <= n.timeoutFactor; tries++ { // retry, in case the query was lost or the machine is slow
 		answer = n.resolve(ctx, []Lookup{control})[0]
 	}
 	switch {
@@ -266,14 +266,14 @@ func (n *Network) controlDNS(ctx context.Context, lookups []Lookup, got []candid
 	}
 }
 
-// keptQuestions is how many failed queries the commands that reproduce a failure include.
-const keptQuestions = 2
+// maxJournaledQueries limits how many failed DNS queries appear among the commands that reproduce a failure.
+const maxJournaledQueries = 2
 
-// keepQuestions adds the first failed queries to the journal, so that a failure shows them after the API requests.
-func (n *Network) keepQuestions(lookups []Lookup, got []candidate.Resolution) {
+// journalFailedQueries adds the first failed queries to the journal, so that a failure shows them after the API requests.
+func (n *Network) journalFailedQueries(lookups []Lookup, got []candidate.Resolution) {
 	kept := 0
 	for i, l := range lookups {
-		if kept < keptQuestions && !l.Want.Met(l.Question, got[i]) {
+		if kept < maxJournaledQueries && !l.Want.Met(l.Question, got[i]) {
 			n.journal.add(entry{question: l.Question})
 			kept++
 		}
@@ -322,7 +322,7 @@ func describeAnswer(got candidate.Resolution) string {
 	return strings.Join(texts, ", ")
 }
 
-// NameExists expects NOERROR, with or without records, or else NXDOMAIN.
+// NameExists expects NOERROR, with or without records, if exists is true. Otherwise it expects NXDOMAIN.
 func NameExists(exists bool) RecordsWant {
 	if !exists {
 		return RecordsWant{Text: "NXDOMAIN", Absent: true, Met: func(_ candidate.Question, got candidate.Resolution) bool { return got.Said == candidate.NoName }}

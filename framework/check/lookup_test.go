@@ -23,7 +23,7 @@ func (p *scriptedPlane) Resolve(_ context.Context, questions []candidate.Questio
 	return answer, nil
 }
 
-func found(name string, addresses ...string) candidate.Resolution {
+func answerWithAddresses(name string, addresses ...string) candidate.Resolution {
 	answer := candidate.Resolution{Said: candidate.Found}
 	for _, a := range addresses {
 		answer.Records = append(answer.Records, candidate.Record{Name: name, Type: candidate.A, Address: netip.MustParseAddr(a)})
@@ -35,22 +35,22 @@ func emptyAnswer(answer candidate.Said) candidate.Resolution {
 	return candidate.Resolution{Said: answer}
 }
 
-// exceptControl returns a resolver that answers the control query correctly, and every other query with answer.
-func exceptControl(answer candidate.Resolution) func(candidate.Question) candidate.Resolution {
+// resolverWithWorkingControl returns a resolver that answers the control query correctly, and every other query with answer.
+func resolverWithWorkingControl(answer candidate.Resolution) func(candidate.Question) candidate.Resolution {
 	return func(q candidate.Question) candidate.Resolution {
-		if q.Name == controlName {
-			return found(q.Name, "10.96.0.1")
+		if q.Name == controlQueryName {
+			return answerWithAddresses(q.Name, "10.96.0.1")
 		}
 		return answer
 	}
 }
 
-const controlName = "kubernetes.default.svc"
+const controlQueryName = "kubernetes.default.svc"
 
 func TestRecordsWants(t *testing.T) {
 	a, b := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
 	question := candidate.Question{Name: "app.ns.svc", Type: candidate.A}
-	one, both, twice := found("app.ns.svc", "10.0.0.1"), found("app.ns.svc", "10.0.0.2", "10.0.0.1"), found("app.ns.svc", "10.0.0.1", "10.0.0.1")
+	one, both, twice := answerWithAddresses("app.ns.svc", "10.0.0.1"), answerWithAddresses("app.ns.svc", "10.0.0.2", "10.0.0.1"), answerWithAddresses("app.ns.svc", "10.0.0.1", "10.0.0.1")
 	cname := func(name, target string) candidate.Resolution {
 		return candidate.Resolution{Said: candidate.Found, Records: []candidate.Record{{Name: name, Type: candidate.CNAME, Target: target}}}
 	}
@@ -72,14 +72,14 @@ func TestRecordsWants(t *testing.T) {
 		return answer
 	}
 	followed := cname("app.ns.svc", "www.example.com.")
-	followed.Records = append(followed.Records, found("www.example.com.", "10.0.0.1").Records...)
+	followed.Records = append(followed.Records, answerWithAddresses("www.example.com.", "10.0.0.1").Records...)
 	for name, c := range map[string]struct {
 		want       RecordsWant
 		question   candidate.RecordType
 		met, unmet []candidate.Resolution
 	}{
-		"addresses": {ResolvesTo(a, b), candidate.A, []candidate.Resolution{both, found("APP.ns.svc", "10.0.0.1", "10.0.0.2")}, []candidate.Resolution{
-			one, twice, found("app.ns.svc", "10.0.0.1", "10.0.0.2", "10.0.0.3"), found("other.ns.svc", "10.0.0.1", "10.0.0.2"),
+		"addresses": {ResolvesTo(a, b), candidate.A, []candidate.Resolution{both, answerWithAddresses("APP.ns.svc", "10.0.0.1", "10.0.0.2")}, []candidate.Resolution{
+			one, twice, answerWithAddresses("app.ns.svc", "10.0.0.1", "10.0.0.2", "10.0.0.3"), answerWithAddresses("other.ns.svc", "10.0.0.1", "10.0.0.2"),
 			emptyAnswer(candidate.NoName), emptyAnswer(candidate.NoRecords), emptyAnswer(candidate.Failed), emptyAnswer(candidate.Unanswered), emptyAnswer(candidate.Found), followed,
 		}},
 		"an address":   {ResolvesTo(a), candidate.A, []candidate.Resolution{one}, []candidate.Resolution{both, twice}},
@@ -120,30 +120,30 @@ func TestRecordsWants(t *testing.T) {
 }
 
 var (
-	askApp  = Ask(candidate.A, "app.ns.svc", ResolvesTo(netip.MustParseAddr("10.96.0.7")))
-	askGone = Ask(candidate.A, "gone.ns.svc", NoRecords())
+	appLookup            = Ask(candidate.A, "app.ns.svc", ResolvesTo(netip.MustParseAddr("10.96.0.7")))
+	deletedServiceLookup = Ask(candidate.A, "gone.ns.svc", NoRecords())
 )
 
-func expecting(resolver func(candidate.Question) candidate.Resolution, lookups ...Lookup) TrafficBody {
+func bodyExpectingRecords(resolver func(candidate.Question) candidate.Resolution, lookups ...Lookup) TrafficBody {
 	return func(ctx context.Context, net *Network) {
-		script.resolver = resolver
+		fakeCandidate.resolver = resolver
 		net.ExpectRecords(ctx, "the Service is created", lookups...)
 	}
 }
 
 var _ = ginkgo.Describe("records", func() {
-	it("that are as demanded are met without a control", expecting(func(q candidate.Question) candidate.Resolution { return found(q.Name, "10.96.0.7") }, askApp),
+	declareCheck("that are as demanded are met without a control", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.7") }, appLookup),
 		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 			if hasControls(f.Result) || len(f.Convergence) != 1 || f.calls != 3 {
 				t.Errorf("%d looks, %+v", f.calls, f.Result)
 			}
 		}})
-	it("that come in time are met", expecting(func(q candidate.Question) candidate.Resolution {
-		if script.spent < 5*time.Second {
+	declareCheck("that come in time are met", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
+		if fakeCandidate.virtualTime < 5*time.Second {
 			return emptyAnswer(candidate.Failed)
 		}
-		return found(q.Name, "10.96.0.7")
-	}, askApp), wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+		return answerWithAddresses(q.Name, "10.96.0.7")
+	}, appLookup), wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 6 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
@@ -151,53 +151,53 @@ var _ = ginkgo.Describe("records", func() {
 	// stale returns a resolver that gives an outdated address until the given time. ttl returns the TTL of that answer over time.
 	stale := func(until time.Duration, ttl func(spent time.Duration) int) func(candidate.Question) candidate.Resolution {
 		return func(q candidate.Question) candidate.Resolution {
-			if script.spent >= until {
-				return found(q.Name, "10.96.0.7")
+			if fakeCandidate.virtualTime >= until {
+				return answerWithAddresses(q.Name, "10.96.0.7")
 			}
-			answer := found(q.Name, "10.96.0.8")
-			answer.TTL = ttl(script.spent)
+			answer := answerWithAddresses(q.Name, "10.96.0.8")
+			answer.TTL = ttl(fakeCandidate.virtualTime)
 			return answer
 		}
 	}
 	ages := func(spent time.Duration) int { return 30 - int(spent/time.Second)%30 }
-	it("that a cache has kept are waited for until their time is over", expecting(stale(45*time.Second, ages), askApp),
+	declareCheck("that a cache has kept are waited for until their time is over", bodyExpectingRecords(stale(45*time.Second, ages), appLookup),
 		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 			if len(f.Evidence) != 1 || f.Evidence[0].Name != "cache" || len(f.Convergence) != 1 || f.Convergence[0].Seconds < 44 {
 				t.Errorf("evidence %+v, convergence %+v", f.Evidence, f.Convergence)
 			}
 		}})
-	it("that a cache keeps for longer are a violation", expecting(stale(time.Hour, ages), askApp), wantResult{verdict: NonConformant, message: []string{"not met within 1m0s\n", "10.96.0.8"}})
-	it("that a server makes each time with the same TTL are a violation at once", expecting(stale(45*time.Second, func(time.Duration) int { return 30 }), askApp),
+	declareCheck("that a cache keeps for longer are a violation", bodyExpectingRecords(stale(time.Hour, ages), appLookup), wantResult{verdict: NonConformant, message: []string{"not met within 1m0s\n", "10.96.0.8"}})
+	declareCheck("that a server makes each time with the same TTL are a violation at once", bodyExpectingRecords(stale(45*time.Second, func(time.Duration) int { return 30 }), appLookup),
 		wantResult{verdict: NonConformant, message: []string{"not met within 30s\n", "10.96.0.8"}})
-	it("that differ with ever shorter TTLs are of no cache", expecting(func(q candidate.Question) candidate.Resolution {
-		answer := found(q.Name, "10.96.0."+strconv.Itoa(10+script.calls))
-		answer.TTL = max(1, 100-script.calls)
+	declareCheck("that differ with ever shorter TTLs are of no cache", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
+		answer := answerWithAddresses(q.Name, "10.96.0."+strconv.Itoa(10+fakeCandidate.calls))
+		answer.TTL = max(1, 100-fakeCandidate.calls)
 		return answer
-	}, askApp), wantResult{verdict: NonConformant, message: []string{"not met within 30s\n"}})
-	it("that are others are a violation", expecting(func(q candidate.Question) candidate.Resolution { return found(q.Name, "10.96.0.8") }, askApp),
+	}, appLookup), wantResult{verdict: NonConformant, message: []string{"not met within 30s\n"}})
+	declareCheck("that are others are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.8") }, appLookup),
 		wantResult{verdict: NonConformant, message: []string{
 			"after: the Service is created\nnot met within 30s\n", "✗  app.ns.svc  A", "10.96.0.7", "10.96.0.8",
 		}})
-	it("that cease to be are a violation", expecting(func(q candidate.Question) candidate.Resolution {
-		if script.calls%2 == 0 {
+	declareCheck("that cease to be are a violation", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution {
+		if fakeCandidate.calls%2 == 0 {
 			return emptyAnswer(candidate.NoName)
 		}
-		return found(q.Name, "10.96.0.7")
-	}, askApp), wantResult{verdict: NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
-	it("that a server withholds which answers others are a violation", expecting(exceptControl(emptyAnswer(candidate.Unanswered)), askApp),
+		return answerWithAddresses(q.Name, "10.96.0.7")
+	}, appLookup), wantResult{verdict: NonConformant, message: []string{" times but never remained stable\n", "✗", "no such name"}})
+	declareCheck("that a server withholds which answers others are a violation", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.Unanswered)), appLookup),
 		wantResult{verdict: NonConformant, message: []string{"✗  app.ns.svc", "no answer"}})
-	it("of a server that answers nothing are unknown",
-		expecting(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.Unanswered) }, askApp),
+	declareCheck("of a server that answers nothing are unknown",
+		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.Unanswered) }, appLookup),
 		wantResult{verdict: Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
-	it("that are not there are absent beside a control", expecting(exceptControl(emptyAnswer(candidate.NoName)), askGone),
+	declareCheck("that are not there are absent beside a control", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.NoName)), deletedServiceLookup),
 		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
 			if !hasControls(f.Result) {
 				t.Error("without a control")
 			}
 		}})
-	it("of a server that knows nothing are not absent but unknown",
-		expecting(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.NoName) }, askGone),
+	declareCheck("of a server that knows nothing are not absent but unknown",
+		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.NoName) }, deletedServiceLookup),
 		wantResult{verdict: Unknown, reason: "control: the cluster DNS cannot resolve"})
-	it("that are there are not absent", expecting(exceptControl(found("gone.ns.svc", "10.96.0.9")), askGone),
+	declareCheck("that are there are not absent", bodyExpectingRecords(resolverWithWorkingControl(answerWithAddresses("gone.ns.svc", "10.96.0.9")), deletedServiceLookup),
 		wantResult{verdict: NonConformant, message: []string{"✗  gone.ns.svc", "no records", "10.96.0.9"}})
 })

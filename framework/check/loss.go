@@ -11,12 +11,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// retryLost resends, with a longer timeout, the cases that failed only because a few requests timed out. A network may lose a packet,
-// and a loaded machine may stall a backend; neither is the implementation's fault. A bug that drops every nth connection or a whole
-// flow shows again. Cases that must hold at once (within is 0) already had the long timeout, but UDP had no retransmissions.
-func (n *Network) retryLost(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+// retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a backend stalled
+// by load is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. If within is 0, the cases
+// already had the long timeout, so only UDP cases, which had no retransmissions, and rate-limited rejections are retried.
+func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	// A client's cases compete for its ICMP errors, so each round retries only one of them.
+	// ICMP errors are rate-limited per client, so each round retries only one case per client that expects a rejection.
 	rounds, turn := map[int][]int{}, map[candidate.Client]int{}
 	for i, c := range cases {
 		switch got := outcomes[i]; { //nolint:gosec // each case has its outcomes
@@ -24,8 +24,8 @@ func (n *Network) retryLost(ctx context.Context, within time.Duration, cases []C
 		case refusalsRateLimited(&c, got):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
-		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && fewLost(&c, got),
-			within > 0 && len(cases) > manyCases && lostInBurst(got):
+		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && onlyFewRequestsLost(&c, got),
+			within > 0 && len(cases) > manyCasesThreshold && lostInBurst(got):
 			rounds[0] = append(rounds[0], i)
 		}
 	}
@@ -52,14 +52,14 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 	for _, i := range indexes {
 		c := &cases[i]
 		p := c.probe()
-		p.Timeout, p.Repeats = LossTimeout, lossRepeats
+		p.Timeout, p.Repeats = LossTimeout, udpRetransmissions
 		if c.Want.ConnectionRefused {
 			p.Repeats = int(LossTimeout/time.Second) - 1
 		}
 		// Requests that share a connection or source port must be sent in order. Others go in batches, so that their timeouts overlap.
 		p.Count = len(outcomes[i])
 		if c.Connection == "" && c.SourcePort == 0 {
-			p.Count = lossBatch
+			p.Count = retryBatchSize
 		}
 		for left := len(outcomes[i]); left > 0; left -= p.Count {
 			p.Count = min(p.Count, left)
@@ -72,17 +72,17 @@ func (n *Network) resend(ctx context.Context, cases []Case, indexes []int, outco
 	}
 }
 
-// fewLost reports whether only a few requests timed out, and the others met the expectation.
-func fewLost(c *Case, outcomes []candidate.Outcome) bool {
+// onlyFewRequestsLost reports whether only a few requests timed out, and the others met the expectation.
+func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 	rest := slices.DeleteFunc(slices.Clone(outcomes), func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	lost := len(outcomes) - len(rest)
 	if len(rest) == 0 && lost > 0 && c.Payload > 0 && !c.Want.Silent {
 		return true // on a busy machine, a large payload can exceed the default timeout every time
 	}
 	if lost > 0 && c.Wire != "" {
-		return true // a Wire probe has a single request
+		return true // a case with Wire sends only one request, so one timeout is a small loss
 	}
-	unaccepted := 0 // a connection that was accepted and then timed out may have reached a backend that is short of CPU
+	unaccepted := 0 // timeouts after the handshake are not counted, because the backend may just be short of CPU
 	for _, o := range outcomes {
 		if o.Result == candidate.Dropped && !o.Stranger {
 			unaccepted++
@@ -97,29 +97,29 @@ func fewLost(c *Case, outcomes []candidate.Outcome) bool {
 	return c.Want.Met(rest)
 }
 
-// lostInBurst reports whether all requests of a case timed out, but were so few that the load of many other cases can explain it.
+// lostInBurst reports whether all requests of a case timed out, but there were so few that a burst of other traffic can explain it.
 func lostInBurst(outcomes []candidate.Outcome) bool {
-	return len(outcomes) <= lossBatch && Dropped().Met(outcomes)
+	return len(outcomes) <= retryBatchSize && Dropped().Met(outcomes)
 }
 
 // refusalsRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
 // sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such
 // errors. The previous poll, or another check with the same client, may have used up all of them.
 func refusalsRateLimited(c *Case, outcomes []candidate.Outcome) bool {
-	return c.Want.ConnectionRefused && every(outcomes, func(o candidate.Outcome) bool { return refused(o) || o.Result == candidate.Dropped })
+	return c.Want.ConnectionRefused && everyOutcome(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
 }
 
-// sawRefusal reports whether a client was rejected in any case. The rate limit is per client, not per destination.
+// sawRefusal reports whether any request of the client was refused. It looks at all cases, because the ICMP rate limit is per client.
 func sawRefusal(cases []Case, outcomes [][]candidate.Outcome, client candidate.Client) bool {
 	for i := range cases {
-		if cases[i].From == client && slices.ContainsFunc(outcomes[i], refused) {
+		if cases[i].From == client && slices.ContainsFunc(outcomes[i], isRefused) {
 			return true
 		}
 	}
 	return false
 }
 
-func refused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
+func isRefused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
 
 // onlyRateLimited reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
 // before a change takes effect, a retry would only wait in vain.
@@ -132,10 +132,10 @@ func onlyRateLimited(cases []Case, outcomes [][]candidate.Outcome) bool {
 	return true
 }
 
-// A case is retried if at most one in requestsPerLoss requests was lost. lossRepeats is how often a datagram is resent
-// before it counts as lost. lossBatch is how many requests of a retry are sent one after another.
+// A case is retried if at most one in requestsPerLoss requests was lost. udpRetransmissions is how many times a datagram is
+// resent before it counts as lost. retryBatchSize is how many requests of a retry are sent sequentially.
 const (
-	requestsPerLoss = 12
-	lossRepeats     = 4
-	lossBatch       = 4
+	requestsPerLoss    = 12
+	udpRetransmissions = 4
+	retryBatchSize     = 4
 )

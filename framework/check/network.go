@@ -28,49 +28,49 @@ import (
 // fails, the environment is at fault and the check is inconclusive. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	laterPorts sync.Map // the set of servicePorts that are not the first port of their Service
-	openPaths  sync.Map // the set of paths on which a UDP node port has answered or refused
-	triedPaths sync.Map // the set of optional paths that have worked or have been tried
-	plane      candidate.DataPlane
-	what       candidate.Description
-	virtual    bool
-	passed     atomic.Int64 // virtual time
-	// patience is the timeout factor, which multiplies every time limit.
-	patience int
+	laterPorts     sync.Map // the set of servicePorts that are not the first port of their Service
+	openPaths      sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
+	triedPaths     sync.Map // the set of optional paths that have worked or have been tried
+	plane          candidate.DataPlane
+	description    candidate.Description
+	virtual        bool
+	virtualElapsed atomic.Int64 // the time that has passed on the virtual clock
+	// timeoutFactor multiplies every time limit.
+	timeoutFactor int
 
 	mu               sync.Mutex
 	pods             []candidate.Pod            // the pods that are running
 	nodes            []candidate.Node           // the nodes that the check has added
-	hostPorts        []int32                    // in the order in which HostPort returns them
+	hostPorts        []int32                    // the ports that HostPort hands out, next one first
 	ownNodes         int                        // how many nodes the check may add
-	lent             map[candidate.PodName]bool // pods that are shared with other checks
-	pooled           map[candidate.PodName]bool // pods that Start got from a pool
-	addresses        []netip.Addr               // the addresses that ExternalAddress can still return
-	stablePods       map[string]candidate.Pod   // the control pods of During, by node
+	sharedPods       map[candidate.PodName]bool // pods that are shared with other checks
+	pooledPods       map[candidate.PodName]bool // pods that Start got from a pool
+	freeExternalIPs  []netip.Addr               // the addresses that ExternalAddress can still return
+	stablePods       map[string]candidate.Pod   // the targets of During's control requests, by node
 	unassignedErrors map[clientFamily]string    // the ICMP error that each client gets for an unassigned address
-	exposed          map[string]bool            // cluster IPs that Services of the check have had
-	senders          map[candidate.PodName]bool // the check's own client pods
-	ending           map[candidate.PodName]bool // pods that the check has begun to terminate
-	features         map[netip.Addr]string      // the feature that gives a Service each address
-	clusterPolicy    map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
-	works            map[path]bool              // whether each path that the check has tried works
-	startups         map[string]startup         // by node
+	usedClusterIPs   map[string]bool            // cluster IPs that Services of the check have had
+	clientPods       map[candidate.PodName]bool // the check's own client pods
+	terminatingPods  map[candidate.PodName]bool // pods that the check has begun to terminate
+	featureByAddress map[netip.Addr]string      // whether each address is an external IP or a load balancer IP
+	hasClusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
+	pathWorks        map[trafficPath]bool       // whether each path that the check has tried works
+	startups         map[string]proxyStartup    // the proxies that the check has started, by node
 	recorder         *timeline.Recorder         // nil unless the check keeps a timeline
 }
 
 // BackendPort is the default port of backends.
 const BackendPort = 8080
 
-// Pods that are started without ports of their own answer TCP and UDP on BackendPort.
+// defaultPorts are the ports of a pod that specifies none: TCP and UDP on BackendPort.
 var defaultPorts = []candidate.PodPort{
 	{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: BackendPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: BackendPort},
 }
 
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
 	return &Network{
-		ControlPlane: cp, plane: plane, what: what, virtual: what.Simulated(), patience: max(1, what.Patience),
-		addresses: slices.Clone(plane.ExternalAddresses()), lent: map[candidate.PodName]bool{}, exposed: map[string]bool{}, unassignedErrors: map[clientFamily]string{}, stablePods: map[string]candidate.Pod{},
-		senders: map[candidate.PodName]bool{}, pooled: map[candidate.PodName]bool{}, ending: map[candidate.PodName]bool{},
+		ControlPlane: cp, plane: plane, description: what, virtual: what.Simulated(), timeoutFactor: max(1, what.Patience),
+		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedErrors: map[clientFamily]string{}, stablePods: map[string]candidate.Pod{},
+		clientPods: map[candidate.PodName]bool{}, pooledPods: map[candidate.PodName]bool{}, terminatingPods: map[candidate.PodName]bool{},
 	}
 }
 
@@ -79,19 +79,19 @@ func (n *Network) beginChange() {
 	n.recorder.Changing()
 }
 
-// Plane returns the underlying data plane.
+// Plane returns the candidate's data plane, for operations that Network does not wrap.
 func (n *Network) Plane() candidate.DataPlane { return n.plane }
 
-// OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane has none.
+// OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane cannot add nodes.
 func (n *Network) OwnNodes() candidate.NodeOwner {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check configures, restarts or disturbs a proxy on a node of its own")
 	own, err := candidate.OwnNodes(n.plane)
-	mustOffer(err, "get dedicated nodes")
+	endCheckOnError(err, "get dedicated nodes")
 	return startupRecorder{own, n}
 }
 
-// Aside starts a section of helper requests that a failure does not list, such as for a Service that shows whether the
+// Aside starts a section of helper requests that failure messages leave out, such as creating a Service only to see whether the
 // proxies have caught up. Call the returned function to end the section.
 func (n *Network) Aside() (end func()) { return n.journal.aside() }
 
@@ -100,21 +100,21 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check restarts the endpoint controllers")
 	own, err := candidate.OwnControllers(n.plane)
-	mustOffer(err, "stop the endpoint controllers")
-	mustOffer(own.StopControllers(ctx), "stop the endpoint controllers")
+	endCheckOnError(err, "stop the endpoint controllers")
+	endCheckOnError(own.StopControllers(ctx), "stop the endpoint controllers")
 	n.journal.add(entry{action: "stopped the endpoint controllers"})
 	do()
 	n.journal.add(entry{action: "started the endpoint controllers"})
-	mustOffer(own.StartControllers(ctx), "start the endpoint controllers")
+	endCheckOnError(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
 // Declared returns the behavior that the implementation declares, or that a claimed profile requires. It is "" if there is neither.
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
-	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.what.Declarations[d] != "every-address" {
-		return "cluster-ip" // the documentation promises this much to every user
+	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.description.Declarations[d] != "every-address" {
+		return "cluster-ip" // the Kubernetes documentation promises that a pod can reach itself through its cluster IP
 	}
-	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.what.Declarations[d])
+	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.description.Declarations[d])
 }
 
 // AddressOf returns the first address of the family; it is invalid if there is none.
@@ -138,24 +138,24 @@ func (n *Network) ExternalAddressOf(family corev1.IPFamily) netip.Addr {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	a := AddressOf(n.addresses, family)
+	a := AddressOf(n.freeExternalIPs, family)
 	if !a.IsValid() {
 		Abort("no more external %s addresses are available for testing", family)
 	}
-	n.addresses = slices.DeleteFunc(n.addresses, func(b netip.Addr) bool { return a == b })
+	n.freeExternalIPs = slices.DeleteFunc(n.freeExternalIPs, func(b netip.Addr) bool { return a == b })
 	return a
 }
 
-// Host is a client in the host network of a node.
+// Host returns a client in the host network of a node.
 func Host(node string) candidate.Client { return candidate.Client{Node: node} }
 
-// Outside is an external client whose traffic enters the cluster at the gateway node.
+// Outside returns an external client whose traffic enters the cluster at the gateway node.
 func Outside(gateway string) candidate.Client { return candidate.Client{Gateway: gateway} }
 
-// Balanced is an external client whose traffic enters the cluster through its load balancers.
+// Balanced returns an external client whose traffic enters the cluster through its load balancers.
 func Balanced() candidate.Client { return candidate.Client{Balanced: true} }
 
-// FromPod is a client in a pod.
+// FromPod returns a client that sends from the given pod.
 func FromPod(pod candidate.Pod) candidate.Client { return candidate.Client{Pod: pod.PodName} }
 
 // Start starts a pod. By default it is in the check's namespace, has a generated name, and serves TCP and UDP on BackendPort.
@@ -172,16 +172,16 @@ func (n *Network) Start(ctx context.Context, pod candidate.Pod) candidate.Pod {
 	}
 	pod.AnyName = pod.AnyName && pod.Reusable()
 	started, err := n.plane.StartPod(ctx, pod)
-	mustOffer(err, "start pod %s", pod.PodName)
+	endCheckOnError(err, "start pod %s", pod.PodName)
 	n.notePod(transcript.Start, started)
 	n.mu.Lock()
 	n.pods = append(n.pods, started)
-	n.lent[started.PodName], n.pooled[started.PodName] = started.Namespace != pod.Namespace, started.PodName != pod.PodName
+	n.sharedPods[started.PodName], n.pooledPods[started.PodName] = started.Namespace != pod.Namespace, started.PodName != pod.PodName
 	n.mu.Unlock()
 	return started
 }
 
-// Backends starts a pod with the label app on each node, concurrently, and returns the pods in the order of the nodes.
+// Backends concurrently starts one pod on each of the nodes, labeled app=<app>, and returns the pods in the order of the nodes.
 func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	pods := make([]candidate.Pod, len(nodes))
@@ -200,12 +200,12 @@ func (n *Network) Backends(ctx context.Context, app string, nodes ...string) []c
 func (n *Network) ClientPod(ctx context.Context, node string) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if n.isSharedNode(node) {
-		return FromPod(n.borrow(ctx, node))
+		return FromPod(n.borrowSharedPod(ctx, node))
 	}
 	sender := n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("client")}, Node: node, ClientOnly: true})
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.senders[sender.PodName] = true
+	n.clientPods[sender.PodName] = true
 	return FromPod(sender)
 }
 
@@ -214,14 +214,13 @@ func (n *Network) isSharedNode(node string) bool {
 	return slices.ContainsFunc(n.plane.Nodes(), func(shared candidate.Node) bool { return shared.Name == node })
 }
 
-// borrow returns a pod on a shared node that was lent to the check.
-func (n *Network) borrow(ctx context.Context, node string) candidate.Pod {
+func (n *Network) borrowSharedPod(ctx context.Context, node string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	lent, err := n.plane.LendPod(ctx, node, defaultPorts)
-	mustOffer(err, "get a shared pod on %s", node)
+	endCheckOnError(err, "get a shared pod on %s", node)
 	n.notePod(transcript.Start, lent)
 	n.mu.Lock()
-	n.pods, n.lent[lent.PodName] = append(n.pods, lent), true
+	n.pods, n.sharedPods[lent.PodName] = append(n.pods, lent), true
 	n.mu.Unlock()
 	return lent
 }
@@ -230,28 +229,28 @@ func (n *Network) borrow(ctx context.Context, node string) candidate.Pod {
 func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()
-	ending := n.ending[pod.PodName]
+	ending := n.terminatingPods[pod.PodName]
 	n.mu.Unlock()
 	if pod.AnyName && ending {
 		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
 	n.beginChange()
 	n.noteReadiness(pod, ready)
-	mustOffer(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
+	endCheckOnError(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
 }
 
 // AnswerReadiness makes the pod pass or fail its readiness probe from now on. It does not wait for the kubelet to notice.
 func (n *Network) AnswerReadiness(ctx context.Context, pod candidate.Pod, ready bool) {
 	ginkgo.GinkgoHelper()
 	n.noteReadiness(pod, ready)
-	mustOffer(n.plane.AnswerReadiness(ctx, pod.PodName, ready), "set the readiness probe result of pod %s", pod.PodName)
+	endCheckOnError(n.plane.AnswerReadiness(ctx, pod.PodName, ready), "set the readiness probe result of pod %s", pod.PodName)
 }
 
 // Environment returns the environment variables of the pod's process, by name.
 func (n *Network) Environment(ctx context.Context, pod candidate.Pod) map[string]string {
 	ginkgo.GinkgoHelper()
 	env, err := n.plane.Environment(ctx, pod.PodName)
-	mustOffer(err, "read the environment of pod %s", pod.PodName)
+	endCheckOnError(err, "read the environment of pod %s", pod.PodName)
 	variables := make(map[string]string, len(env))
 	for _, v := range env {
 		name, value, _ := strings.Cut(v, "=")
@@ -264,32 +263,32 @@ func (n *Network) Environment(ctx context.Context, pod candidate.Pod) map[string
 func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.mu.Lock()
-	n.ending[pod.PodName] = true
+	n.terminatingPods[pod.PodName] = true
 	n.mu.Unlock()
 	n.beginChange()
 	n.notePod(transcript.Terminate, pod)
-	mustOffer(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
+	endCheckOnError(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
 }
 
 // Kill stops the backend in the pod, without any change to the Pod object.
 func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	n.forget(pod)
+	n.forgetPod(pod)
 	n.beginChange()
 	n.notePod(transcript.Kill, pod)
-	mustOffer(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
+	endCheckOnError(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
 }
 
 // Remove removes the pod from the network and the API.
 func (n *Network) Remove(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	n.forget(pod)
+	n.forgetPod(pod)
 	n.beginChange()
 	n.notePod(transcript.Remove, pod)
-	mustOffer(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
+	endCheckOnError(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
 }
 
-func (n *Network) forget(pod candidate.Pod) {
+func (n *Network) forgetPod(pod candidate.Pod) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.pods = slices.DeleteFunc(n.pods, func(p candidate.Pod) bool { return p.PodName == pod.PodName })
@@ -305,7 +304,7 @@ func (n *Network) AddNode(ctx context.Context, proxy candidate.ProxyConfiguratio
 		Abort("the check adds more nodes than it declares; use check.OwnNodes(%d)", added+1)
 	}
 	node, err := n.OwnNodes().AddNode(ctx, candidate.Node{Name: n.Namespace() + "-" + n.Name("node"), Zone: n.plane.Nodes()[0].Zone}, proxy)
-	mustOffer(err, "add a node")
+	endCheckOnError(err, "add a node")
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.nodes = append(n.nodes, node)
@@ -314,7 +313,7 @@ func (n *Network) AddNode(ctx context.Context, proxy candidate.ProxyConfiguratio
 
 // Patiently multiplies a time limit by the timeout factor (candidate.Description.Patience), for checks that have their own loops.
 func (n *Network) Patiently(bound time.Duration) time.Duration {
-	return bound * time.Duration(n.patience)
+	return bound * time.Duration(n.timeoutFactor)
 }
 
 // Pass lets time pass on the candidate's clock.
@@ -324,13 +323,13 @@ func (n *Network) Pass(ctx context.Context, d time.Duration) {
 		stepReports.send(Step{Wait: d}, time.Now())
 	}
 	Must(n.plane.Pass(ctx, d))
-	n.passed.Add(int64(d))
+	n.virtualElapsed.Add(int64(d))
 	n.recorder.Passed(d, true)
 	n.journal.add(entry{pause: d})
 }
 
-// mustOffer ends the check if err is set: it is skipped if the candidate cannot offer what was asked for, and otherwise inconclusive.
-func mustOffer(err error, format string, args ...any) {
+// endCheckOnError ends the check if err is not nil. The check is skipped for a candidate.UnavailableError, and is otherwise inconclusive.
+func endCheckOnError(err error, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case candidate.IsUnavailable(err):
@@ -360,13 +359,13 @@ func Endpoint(pod candidate.Pod, family corev1.IPFamily) discoveryv1.Endpoint {
 	}
 }
 
-// Slice returns an EndpointSlice for the Service, not created yet, that lists the pods as ready endpoints of the primary family. Its
-// ports have the names and protocols of the Service's ports and their numeric targets.
+// Slice builds, but does not create, an EndpointSlice for svc that lists the pods as ready endpoints in the primary IP family.
+// Each port has the name and protocol of a Service port, and its numeric targetPort.
 func (n *Network) Slice(svc *corev1.Service, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
-	return sliceOf(n.Name(svc.Name), svc, n.PrimaryFamily(), pods...)
+	return newEndpointSlice(n.Name(svc.Name), svc, n.PrimaryFamily(), pods...)
 }
 
-func sliceOf(name string, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
+func newEndpointSlice(name string, svc *corev1.Service, family corev1.IPFamily, pods ...candidate.Pod) *discoveryv1.EndpointSlice {
 	s := &discoveryv1.EndpointSlice{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: name, Namespace: svc.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: svc.Name},

@@ -20,7 +20,7 @@ var (
 	unassignedIPv6 = netip.MustParseAddr("2001:db8:dead::113")
 )
 
-// unassignedAddress returns an unused address in the IP family of like. It prefers the candidate's own, which keep traffic inside it.
+// unassignedAddress returns an unused address in the same IP family as like. It prefers one in the cluster's networks, to keep probes inside.
 func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr {
 	for _, a := range what.Nobody {
 		if a.Is6() == like.Is6() {
@@ -33,7 +33,6 @@ func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr 
 	return unassignedIPv4
 }
 
-// freeAddressSearchLimit is how many addresses after a cluster IP are searched for a free one.
 const freeAddressSearchLimit = 64
 
 // nextFreeAddress returns the first address after the cluster IP a that is not in inUse, the cluster IPs of all
@@ -51,8 +50,8 @@ func nextFreeAddress(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 	return netip.Addr{}
 }
 
-// discountRouterErrors returns the outcomes, with unreachableByDefault for rejections that did not come from the proxy. A TCP reset or
-// "port unreachable" comes from a host that has the address, but any router can report that it has no route.
+// discountRouterErrors returns the outcomes, with Unreachable changed to unreachableByDefault where a router sent the error, not the
+// proxy. A TCP reset or "port unreachable" comes from a host that has the address, but any router can report that it has no route.
 func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
@@ -62,7 +61,7 @@ func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcom
 			icmpError := n.unassignedError(ctx, c)
 			seen = slices.Clone(seen)
 			for k, o := range seen {
-				if unreachable(o) && errorOf(&o) == icmpError {
+				if unreachable(o) && unreachableErrorText(&o) == icmpError {
 					seen[k].Result = unreachableByDefault
 				}
 			}
@@ -72,9 +71,9 @@ func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcom
 	return marked
 }
 
-// errorOf tells the ways of being unreachable apart. A proxy that rejects a connect call can use the same errno as the
-// ICMP error of a router.
-func errorOf(o *candidate.Outcome) string {
+// unreachableErrorText returns the error of o, with a prefix if connect(2) failed locally. A proxy that rejects the connect
+// call can use the same errno as a router's ICMP error, and the prefix tells the two apart.
+func unreachableErrorText(o *candidate.Outcome) string {
 	if o.AtConnect {
 		return "connect: " + o.Error
 	}
@@ -87,11 +86,11 @@ type clientFamily struct {
 	ipv6 bool
 }
 
-// unassignedError returns the ICMP error that the client of c gets for an unassigned address, or silence if it gets none.
+// unassignedError returns the ICMP error that the client of c gets for an unassigned address, or noICMPError if it gets none.
 func (n *Network) unassignedError(ctx context.Context, c *Case) string {
 	ginkgo.GinkgoHelper()
-	if n.isDirect(c.From) { // this client may send only to nodes and load balancers
-		return silence
+	if n.isUnroutedExternal(c.From) { // this client may send only to nodes and load balancers
+		return noICMPError
 	}
 	key := clientFamily{c.From, c.To.Addr().Is6()}
 	n.mu.Lock()
@@ -99,11 +98,11 @@ func (n *Network) unassignedError(ctx context.Context, c *Case) string {
 	n.mu.Unlock()
 	if !known {
 		p := c.probe()
-		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(unassignedAddress(&n.what, c.To.Addr()), c.To.Port()), 1, 0, "", ""
-		p.Timeout, p.Repeats = icmpErrorTimeout, lossRepeats
-		icmpError = silence
+		p.To, p.Count, p.SourcePort, p.Connection, p.Path = netip.AddrPortFrom(unassignedAddress(&n.description, c.To.Addr()), c.To.Port()), 1, 0, "", ""
+		p.Timeout, p.Repeats = icmpErrorTimeout, udpRetransmissions
+		icmpError = noICMPError
 		if o := n.send(ctx, p)[0][0]; o.Result == candidate.Unreachable {
-			icmpError = errorOf(&o)
+			icmpError = unreachableErrorText(&o)
 		}
 		n.mu.Lock()
 		n.unassignedErrors[key] = icmpError
@@ -112,8 +111,7 @@ func (n *Network) unassignedError(ctx context.Context, c *Case) string {
 	return icmpError
 }
 
-// silence stands for the absence of an ICMP error.
-const silence = "silence"
+const noICMPError = "silence"
 
 // icmpErrorTimeout outlasts the kernel's rate limit of one ICMP error per second and client.
 const icmpErrorTimeout = 3 * time.Second

@@ -20,12 +20,12 @@ import (
 // share of the band, so no other check takes a port that this check releases and requests again.
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
-	own := cp.ownNodePorts()
-	if safe := cp.safeNodePorts; safe != nil && len(cp.shareOf(*safe)) >= n { // on such a cluster, no check uses dynamic allocation
-		own = cp.shareOf(*safe)
+	own := cp.workerNodePorts()
+	if safe := cp.safeNodePorts; safe != nil && len(cp.workerShareOf(*safe)) >= n { // these ports are safe to use, since on such a cluster no check allocates dynamically
+		own = cp.workerShareOf(*safe)
 	}
 	var held map[int32]bool
-	if cp.chosePorts.Swap(true) { // a dry run on another API server may not know what the check has taken since
+	if cp.chosePorts.Swap(true) { // on later calls, skip ports in use: a dry run on another API server may miss recent allocations
 		held = cp.NodePortsInUse(ctx)
 	}
 	var free, tried []int32
@@ -66,8 +66,8 @@ func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	return cp.unusedNodePorts(ctx)[0]
 }
 
-// RequestUnusedNodePort sends a request for a lower-band port that no Service has, and returns the port and the response. It passes over
-// ports that the server has leaked. Unlike FreeNodePorts it sends no probe, so it suits a check of such a request itself.
+// RequestUnusedNodePort calls request with a lower-band port that no Service has, and returns the port and the response. It skips ports
+// that the server has leaked. Unlike FreeNodePorts, it makes no trial request first, so it suits checks that test requesting a port.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
 	ginkgo.GinkgoHelper()
 	unused := cp.unusedNodePorts(ctx)
@@ -84,7 +84,7 @@ func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(
 
 func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	ginkgo.GinkgoHelper()
-	own, used := cp.ownNodePorts(), cp.NodePortsInUse(ctx)
+	own, used := cp.workerNodePorts(), cp.NodePortsInUse(ctx)
 	unused := slices.DeleteFunc(slices.Clone(own), func(p int32) bool { return used[p] })
 	if len(unused) == 0 {
 		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), shardAdvice())
@@ -92,13 +92,13 @@ func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	return unused
 }
 
-// leakedPerRun is how many node ports the checks of alloc-cut-update-leaks-nothing can make kube-apiserver leak: one per check.
-const leakedPerRun = 3
+// maxLeakedNodePorts is how many node ports a run can make kube-apiserver leak: one for each check of alloc-cut-update-leaks-nothing.
+const maxLeakedNodePorts = 3
 
-// abortIfLeaked makes the check unknown if all ports that it could request were rejected, but are so few that leaks explain it.
+// abortIfLeaked ends the check as inconclusive if the rejected ports are already allocated, and so few that the server may have leaked them.
 func abortIfLeaked(rejected []int32, last Response) {
 	ginkgo.GinkgoHelper()
-	if len(rejected) <= leakedPerRun && alreadyAllocated(last) {
+	if len(rejected) <= maxLeakedNodePorts && alreadyAllocated(last) {
 		Abort("node ports %v are allocated although no Service has them, and this worker has no others; lower --parallel, or rerun after the API server has released them", rejected)
 	}
 }
@@ -107,7 +107,7 @@ func alreadyAllocated(r Response) bool {
 	return !r.Accepted() && strings.Contains(r.String(), "already allocated")
 }
 
-// GrantsNodePort reports whether the server would give a node port to a plain Service. No failure lists its requests.
+// GrantsNodePort reports whether the server would allocate the given node port to a Service. Failure messages leave out its requests.
 func (cp *ControlPlane) GrantsNodePort(ctx context.Context, port int32) (granted bool) {
 	ginkgo.GinkgoHelper()
 	cp.Unlisted(func() { granted = cp.probeNodePort(ctx, port).Accepted() })
@@ -118,9 +118,9 @@ func (cp *ControlPlane) GrantsNodePort(ctx context.Context, port int32) (granted
 func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
 	ginkgo.GinkgoHelper()
 	probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
-	if claimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
+	if isClaimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
 		response := cp.Create(ctx, probe, DryRun())
-		if response.Accepted() { // a dry run that keeps the port breaks a requirement of its own, and must not fail this check
+		if response.Accepted() { // repeat it to see whether dry runs leak the port; another requirement covers that bug
 			response = cp.Create(ctx, probe, DryRun())
 			cp.dryRunsLeak.Store(!response.Accepted())
 		}
@@ -133,23 +133,23 @@ func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response 
 	return response
 }
 
-func (cp *ControlPlane) ownNodePorts() (own []int32) {
+func (cp *ControlPlane) workerNodePorts() (own []int32) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	band := cmp.Or(NodePortBand(first, last), last-first+1)
-	own = cp.shareOf(spec.PortRange{First: first, Last: first + band - 1})
+	own = cp.workerShareOf(spec.PortRange{First: first, Last: first + band - 1})
 	if len(own) == 0 {
 		Abort("no node port in %d-%d is left%s", first, first+band-1, shardAdvice())
 	}
 	return own
 }
 
-// shareOf returns the ports of a range that no other process or shard of the run uses, in random order.
-func (cp *ControlPlane) shareOf(ports spec.PortRange) []int32 {
-	return cp.shareAmong(setup.Beside, ports)
+// workerShareOf returns the ports of a range that no other process or shard of the run uses, in random order.
+func (cp *ControlPlane) workerShareOf(ports spec.PortRange) []int32 {
+	return cp.workerShareInShard(setup.Beside, ports)
 }
 
-func (cp *ControlPlane) shareAmong(shard candidate.Shard, ports spec.PortRange) (own []int32) {
+func (cp *ControlPlane) workerShareInShard(shard candidate.Shard, ports spec.PortRange) (own []int32) {
 	suite, _ := ginkgo.GinkgoConfiguration()
 	from, share := shard.Share(ports.Size())
 	mine := shareOfProcess(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
@@ -163,19 +163,19 @@ func (cp *ControlPlane) shareAmong(shard candidate.Shard, ports spec.PortRange) 
 	return own
 }
 
-// HostPort returns a port for a backend in the host network of a node, or for a load balancer, which may be a host port too.
-// It repeats one only after the check has had all the ports of its worker.
+// HostPort returns a port for a host-network backend, or for a load balancer, which some implementations bind on the nodes. It
+// returns the same port again only after the check has used all the ports assigned to its worker process.
 func (n *Network) HostPort() int {
 	ginkgo.GinkgoHelper()
-	ports, shard := n.what.BackendPorts, candidate.Shard{}
+	ports, shard := n.description.BackendPorts, candidate.Shard{}
 	if ports.First == 0 {
-		_, ports = n.what.SplitHostPorts()
+		_, ports = n.description.SplitHostPorts()
 		shard = setup.Beside
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.hostPorts == nil {
-		n.hostPorts = n.shareAmong(shard, ports)
+		n.hostPorts = n.workerShareInShard(shard, ports)
 	}
 	if len(n.hostPorts) == 0 {
 		Abort("no host port in %s is left for this worker; widen --host-ports or lower --parallel", ports)
@@ -185,7 +185,7 @@ func (n *Network) HostPort() int {
 	return int(port)
 }
 
-// NodePortBand is the size of the lower band of a node-port range, min(max(16, size/32), 128). It is 0 for a range of at most 16 ports, which has no bands (KEP-3668).
+// NodePortBand returns the size of a node port range's lower band (KEP-3668): min(max(16, size/32), 128), or 0 for at most 16 ports.
 func NodePortBand(first, last int) int {
 	size := last - first + 1
 	if size <= 16 {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Advice on what would let a run test a requirement that it left out (Result.JudgedBy).
+// Values for Result.JudgedBy. Each tells the user what a run needs in order to test a requirement that was not tested.
 const (
 	BySlow           = "--slow"
 	ByLab            = "--tier lab"
@@ -25,11 +25,11 @@ const (
 	ByZones          = "three nodes in two zones"
 )
 
-const bySpareNodes = "--tier lab, or a new kind cluster with kube-proxy"
+const spareNodesAdvice = "--tier lab, or a new kind cluster with kube-proxy"
 
-// byCapability has the advice on how to get each capability. Capabilities that are not listed describe what an
-// implementation is, such as kube-proxy in a certain mode. Without one of those, a check is not applicable.
-var byCapability = map[spec.Capability]string{
+// adviceByCapability tells the user how to get each capability. An unlisted capability describes the implementation itself,
+// such as being kube-proxy in a certain mode. A check that needs a missing unlisted capability is not applicable.
+var adviceByCapability = map[spec.Capability]string{
 	spec.ChosenServiceCIDR:     "--tier lab, or a cluster with that Service CIDR",
 	spec.ExhaustibleRange:      "--tier lab or kind, or --disposable for a test cluster",
 	spec.LargeServiceCIDR:      "a cluster with a Service CIDR of at least a /20",
@@ -45,8 +45,8 @@ var byCapability = map[spec.Capability]string{
 	spec.RestartControllers:    "--tier lab, or a disposable kind cluster",
 	spec.GarbageCollector:      "--tier kind or cluster",
 	spec.DataPlane:             "a cluster with nodes, and --agent-image",
-	spec.OwnNodes:              bySpareNodes,
-	spec.ProxyConfiguration:    bySpareNodes,
+	spec.OwnNodes:              spareNodesAdvice,
+	spec.ProxyConfiguration:    spareNodesAdvice,
 	spec.ProxyStops:            "--tier lab, or a disposable kind cluster with kube-proxy or --proxy-daemonset",
 	spec.ProxyMetrics:          "a proxy whose metrics can be read",
 	spec.NarrowLinks:           "--tier lab or kind",
@@ -70,7 +70,7 @@ func SlowAsked() bool { return setup.Slow && !setup.Essential }
 // SmokeAsked reports whether the run is a smoke test, in which time matters more than depth.
 func SmokeAsked() bool { return setup.Smoke }
 
-// omitsAdvisory reports whether a check is left out because it tests no MUST, and is slow or keeps all others waiting.
+// omitsAdvisory reports whether Setup.Essential skips check d, because d tests no MUST requirement and is slow or must run alone.
 func (s *Setup) omitsAdvisory(d *Declaration) bool {
 	return s.Essential && (d.Slow || d.alone) && !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
 }
@@ -87,8 +87,8 @@ func skip(reason verdict.Reason, text string) {
 	ginkgo.Skip(text)
 }
 
-// NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR does not suit it. which completes the advice
-// to use another one, such as "of at most a /20".
+// NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR is unsuitable. The argument which describes a
+// suitable one, such as "of at most a /20", and is appended to the advice "another --service-cidr".
 func NeedOtherServiceCIDR(which, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = verdict.OtherServiceCIDR })
@@ -105,7 +105,8 @@ func NeedSlow(format string, args ...any) {
 	LeaveUnjudged(BySlow, format, args...)
 }
 
-// LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. by names what could, or is empty.
+// LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. The argument by tells the
+// user what would make it testable, such as BySlow, and may be empty.
 func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.unjudged, current.result.JudgedBy = true, by })
@@ -117,7 +118,7 @@ func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)
 	if u.Restriction != "" {
-		restricted(u.Restriction).endCheck()
+		omissionForRestriction(u.Restriction).endCheck()
 	}
 	if u.NotBound {
 		DoesNotBind("%s", u.Reason)
@@ -125,11 +126,11 @@ func cannot(err error) {
 	LeaveUnjudged(u.JudgedBy, "%s", u.Reason)
 }
 
-// Runnable reports whether a candidate has what the check declares that it needs, in the configured run. The check
-// can still find out while it runs that it cannot be completed.
+// Runnable reports whether, in the configured run, the candidate meets all the declared needs of the check. The check may still
+// find out while it runs that it cannot be completed.
 func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.CanRun(d, what) }
 
-// CanRun is Declaration.Runnable for a run with this setup.
+// CanRun is like Declaration.Runnable, but uses s instead of the configured run.
 func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 	reason, _ := s.inapplicable(what, d)
 	return reason == "" && !d.needsUnknownVersion(what) && (!d.Slow || s.Slow) && !s.omitsAdvisory(d) && (d.disruptive == "" || !inUse(what)) &&
@@ -143,8 +144,9 @@ func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 	return slices.ContainsFunc(d.versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
 }
 
-// lacking returns the outcome of a check that needs a capability which the candidate lacks, and that capability. Otherwise the state is Held.
-func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
+// missingCapabilityOutcome returns the outcome of check d if the candidate lacks a capability for it, and that capability. If
+// none is missing, the state is verdict.Held, unless d depends on a Kubernetes version that is unknown.
+func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
 	if len(missing) == 0 && d.needsUnknownVersion(what) {
 		return Outcome{State: verdict.LeftOut, Evidence: versionUnknown, TestedBy: byKnownVersion}, ""
@@ -152,7 +154,7 @@ func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capabil
 	if len(missing) == 0 {
 		return Outcome{State: verdict.Held}, ""
 	}
-	// A check is lost to a failed setup only if nothing else would have kept it from running.
+	// Blame a failed environment setup only if it accounts for every missing capability.
 	n := missing[0]
 	missing = slices.DeleteFunc(missing, func(n spec.Capability) bool { return what.SetupErrors[n] != "" })
 	if len(missing) == 0 {
@@ -168,21 +170,21 @@ func lacking(what *candidate.Description, d *Declaration) (Outcome, spec.Capabil
 	if inapplicable >= 0 {
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.NoCapability, Evidence: reason}, n
 	}
-	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionOf[n].Reason, reason), TestedBy: cmp.Or(omissionOf[n].TestedBy, byCapability[n])}, n
+	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionByCapability[n].Reason, reason), TestedBy: cmp.Or(omissionByCapability[n].TestedBy, adviceByCapability[n])}, n
 }
 
 // needed ends the check if the candidate lacks a capability that it needs.
 func needed(what *candidate.Description, d *Declaration) {
 	ginkgo.GinkgoHelper()
-	switch o, missing := lacking(what, d); o.State {
+	switch o, missing := missingCapabilityOutcome(what, d); o.State {
 	case verdict.Inconclusive:
 		current.reason = o.Reason
 		Abort("%s", o.Evidence)
 	case verdict.Inapplicable:
 		skip(o.Reason, o.Evidence)
 	case verdict.LeftOut:
-		if path, ok := omissionOf[missing]; ok {
-			omit(path)
+		if path, ok := omissionByCapability[missing]; ok {
+			recordOmission(path)
 		}
 		LeaveUnjudged(o.TestedBy, "%s", o.Evidence)
 	default:

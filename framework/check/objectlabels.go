@@ -28,7 +28,7 @@ type labeling struct {
 	labels map[string]string
 }
 
-var inNamespace = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
+var namespacedPathPattern = regexp.MustCompile(`/namespaces/[^/]+/[^/]`)
 
 func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 	if answersOfBackend(request.URL.Path) {
@@ -36,7 +36,7 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	contentType := request.Header.Get("Content-Type")
 	wholeObject := request.Method == http.MethodPost || request.Method == http.MethodPut || contentType == string(types.ApplyPatchType)
-	if wholeObject && request.Body != nil && inNamespace.MatchString(request.URL.Path) {
+	if wholeObject && request.Body != nil && namespacedPathPattern.MatchString(request.URL.Path) {
 		body, err := io.ReadAll(request.Body)
 		if err = errors.Join(err, request.Body.Close()); err != nil {
 			return nil, err
@@ -65,20 +65,20 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	switch contentType := response.Header.Get("Content-Type"); {
 	case strings.HasPrefix(contentType, runtime.ContentTypeJSON):
-		response.Body, response.ContentLength = &editedLines{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: l.remove}, -1
+		response.Body, response.ContentLength = &lineEditingReader{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: l.removeLabels}, -1
 	case contentType == runtime.ContentTypeProtobuf:
 		body, err := io.ReadAll(response.Body)
 		if err = errors.Join(err, response.Body.Close()); err != nil {
 			return nil, err
 		}
-		body = editProtobuf(body, func(labels map[string]string) { maps.DeleteFunc(labels, l.added) })
+		body = editProtobuf(body, func(labels map[string]string) { maps.DeleteFunc(labels, l.isAddedLabel) })
 		response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	}
 	return response, nil
 }
 
-// added reports whether a label is one of those that the transport adds. With another value, it is a check's own.
-func (l labeling) added(key, value string) bool {
+// isAddedLabel reports whether the transport adds this key and value. If the key has another value, the check set the label itself.
+func (l labeling) isAddedLabel(key, value string) bool {
 	required, ok := l.labels[key]
 	return ok && required == value
 }
@@ -112,7 +112,7 @@ func editProtobuf(data []byte, edit func(labels map[string]string)) []byte {
 	return edited.Bytes()
 }
 
-// addToJSON changes nothing else, because checks send duplicate and unknown fields on purpose.
+// addToJSON adds the labels to a JSON object and leaves all other bytes alone, because checks send duplicate and unknown fields on purpose.
 func (l labeling) addToJSON(object []byte) []byte {
 	return editMember(object, "metadata", func(metadata []byte) []byte {
 		return editMember(metadata, "labels", func(labels []byte) []byte {
@@ -182,20 +182,20 @@ func (l labeling) addToYAML(object []byte) []byte {
 	return object
 }
 
-// labelsMember matches labels in compact JSON, with the commas around them. Labels contain no braces.
-var labelsMember = regexp.MustCompile(`(,?)"labels":(\{[^{}]*\})(,?)`)
+// labelsMemberPattern matches labels in compact JSON, with the commas around them. Labels contain no braces.
+var labelsMemberPattern = regexp.MustCompile(`(,?)"labels":(\{[^{}]*\})(,?)`)
 
-// remove takes the labels out of an object, a list or a watch event.
-func (l labeling) remove(text []byte) []byte {
-	return labelsMember.ReplaceAllFunc(text, func(match []byte) []byte {
-		parts := labelsMember.FindSubmatch(match)
+// removeLabels removes the labels that the transport added from the JSON of an object, a list or a watch event.
+func (l labeling) removeLabels(text []byte) []byte {
+	return labelsMemberPattern.ReplaceAllFunc(text, func(match []byte) []byte {
+		parts := labelsMemberPattern.FindSubmatch(match)
 		before, after := parts[1], parts[3]
 		var labels map[string]string
 		if json.Unmarshal(parts[2], &labels) != nil {
 			return match
 		}
 		had := len(labels)
-		maps.DeleteFunc(labels, l.added)
+		maps.DeleteFunc(labels, l.isAddedLabel)
 		switch {
 		case len(labels) == had:
 			return match
@@ -209,8 +209,8 @@ func (l labeling) remove(text []byte) []byte {
 	})
 }
 
-// editedLines edits a body line by line, so that the events of a watch are not held back.
-type editedLines struct {
+// lineEditingReader edits a body line by line, so that the events of a watch are not held back.
+type lineEditingReader struct {
 	io.Closer
 	lines   *bufio.Reader
 	edit    func([]byte) []byte
@@ -218,7 +218,7 @@ type editedLines struct {
 	err     error
 }
 
-func (e *editedLines) Read(p []byte) (int, error) {
+func (e *lineEditingReader) Read(p []byte) (int, error) {
 	for len(e.pending) == 0 {
 		if e.err != nil {
 			return 0, e.err

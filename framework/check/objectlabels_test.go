@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-var teamLabel = labeling{labels: map[string]string{"team": "net"}}
+var teamLabelTransport = labeling{labels: map[string]string{"team": "net"}}
 
 func TestRequiredLabelsAreAddedAndNothingElseChanges(t *testing.T) {
 	for sent, want := range map[string]string{
@@ -17,11 +17,11 @@ func TestRequiredLabelsAreAddedAndNothingElseChanges(t *testing.T) {
 		`{"metadata":{"labels":["wrong type"]}}`:      `{"metadata":{"labels":["wrong type"]}}`,
 		`[]`:                                          `[]`,
 	} {
-		if got := string(teamLabel.addToJSON([]byte(sent))); got != want {
+		if got := string(teamLabelTransport.addToJSON([]byte(sent))); got != want {
 			t.Errorf("%s became %s, want %s", sent, got, want)
 		}
 	}
-	if got, want := string(teamLabel.addToYAML([]byte("metadata: {name: a}\nspec: 1\nspec: 2\n"))), "metadata: {name: a, \"labels\": {\"team\": \"net\"}}\nspec: 1\nspec: 2\n"; got != want {
+	if got, want := string(teamLabelTransport.addToYAML([]byte("metadata: {name: a}\nspec: 1\nspec: 2\n"))), "metadata: {name: a, \"labels\": {\"team\": \"net\"}}\nspec: 1\nspec: 2\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -36,7 +36,7 @@ func TestRequiredLabelsAreHiddenFromChecks(t *testing.T) {
 		`{"selector":{"team":"net"},"labels":{}}`:        `{"selector":{"team":"net"},"labels":{}}`,
 		`{"note":"{\"labels\":{\"team\":\"net\"}}"}`:     `{"note":"{\"labels\":{\"team\":\"net\"}}"}`,
 	} {
-		if got := string(teamLabel.remove([]byte(stored))); got != want {
+		if got := string(teamLabelTransport.removeLabels([]byte(stored))); got != want {
 			t.Errorf("%s became %s, want %s", stored, got, want)
 		}
 	}
@@ -45,8 +45,8 @@ func TestRequiredLabelsAreHiddenFromChecks(t *testing.T) {
 func FuzzLabelingKeepsJSONValid(f *testing.F) {
 	f.Add([]byte(`{"metadata":{"name":"a","labels":{"a":"b"}}}`))
 	f.Fuzz(func(t *testing.T, object []byte) {
-		if json.Valid(object) && !json.Valid(teamLabel.addToJSON(object)) {
-			t.Errorf("%s became %s", object, teamLabel.addToJSON(object))
+		if json.Valid(object) && !json.Valid(teamLabelTransport.addToJSON(object)) {
+			t.Errorf("%s became %s", object, teamLabelTransport.addToJSON(object))
 		}
 	})
 }

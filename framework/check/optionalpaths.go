@@ -14,31 +14,31 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// No document promises that a node intercepts what its own pods and processes send to an external IP. An implementation
-// that does not, even for a plain Service, fails the SHOULD of that path, and all other assertions leave the path out. One
-// that does is held to every requirement on it, because the documents say how a node routes the traffic that it accepts.
+// Kubernetes does not promise that a node intercepts traffic from its own pods and processes to an external IP. If an implementation does
+// not, even for a plain Service, it fails one SHOULD requirement, and all other assertions skip that path. If it does, every requirement
+// applies on that path, because the documentation says how a node routes the traffic that it accepts.
 
-// optionalPaths has the SHOULD of each such path, whatever its protocol.
-var optionalPaths = map[path]spec.ID{
-	{client: "pod", feature: spec.FeatureExternalIPs}:  spec.ProxyExternalIPFromPod,
-	{client: "host", feature: spec.FeatureExternalIPs}: spec.ProxyExternalIPFromNode,
+// optionalPaths maps each path that an implementation need not serve to the SHOULD requirement that covers it, for any protocol.
+var optionalPaths = map[trafficPath]spec.ID{
+	{client: "pod", destinationKind: spec.FeatureExternalIPs}:  spec.ProxyExternalIPFromPod,
+	{client: "host", destinationKind: spec.FeatureExternalIPs}: spec.ProxyExternalIPFromNode,
 }
 
-var unservedPath = Omission{Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: ByOutside}
+var unservedPathOmission = Omission{Reason: "the implementation does not serve external IPs to clients inside the cluster", TestedBy: ByOutside}
 
-// optionalPath returns the path of a case, and whether the case may be left out if that is not served.
-func (n *Network) optionalPath(c *Case) (path, bool) {
+// optionalPath returns the path of case c, and whether c may be skipped if the implementation does not serve that path.
+func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 	p := n.pathOf(c)
 	p.laterPort = false
 	if c.ToExternalIP {
-		p.feature = spec.FeatureExternalIPs
+		p.destinationKind = spec.FeatureExternalIPs
 	}
-	id, optional := optionalPaths[path{client: p.client, feature: p.feature}]
-	// Traffic for a node's own address arrives at that node, which is all that the MUST asks for.
+	id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
+	// An external IP that is a node's own address is never optional: traffic to it arrives at that node, so the MUST requirement applies.
 	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.subject(), id) && !n.isNode(c.To.Addr())
 }
 
-func (n *Network) isUnserved(c *Case) bool {
+func (n *Network) isOnUnservedPath(c *Case) bool {
 	p, optional := n.optionalPath(c)
 	if optional {
 		_, optional = setup.unserved.Load(p)
@@ -46,9 +46,9 @@ func (n *Network) isUnserved(c *Case) bool {
 	return optional
 }
 
-// foundUnserved reports whether a case has failed because its path is optional and not served. The assertion then has
-// to start over, which leaves that path out. A path that has worked in this check is never excused.
-func (n *Network) foundUnserved(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) bool {
+// failedOnUnservedPath reports whether a case failed because its path is optional and the implementation does not serve it. The caller
+// then restarts the assertion, which skips that path. A path that has already worked in this check is never marked as unserved.
+func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) bool {
 	ginkgo.GinkgoHelper()
 	var failed []Case
 	for i := range outcomes {
@@ -67,22 +67,22 @@ func (n *Network) foundUnserved(ctx context.Context, cases []Case, outcomes [][]
 			n.tryOptionalPaths(ctx, p)
 		}
 	}
-	return slices.ContainsFunc(failed, func(c Case) bool { return n.isUnserved(&c) })
+	return slices.ContainsFunc(failed, func(c Case) bool { return n.isOnUnservedPath(&c) })
 }
 
 // tryOptionalPaths tests the failed path with a plain Service, along with the other optional paths that are still untried. Client and
 // backend share a node, and the client must reach the cluster IP, so that no other bug is mistaken for an unserved path.
-func (n *Network) tryOptionalPaths(ctx context.Context, failed path) {
+func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
 	defer n.journal.aside()()
-	// Generated checks use all external addresses, but not this port.
+	// Generated checks may be using every external address, so use a port that they do not.
 	addresses := slices.Clone(n.plane.ExternalAddresses())
 	slices.Reverse(addresses)
 	to := netip.AddrPortFrom(AddressOf(addresses, n.PrimaryFamily()), plainPort-2)
 	svc := Service(n.Name("plain"))
 	svc.Spec.Selector, svc.Spec.Ports = nil, nil
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
-		if protocol == failed.protocol || protocol == corev1.ProtocolTCP || protocol == corev1.ProtocolUDP && claimed(spec.FeatureUDP) {
+		if protocol == failed.protocol || protocol == corev1.ProtocolTCP || protocol == corev1.ProtocolUDP && isClaimed(spec.FeatureUDP) {
 			svc.Spec.Ports = append(svc.Spec.Ports, Port(strings.ToLower(string(protocol)), protocol, int32(to.Port()), BackendPort))
 		}
 	}
@@ -100,7 +100,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed path) {
 		for _, port := range svc.Spec.Ports {
 			c := Case{Aside: true, From: from, To: to, ToExternalIP: true, Protocol: port.Protocol, Want: AnsweredBy(pod)}
 			p, _ := n.optionalPath(&c)
-			if _, tried := n.triedPaths.LoadOrStore(p, true); (p == failed || !tried) && n.beyondClaims(&c) == "" {
+			if _, tried := n.triedPaths.LoadOrStore(p, true); (p == failed || !tried) && n.unclaimedPrerequisite(&c) == "" {
 				trials = append(trials, c)
 				c.To, c.ToExternalIP = ServiceAddress(svc, port.Port), false
 				controls = append(controls, c)

@@ -20,43 +20,42 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// otherWriters lets a check work on Services as if it were their only writer. It hides the metadata that others add (see foreignMetadata),
-// preserves it in updates, retries writes that conflict only with it, and waits for the deletions that it delays.
+// otherWriters is a transport that lets a check act as if it were the only writer of its Services. It hides metadata that others add (see
+// foreignMetadata), preserves that metadata in updates, retries writes that conflict only with it, and waits for foreign finalizers.
 type otherWriters struct {
 	next http.RoundTripper
 	*foreignMetadata
 }
 
-// servicePath matches a collection, a Service or its status. It captures the API root, and the Service's path below that root.
+// servicePath matches the path of a Service list, a Service or its status. It captures the API root, and the Service's path below that root.
 var servicePath = regexp.MustCompile(`^(.*/api/v1)(?:/services|/namespaces/[^/]+/services|(/namespaces/[^/]+/services/[^/]+)(?:/status)?)$`)
 
-var versionInBody = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
+var resourceVersionPattern = regexp.MustCompile(`"resourceVersion": ?"([^"]+)"`)
 
 const (
-	// maxConflictRetries is how often a write is repeated after conflicts with another writer.
 	maxConflictRetries = 8
-	// releaseLag is how long a busy API server may take to release what a deleted Service had.
-	releaseLag = 15 * time.Second
-	// writerLag is how long another writer may take to handle a new Service.
-	writerLag = time.Second
-	// finalizerLag is how long another controller's finalizer may delay a deletion.
-	finalizerLag = time.Minute
+	// maxReleaseDelay is how long a busy API server may take to release the addresses and ports of a deleted Service.
+	maxReleaseDelay = 15 * time.Second
+	// maxWriterDelay is how long another writer may take to handle a new Service.
+	maxWriterDelay = time.Second
+	// maxFinalizerDelay is how long another controller's finalizer may delay a deletion.
+	maxFinalizerDelay = time.Minute
 )
 
 func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	path := servicePath.FindStringSubmatch(request.URL.Path)
-	// A cleanup that has waited in vain must see the Services as they are.
-	if path == nil || w.stuck.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
+	// Once a foreign finalizer has blocked a deletion, the cleanup needs the unedited Services.
+	if path == nil || w.stuckDeletionMessage.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
 		return w.next.RoundTrip(request)
 	}
-	x := exchange{otherWriters: w, request: request.Clone(request.Context()), root: path[1], service: path[2]}
+	x := serviceExchange{otherWriters: w, request: request.Clone(request.Context()), root: path[1], service: path[2]}
 	if accept := request.Header.Get("Accept"); strings.Contains(accept, "protobuf") && strings.Contains(accept, runtime.ContentTypeJSON) {
 		x.request.Header.Set("Accept", runtime.ContentTypeJSON)
 	}
 	var body []byte
 	if request.Body != nil {
 		var err error
-		if body, err = drain(request.Body); err != nil {
+		if body, err = readAndClose(request.Body); err != nil {
 			return nil, err
 		}
 		w.noteSent(body)
@@ -64,7 +63,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	if query := request.URL.Query().Get("watch"); query == "true" || query == "1" {
 		response, err := w.next.RoundTrip(x.request)
 		if err == nil && hasJSON(response) {
-			response.Body = &editedLines{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: w.hideInEvent}
+			response.Body = &lineEditingReader{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: w.hideInEvent}
 		}
 		return response, err
 	}
@@ -76,7 +75,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 		text = w.hideInProtobuf(text)
 	} else if hasJSON(response) && response.StatusCode < http.StatusMultipleChoices {
 		dryRun := request.URL.Query().Has("dryRun") || bytes.Contains(body, []byte(`"dryRun"`))
-		if hidden, leaving := w.hideInResponse(text, !dryRun); dryRun || request.Method == http.MethodGet || x.awaitGone(leaving) {
+		if hidden, leaving := w.hideInResponse(text, !dryRun); dryRun || request.Method == http.MethodGet || x.awaitDeletion(leaving) {
 			text = hidden
 		}
 	}
@@ -88,19 +87,19 @@ func hasJSON(r *http.Response) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), runtime.ContentTypeJSON)
 }
 
-func drain(body io.ReadCloser) ([]byte, error) {
+func readAndClose(body io.ReadCloser) ([]byte, error) {
 	data, err := io.ReadAll(body)
 	return data, errors.Join(err, body.Close())
 }
 
-// exchange is one request of a check, together with the reads and retries that it needs.
-type exchange struct {
+// serviceExchange handles one Service request from a check, including the extra reads and retries that other writers make necessary.
+type serviceExchange struct {
 	otherWriters
 	request       *http.Request
 	root, service string
 }
 
-func (x *exchange) do(request *http.Request, body []byte) (*http.Response, []byte, error) {
+func (x *serviceExchange) do(request *http.Request, body []byte) (*http.Response, []byte, error) {
 	request = request.Clone(request.Context())
 	if len(body) > 0 {
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
@@ -110,12 +109,12 @@ func (x *exchange) do(request *http.Request, body []byte) (*http.Response, []byt
 	if err != nil {
 		return nil, nil, err
 	}
-	text, err := drain(response.Body)
+	text, err := readAndClose(response.Body)
 	return response, text, err
 }
 
-// read returns the current state of a Service, or nil, and the status code.
-func (x *exchange) read(service string) (*serviceState, int) {
+// read gets the Service at the given path. It returns its state, or nil if that cannot be read, and the status code.
+func (x *serviceExchange) read(service string) (*serviceState, int) {
 	request := x.request.Clone(x.request.Context())
 	request.Method, request.Body, request.GetBody, request.ContentLength = http.MethodGet, nil, nil, 0
 	request.URL.Path, request.URL.RawPath, request.URL.RawQuery = x.root+service, "", ""
@@ -124,69 +123,69 @@ func (x *exchange) read(service string) (*serviceState, int) {
 	if err != nil {
 		return nil, 0
 	}
-	return x.split(text, true), response.StatusCode
+	return x.splitForeignMetadata(text, true), response.StatusCode
 }
 
-func (x *exchange) poll(bound time.Duration, done func() bool) bool {
+func (x *serviceExchange) poll(bound time.Duration, done func() bool) bool {
 	ctx, cancel := context.WithTimeout(x.request.Context(), bound)
 	defer cancel()
 	pauses := wait.Backoff{Duration: pollInterval, Factor: 2, Steps: 5}
 	return pauses.DelayFunc().Until(ctx, true, true, func(context.Context) (bool, error) { return done(), nil }) == nil
 }
 
-// send repeats a write as long as only another writer is in its way.
-func (x *exchange) send(body []byte) (response *http.Response, text []byte, err error) {
+// send sends the request. It retries after a conflict that only another writer caused, a quota rejection, or a delayed release of an address.
+func (x *serviceExchange) send(body []byte) (response *http.Response, text []byte, err error) {
 	sent, updates := body, x.service != "" && x.request.Method != http.MethodGet
-	if updates && (x.found() || otherWriterActive.Load() || x.setsFinalizers(body)) {
-		sent = x.rebase(body, x.readSettled())
+	if updates && (x.hasForeignKeys() || otherWriterActive.Load() || x.setsFinalizers(body)) {
+		sent = x.rebaseWrite(body, x.readAfterOtherWriter())
 	}
 	for conflicts := 0; ; conflicts++ {
-		x.poll(releaseLag, func() bool {
+		x.poll(maxReleaseDelay, func() bool {
 			response, text, err = x.do(x.request, sent) //nolint:bodyclose // do closes it
 			if err != nil || response.StatusCode < http.StatusBadRequest {
 				return true
 			}
 			err = quotaRejection(text)
-			return err == nil && !x.stillHeld(sent, text)
+			return err == nil && !x.isReleasePending(sent, text)
 		})
 		if err != nil || !updates || response.StatusCode != http.StatusConflict {
 			return response, text, err
 		}
 		now, _ := x.read(x.service)
-		again := x.rebase(body, now)
-		if bytes.Equal(versionInBody.Find(again), versionInBody.Find(sent)) {
+		again := x.rebaseWrite(body, now)
+		if bytes.Equal(resourceVersionPattern.Find(again), resourceVersionPattern.Find(sent)) {
 			return response, text, nil
 		}
 		sent = again
 		if conflicts == maxConflictRetries {
 			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.summary())
 		}
-		x.repeated.Add(1)
+		x.retriedWrites.Add(1)
 	}
 }
 
 // otherWriterActive is set if a controller has written to the most recently created Service.
 var otherWriterActive atomic.Bool
 
-// readSettled reads the Service, after waiting for an active controller to write to it. kube-apiserver can leak or
-// release an address when two updates overlap, and other checks cover that bug.
-func (x *exchange) readSettled() (now *serviceState) {
-	if !x.poll(writerLag, func() bool {
+// readAfterOtherWriter reads the Service. If a controller is adding metadata to new Services, it first waits for that write,
+// because kube-apiserver can leak or release an address when two updates overlap. Other checks cover that bug.
+func (x *serviceExchange) readAfterOtherWriter() (now *serviceState) {
+	if !x.poll(maxWriterDelay, func() bool {
 		now, _ = x.read(x.service)
-		return now == nil || now.handled || !otherWriterActive.Load() || x.request.Method == http.MethodDelete
+		return now == nil || now.touchedByOtherWriter || !otherWriterActive.Load() || x.request.Method == http.MethodDelete
 	}) {
 		otherWriterActive.Store(false)
 	}
 	return now
 }
 
-// rebase returns the body with the current resourceVersion, if only other writers have changed the Service since the
-// version in the body. An update also gets their metadata.
-func (x *exchange) rebase(body []byte, now *serviceState) []byte {
+// rebaseWrite returns body with the current resourceVersion, if only other writers have changed the Service since the version
+// in body. For a PUT, it also adds back the metadata of those writers.
+func (x *serviceExchange) rebaseWrite(body []byte, now *serviceState) []byte {
 	if now == nil || !json.Valid(body) {
 		return body
 	}
-	if m := versionInBody.FindSubmatchIndex(body); m != nil && string(body[m[2]:m[3]]) == now.Metadata.ResourceVersion {
+	if m := resourceVersionPattern.FindSubmatchIndex(body); m != nil && string(body[m[2]:m[3]]) == now.Metadata.ResourceVersion {
 		body = slices.Concat(body[:m[2]], []byte(now.version), body[m[3]:])
 	}
 	if x.request.Method == http.MethodPut {
@@ -198,11 +197,11 @@ func (x *exchange) rebase(body []byte, now *serviceState) []byte {
 	return body
 }
 
-func (x *exchange) setsFinalizers(body []byte) bool {
+func (x *serviceExchange) setsFinalizers(body []byte) bool {
 	return x.request.Method == http.MethodPut || x.request.Method == http.MethodPatch && bytes.Contains(body, []byte(`finalizers"`))
 }
 
-// keepFinalizers edits an update or patch that replaces metadata.finalizers, so that it removes only those of checks.
+// keepFinalizers edits an update or patch that replaces metadata.finalizers, so that it removes only the finalizers that checks added.
 func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn func(string) bool) []byte {
 	others, own := partition(slices.Concat(now.Metadata.Finalizers, now.foreign.Finalizers), isOwn)
 	switch {
@@ -214,38 +213,38 @@ func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn 
 		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
 	}
 	return editMember(body, "metadata", func(metadata []byte) []byte {
-		// A controller may change its finalizers meanwhile. An update without a resourceVersion is under test, and stays so.
-		if kind == types.MergePatchType && !versionInBody.Match(metadata) {
+		// Make a merge patch conditional, since a controller may change its finalizers meanwhile. A PUT may omit resourceVersion on purpose.
+		if kind == types.MergePatchType && !resourceVersionPattern.Match(metadata) {
 			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return mustJSON(now.version) })
 		}
 		return editMember(metadata, "finalizers", func(list []byte) []byte {
 			var sent []string
-			_ = json.Unmarshal(list, &sent) // it may be absent
+			_ = json.Unmarshal(list, &sent) // a missing list counts as empty
 			return mustJSON(append(sent, slices.DeleteFunc(others, func(name string) bool { return slices.Contains(sent, name) })...))
 		})
 	})
 }
 
-// cleaningUp marks the context of a cleanup, which waits only briefly for the finalizers of others. The end of the run waits longer.
+// cleaningUp is the context key that marks a check's cleanup, which waits only briefly for foreign finalizers. The run's final cleanup waits longer.
 type cleaningUp struct{}
 
-// awaitGone waits until other controllers have removed their finalizers and the Services are gone. It reports false on a timeout.
-func (x *exchange) awaitGone(leaving []*serviceState) bool {
-	bound := finalizerLag
+// awaitDeletion waits until other controllers have removed their finalizers and the Services are gone. It reports false on a timeout.
+func (x *serviceExchange) awaitDeletion(leaving []*serviceState) bool {
+	bound := maxFinalizerDelay
 	if x.request.Context().Value(cleaningUp{}) != nil {
-		bound = releaseLag
+		bound = maxReleaseDelay
 	}
 	for _, s := range leaving {
-		if !s.leaving && x.request.Method != http.MethodDelete { // a deleted collection lists them as they were before
+		if !s.heldByForeignFinalizers && x.request.Method != http.MethodDelete { // DeleteCollection returns the Services without their deletionTimestamp
 			continue
 		}
 		var now *serviceState
 		if !x.poll(bound, func() bool {
 			var code int
 			now, code = x.read("/namespaces/" + s.Metadata.Namespace + "/services/" + s.Metadata.Name)
-			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.leaving)
+			return code == http.StatusNotFound || now != nil && (now.Metadata.UID != s.Metadata.UID || !now.heldByForeignFinalizers)
 		}) {
-			x.stuck.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, bound)))
+			x.stuckDeletionMessage.Store(new(fmt.Sprintf("the finalizers %v did not let Service %s go within %s", s.foreign.Finalizers, s.Metadata.Name, bound)))
 			return false
 		}
 		x.noteReleased(s)

@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// invalidService is a server with one Service that it rejects in every update, until the cluster IP is cleared.
-type invalidService struct{ corev1.Service }
+// invalidServiceServer is an API server that stores one invalid Service. It rejects every update of it that keeps the cluster IP.
+type invalidServiceServer struct{ corev1.Service }
 
-func (s *invalidService) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s *invalidServiceServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	code, body := http.StatusOK, mustJSON(&s.Service)
 	switch r.Method {
 	case http.MethodDelete:
@@ -48,7 +48,7 @@ func (s *invalidService) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := &invalidService{corev1.Service{
+		server := &invalidServiceServer{corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "n", Name: "a", UID: "1", ResourceVersion: "1", Finalizers: []string{"example.com/guard"}},
 			Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName, ClusterIP: "10.96.0.9"},
 		}}

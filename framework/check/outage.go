@@ -21,8 +21,8 @@ type writeLog struct {
 	mu    sync.Mutex
 	count int
 	last  []numberedWrite
-	// lost is set once a request has gone unanswered.
-	lost bool
+	// sawNoResponse is set once a request has gone unanswered.
+	sawNoResponse bool
 }
 
 type numberedWrite struct {
@@ -34,29 +34,29 @@ type numberedWrite struct {
 func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lost || q.Context().Err() != nil || answersOfBackend(q.URL.Path) {
+	if l.sawNoResponse || q.Context().Err() != nil || answersOfBackend(q.URL.Path) {
 		return
 	}
-	l.lost = err != nil || NoResponse(response.StatusCode, "")
+	l.sawNoResponse = err != nil || NoResponse(response.StatusCode, "")
 	if q.Method == http.MethodGet || q.Context().Value(cleaningUp{}) != nil || strings.HasSuffix(q.URL.Path, "/namespaces") || errors.Is(err, syscall.ECONNREFUSED) {
 		return
 	}
 	e := &entry{method: q.Method, target: q.URL.RequestURI(), contentType: q.Header.Get("Content-Type"), accept: q.Header.Get("Accept"), getBody: q.GetBody}
-	if !l.lost {
+	if !l.sawNoResponse {
 		e.code = response.StatusCode
 	}
-	l.last = slices.DeleteFunc(l.last, func(w numberedWrite) bool { return !l.lost || time.Since(w.at) > candidate.OutageDelay })
+	l.last = slices.DeleteFunc(l.last, func(w numberedWrite) bool { return !l.sawNoResponse || time.Since(w.at) > candidate.OutageDelay })
 	l.count++
 	l.last = append(l.last, numberedWrite{l.count, time.Now(), e})
 }
 
-// noteOutage records what the check had last written, if the API server went down right after that. It runs after the cleanup, which
-// may be the first to notice.
+// noteOutage records the check's last writes if the API server went down right after them. It runs after the cleanup, because
+// the cleanup's requests may be the first to notice the outage.
 func (cp *ControlPlane) noteOutage() {
 	l := &cp.exposure.writes
 	l.mu.Lock()
-	last, lost := l.last, l.lost
-	l.lost = true
+	last, lost := l.last, l.sawNoResponse
+	l.sawNoResponse = true
 	l.mu.Unlock()
 	if len(last) == 0 || cp.disturbance(candidate.Use{Outage: lost, LastWrite: last[len(last)-1].at}) == "" {
 		return

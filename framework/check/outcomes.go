@@ -19,11 +19,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// notReached is the reason of a requirement about which a check made no assertion.
-const notReached = "the check made no assertion about it in this environment"
+// noAssertionReason is the reason given for a requirement about which the check made no assertion.
+const noAssertionReason = "the check made no assertion about it in this environment"
 
-// ending returns how a check ended. This is the outcome of every requirement for which the ledger has nothing more specific.
-func (r *running) ending(report *ginkgo.SpecReport) Outcome {
+// finalOutcome returns how the check ended. It is the default outcome for requirements that have no more specific result.
+func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 	message := gomegatext.Plain(report.Failure.Message)
 	unknown := func(format string, args ...any) Outcome {
 		return Outcome{State: verdict.Inconclusive, Evidence: fmt.Sprintf(format, args...)}
@@ -46,10 +46,10 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 		return Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
 	case interrupted(report.State):
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: Interrupted}
-	case r.unknown != "" && r.reason == "" && !r.transient && !r.errored:
+	case r.unknown != "" && r.reason == "" && !r.transient && !r.environmentError:
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
 	case r.unknown != "":
-		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the error may only be the effect
+		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the timeout may have caused the error
 		return Outcome{State: verdict.Inconclusive, Reason: r.reason, Evidence: r.unknown}
 	case report.State == types.SpecStateTimedout || errors.Is(context.Cause(r.ctx), errTimedOut): // a failure after the timeout does not count
 		r.transient = true
@@ -68,15 +68,15 @@ func (r *running) ending(report *ginkgo.SpecReport) Outcome {
 	return Outcome{State: verdict.Violated, Evidence: message}
 }
 
-// record turns the ledger of a check that has ended into its result.
+// record builds r.result from Ginkgo's report and from what the finished check recorded in its ledger.
 func (r *running) record(report *ginkgo.SpecReport) {
-	end := r.ending(report)
-	outcomes := r.failures(end)
+	end := r.finalOutcome(report)
+	outcomes := r.failedOutcomes(end)
 	r.result.Passed = bug.PassesOf(r.passes...)
 	if len(outcomes) > 0 {
-		r.noteCircumstances(outcomes)
-		r.result.Failure = r.describe(outcomes, end, location(report.Failure.Location))
-		r.explain(outcomes)
+		r.noteFailureSettings(outcomes)
+		r.result.Failure = r.buildFailure(outcomes, end, location(report.Failure.Location))
+		r.addFailureContext(outcomes)
 	}
 	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusive)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
 	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {
@@ -88,19 +88,19 @@ func (r *running) record(report *ginkgo.SpecReport) {
 	}
 	r.result = r.result.WithOutcomes(outcomes)
 	if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.State != verdict.Held }) {
-		r.result.Outcomes = nil // they would only repeat the verdict
+		r.result.Outcomes = nil // everything passed, so the outcomes would only repeat the verdict
 	}
 }
 
-// failures returns an outcome for each claimed requirement that failed, first those of the assertion that ended the check.
-// Findings stand however the check ended.
-func (r *running) failures(end Outcome) (all []Outcome) {
+// failedOutcomes returns an outcome for each claimed requirement that failed. Those of the assertion that ended the check come
+// first. Failures that were recorded earlier (r.findings) are included regardless of how the check ended.
+func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 	add := func(id spec.ID, message string, cases []verdict.Case, incidental, setUp bool) {
-		lines := frozenCases(message, cases)
+		lines := symptomLines(message, cases)
 		if setUp {
-			message = inSetUp + "\n" + message
+			message = setUpFailurePrefix + "\n" + message
 			for i := range lines {
-				lines[i] = inSetUp + " " + lines[i]
+				lines[i] = setUpFailurePrefix + " " + lines[i]
 			}
 		}
 		if i := slices.IndexFunc(all, func(o Outcome) bool { return o.Requirement == id }); i >= 0 {
@@ -110,10 +110,10 @@ func (r *running) failures(end Outcome) (all []Outcome) {
 			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: lines, Incidental: incidental, SetUp: setUp})
 		}
 	}
-	if behind := r.behindSetUp(r.subject()); end.State == verdict.Violated && behind != "" {
+	if behind := r.setUpRequirementToBlame(r.subject()); end.State == verdict.Violated && behind != "" {
 		add(behind, end.Evidence, r.cases, false, true)
-	} else if other := r.otherBehavior(); end.State == verdict.Violated && other != "" {
-		add(other, end.Evidence, r.movedTo(other, r.cases), false, false)
+	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
+		add(other, end.Evidence, r.markReassigned(other, r.cases), false, false)
 	} else if end.State == verdict.Violated {
 		for _, id := range r.subject() {
 			add(id, end.Evidence, r.cases, false, false)
@@ -125,9 +125,9 @@ func (r *running) failures(end Outcome) (all []Outcome) {
 	return all
 }
 
-// otherBehavior returns the requirement that all failed probes break by their facts alone, if the check is about another of the
-// six behaviors. An example is a remote endpoint that answers under a Local policy, in a check of session affinity.
-func (r *running) otherBehavior() spec.ID {
+// otherBehaviorToBlame returns the requirement that all failed probes evidently violate, if it belongs to a different spec.Behavior from
+// the one under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
+func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
 	if spec.BehaviorOf(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return spec.BehaviorOf(f.Evident()) != spec.BehaviorOf(id) }) ||
@@ -139,7 +139,7 @@ func (r *running) otherBehavior() spec.ID {
 	return id
 }
 
-// outcomeOf returns the outcome of a requirement that has not failed.
+// outcomeOf returns the outcome of requirement id, which has not failed. end is how the check as a whole ended.
 func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
 	switch {
@@ -151,21 +151,21 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 		return end
 	case gap >= 0:
 		return Outcome{State: verdict.LeftOut, Reason: r.gaps[gap].code, Evidence: r.gaps[gap].Reason, TestedBy: r.gaps[gap].TestedBy}
-	case r.stopped, end.State == verdict.Violated && !slices.Contains(r.decided, id):
+	case r.stoppedEarly, end.State == verdict.Violated && !slices.Contains(r.passedRequirements, id):
 		if r.result.Failure == nil {
 			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
 		}
 		return Outcome{State: verdict.NotReached}
-	case !r.reached(id):
-		return Outcome{State: verdict.NoCase, Evidence: notReached}
-	case r.bounded[id] != "":
-		return Outcome{State: verdict.Bounded, Evidence: r.bounded[id]}
+	case !r.assertedAbout(id):
+		return Outcome{State: verdict.NoCase, Evidence: noAssertionReason}
+	case r.partlyProven[id] != "":
+		return Outcome{State: verdict.Bounded, Evidence: r.partlyProven[id]}
 	}
 	return Outcome{State: verdict.Held}
 }
 
-// describe returns what a person needs to understand and repeat the failures of a check.
-func (r *running) describe(failures []Outcome, end Outcome, location string) *Failure {
+// buildFailure returns what a person needs to understand and repeat the failures of a check.
+func (r *running) buildFailure(failures []Outcome, end Outcome, location string) *Failure {
 	f := &Failure{Message: findingsText(r.findings), Location: location, Uses: r.unmetUses, Cases: r.seen}
 	if end.State == verdict.Violated {
 		f.Message = strings.TrimSpace(failures[0].Evidence + "\n\n" + f.Message)
@@ -182,16 +182,16 @@ func (r *running) describe(failures []Outcome, end Outcome, location string) *Fa
 	return f
 }
 
-// behindSetUp returns the requirement to blame if the check failed in its setup, before the change that subject is about, or "".
-func (r *running) behindSetUp(subject []spec.ID) spec.ID {
+// setUpRequirementToBlame returns the requirement to blame instead of those in subject if the check failed during its set-up, or else "".
+func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 	if !r.failedInSetUp {
 		return ""
 	}
-	return setUpOf(subject)
+	return setUpRequirementOf(subject)
 }
 
-// setUpOf returns the requirement that the setup for subject relies on, or "" if a member of subject has none that the run can test.
-func setUpOf(subject []spec.ID) (behind spec.ID) {
+// setUpRequirementOf returns the Requirement.SetUp of the requirements in subject. It returns "" if any of them has none that the run can test.
+func setUpRequirementOf(subject []spec.ID) (behind spec.ID) {
 	for _, id := range subject {
 		behind = spec.Default().Get(id).SetUp
 		if behind == "" || !setup.canTest(behind) {
@@ -201,7 +201,7 @@ func setUpOf(subject []spec.ID) (behind spec.ID) {
 	return behind
 }
 
-// changeWatcher ends the set-up of an API check at its first update or deletion.
+// changeWatcher is a transport that marks the set-up phase of an API check as finished at its first update, patch or deletion.
 type changeWatcher struct{ next http.RoundTripper }
 
 func (w changeWatcher) RoundTrip(request *http.Request) (*http.Response, error) {

@@ -14,22 +14,22 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// baselineWaitFactor is how many times the limit of an assertion lagging nodes get to serve a baseline Service, while
-// other nodes pass. After that, the check is inconclusive.
+// baselineWaitFactor multiplies an assertion's time limit to give the time that lagging nodes get to program a trivial
+// (baseline) Service. If they take longer while other nodes pass, the check is inconclusive.
 const baselineWaitFactor = 4
 
-// controlLatency tests whether the nodes on which cases fail keep up with changes at all. It creates a baseline Service and returns how
-// long these nodes take to serve it, which the assertion gets as extra time. If they never serve it while other nodes pass, their
-// proxies are starved or not running, and the check is inconclusive. If no node passes, the baseline gets only the time within, and the
-// failure stands. forStartup is deducted from the wait, so that the check can fail before it times out.
-func (n *Network) controlLatency(ctx context.Context, within, forStartup time.Duration, cases []Case, outcomes [][]candidate.Outcome) time.Duration {
+// measureProxyLatency tests whether the nodes with failing cases keep up with changes at all. It creates a trivial (baseline) Service and
+// returns how long these nodes take to serve it, which the caller adds to its time limit. If they never serve it while other nodes pass,
+// their proxies are overloaded or down, and the check is inconclusive. If no node passes, it waits only for the duration in within, and
+// the failure stands. forStartup, the time already granted for proxy startup, is deducted so that the check can fail before it times out.
+func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup time.Duration, cases []Case, outcomes [][]candidate.Outcome) time.Duration {
 	ginkgo.GinkgoHelper()
 	lagging, othersPass := n.laggingNodes(cases, outcomes)
 	if len(lagging) == 0 {
 		return 0
 	}
-	// The proxy of a check's own node is configured by the check, so the baseline's sync could repair what is being
-	// tested, and a baseline that is never served can be the bug. There, only a late baseline changes the result.
+	// On a node that the check added, creating the baseline Service could trigger a resync that hides the bug under test, and never serving
+	// it could be that bug. So such a node gets no extra time. If it serves the baseline Service late, the check is inconclusive.
 	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.isSharedNode(node) })
 	bound := within
 	if othersPass || own {
@@ -77,15 +77,15 @@ func (n *Network) controlLatency(ctx context.Context, within, forStartup time.Du
 	return 0
 }
 
-// plainPort is the port of the plain Services that controls create.
+// plainPort is the port of the minimal Services that are created to diagnose a failure.
 const plainPort = 80
 
-// laggingNodes returns the shared nodes on which cases fail, or else such nodes of the check's own. othersPass reports
-// whether cases hold on other shared nodes.
+// laggingNodes returns the shared nodes with failing cases or, if there are none, the check's added nodes with failing cases.
+// othersPass reports whether some other shared node passes all its cases.
 func (n *Network) laggingNodes(cases []Case, outcomes [][]candidate.Outcome) (nodes []string, othersPass bool) {
 	var met, own []string
 	for i := range cases {
-		switch node := n.servedBy(&cases[i]); {
+		switch node := n.handlingNode(&cases[i]); {
 		case !n.isSharedNode(node):
 			if node != "" && !cases[i].Want.Met(outcomes[i]) && !slices.Contains(own, node) {
 				own = append(own, node)
@@ -102,8 +102,8 @@ func (n *Network) laggingNodes(cases []Case, outcomes [][]candidate.Outcome) (no
 	return nodes, slices.ContainsFunc(met, func(node string) bool { return !slices.Contains(nodes, node) })
 }
 
-// servedBy returns the node whose proxy handles a case: the client's node, or the node that an external client sends to.
-func (n *Network) servedBy(c *Case) string {
+// handlingNode returns the node whose proxy handles a case: the client's node, or the node that an external client sends to.
+func (n *Network) handlingNode(c *Case) string {
 	if node := n.nodeOf(c.From); node != "" {
 		return node
 	}

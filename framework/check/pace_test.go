@@ -13,34 +13,34 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// pacedBound is the time limit of these assertions. It is short because they wait on a real clock.
-const pacedBound = 50 * time.Millisecond
+// realTimeLimit is the time limit of the test assertions that wait on a real clock, so it is short.
+const realTimeLimit = 50 * time.Millisecond
 
 var _ = ginkgo.Describe("the pace of nodes", func() {
 	plain := netip.MustParseAddrPort("10.96.0.9:80")
-	// served scripts the nodes: all but last serve the Service under test, and last does once caughtUp returns true. A
-	// node serves the baseline Service while follows returns true for it.
+	// served sets up the fake nodes. Every node serves the Service under test, but the node named in last does so only once
+	// caughtUp returns true. A node serves the baseline Service, which measures its latency, if follows returns true for that node.
 	served := func(net *Network, last string, follows func(node string) bool, caughtUp func() bool) {
 		net.virtual = false
-		script.virtualIPs = []string{plain.Addr().String()}
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+		fakeCandidate.nextClusterIPs = []string{plain.Addr().String()}
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 			sender, _, _ := strings.Cut(p.From.Pod.Name, "-client-") // a shared client pod is named after its node
 			switch {
-			case p.To == vip && (p.From.Node != last || caughtUp()):
-				return by("backend")
+			case p.To == serviceVIP && (p.From.Node != last || caughtUp()):
+				return answerFrom("backend")
 			case p.To == plain && follows(sender):
-				for _, pod := range script.pods {
+				for _, pod := range fakeCandidate.pods {
 					if strings.HasPrefix(pod.Name, "pace") {
 						return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort}
 					}
 				}
 			}
-			return script.podsOnly(p)
+			return fakeCandidate.respondWithoutProxy(p)
 		}
 	}
 	cases := func(nodes ...string) (all []Case) {
 		for _, node := range nodes {
-			all = append(all, Case{From: Host(node), To: vip, Want: AnsweredBy(podNamed("backend"))})
+			all = append(all, Case{From: Host(node), To: serviceVIP, Want: AnsweredBy(podNamed("backend"))})
 		}
 		return all
 	}
@@ -56,17 +56,17 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		t.Errorf("the evidence does not tell the pace: %+v", f.Evidence)
 	}
 
-	it("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
+	declareCheck("makes a demand unknown that one node does not meet, where that node follows nothing else either", func(ctx context.Context, net *Network) {
 		served(net, "node-2", func(node string) bool { return node != "node-2" }, never)
-		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-1", "node-2")...)
+		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-1", "node-2")...)
 	}, wantResult{verdict: Unknown, reason: "nodes node-2 did not serve a baseline Service"})
-	it("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
+	declareCheck("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
-		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-2")...)
+		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
 	}, wantResult{verdict: NonConformant, message: []string{"node-2"}, inspect: hasPace})
-	it("leaves a demand unmet that no node meets, where none follows a plain Service", func(ctx context.Context, net *Network) {
+	declareCheck("leaves a demand unmet that no node meets, where none follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", nowhere, never)
-		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-2")...)
+		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-2")...)
 	}, wantResult{verdict: NonConformant, message: []string{"node-2"}})
 	for name, c := range map[string]struct {
 		lag  time.Duration
@@ -76,16 +76,16 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		"fails if that proxy serves other Services at once":            {0, wantResult{verdict: NonConformant, message: []string{"own"}}},
 		"fails if that proxy serves nothing":                           {time.Hour, wantResult{verdict: NonConformant, message: []string{"own"}}},
 	} {
-		it(name, func(ctx context.Context, net *Network) {
+		declareCheck(name, func(ctx context.Context, net *Network) {
 			asked := sync.OnceValue(time.Now)
 			served(net, "own", func(string) bool { return time.Since(asked()) >= c.lag }, never)
-			net.ExpectWithin(ctx, "the Service is created", 20*pacedBound, cases("own")...)
+			net.ExpectWithin(ctx, "the Service is created", 20*realTimeLimit, cases("own")...)
 		}, c.want)
 	}
 
-	it("gives a demand more time where a plain Service took as long", func(ctx context.Context, net *Network) {
+	declareCheck("gives a demand more time where a plain Service took as long", func(ctx context.Context, net *Network) {
 		exposed := false
 		served(net, "node-2", func(string) bool { exposed = true; return true }, func() bool { return exposed })
-		net.ExpectWithin(ctx, "the Service is created", pacedBound, cases("node-0", "node-2")...)
+		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
 	}, wantResult{verdict: Conformant, inspect: hasPace})
 })

@@ -15,19 +15,19 @@ import (
 
 // This file decides which cases of an assertion can run. One that cannot is left out and recorded, and the rest go on.
 
-// The paths that an environment can lack.
+// The kinds of traffic that cannot be tested in some environments, each with its reason.
 var (
-	noExternalClient = Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: byCapability[spec.ExternalClient]}
+	noExternalClient = Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: adviceByCapability[spec.ExternalClient]}
 	noRoutedClient   = Omission{
 		Path:   "external clients to external IPs, load balancer IPs that a check sets, cluster IPs and pod IPs",
 		Reason: "no external client has routes through the nodes", TestedBy: ByOutside,
 	}
 	oneSourceAddress = Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: ByOutside}
-	noThirdNode      = Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: byCapability[spec.ThreeNodes]}
-	noSecondNode     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: byCapability[spec.TwoNodes]}
+	noThirdNode      = Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: adviceByCapability[spec.ThreeNodes]}
+	noSecondNode     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: adviceByCapability[spec.TwoNodes]}
 )
 
-var omissionOf = map[spec.Capability]Omission{
+var omissionByCapability = map[spec.Capability]Omission{
 	spec.TwoNodes: noSecondNode, spec.ThreeNodes: noThirdNode, spec.ExternalClient: noExternalClient, spec.RoutedClient: noRoutedClient,
 }
 
@@ -50,8 +50,8 @@ func Omissions(what *candidate.Description) (all []Omission) {
 	return all
 }
 
-// Essential marks the cases that an assertion is about, as opposed to those that only show its context. If none of them
-// can run, the requirement is not tested. In an assertion without such marks, any case will do.
+// Essential marks the cases that actually test the requirement, as opposed to cases that only provide context. If none of the
+// marked cases can run, the requirement is not tested. If an assertion has no marked cases, it is enough that any case runs.
 func Essential(cases ...Case) []Case {
 	cases = slices.Clone(cases)
 	for i := range cases {
@@ -60,8 +60,8 @@ func Essential(cases ...Case) []Case {
 	return cases
 }
 
-// About marks cases that decide another requirement. If one fails, it counts against that requirement alone, and the
-// check goes on. They are left out if it does not apply, and their passing counts only if the check declares it with Aside.
+// About marks cases that test requirement id instead of the check's main one. If one fails, only id is violated, and the check continues.
+// The cases are skipped if id does not apply. Their passing counts only if the check declares id with the Aside option.
 func About(id spec.ID, cases ...Case) []Case {
 	cases = slices.Clone(cases)
 	for i := range cases {
@@ -70,56 +70,56 @@ func About(id spec.ID, cases ...Case) []Case {
 	return cases
 }
 
-// selection divides the cases of an assertion into those that can run and those that are left out.
-type selection struct {
-	cases  []Case
-	places []int // the index of each case in the original list
-	left   []leftOut
+// caseSelection divides the cases of an assertion into those that can run and those that are left out.
+type caseSelection struct {
+	cases           []Case
+	originalIndexes []int // the index of each case in the original list
+	omitted         []omittedCase
 }
 
-// leftOut is a case that cannot run. Unless one of the reasons is set, its path is known to be broken.
-type leftOut struct {
+// omittedCase is a case that cannot run. If neither unclaimed nor missing is set, its network path is known to be broken.
+type omittedCase struct {
 	*Case
-	unclaimed string // the feature or declaration that rules it out
+	unclaimed string // the feature or declaration that the case needs and the implementation lacks
 	missing   *Omission
 }
 
-func (n *Network) selectCases(cases []Case) (s selection) {
+func (n *Network) selectCases(cases []Case) (s caseSelection) {
 	for i := range cases {
-		c, left := cases[i], leftOut{Case: &cases[i]}
+		c, left := cases[i], omittedCase{Case: &cases[i]}
 		if c.Decides != "" && !n.CanTest(c.Decides) {
 			continue
 		}
-		left.unclaimed = n.beyondClaims(&c)
+		left.unclaimed = n.unclaimedPrerequisite(&c)
 		if left.unclaimed == "" {
 			c.From, left.missing = n.clientFor(c.From, c.To)
-			if n.isUnserved(&c) {
-				left.missing = &unservedPath
-			} else if slices.Contains(n.featuresOf(&c), spec.FeatureLoadBalancer) && Restricted(candidate.OverwrittenStatus) {
-				left.missing = new(restricted(candidate.OverwrittenStatus))
+			if n.isOnUnservedPath(&c) {
+				left.missing = &unservedPathOmission
+			} else if slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && Restricted(candidate.OverwrittenStatus) {
+				left.missing = new(omissionForRestriction(candidate.OverwrittenStatus))
 			}
 		}
-		if left.unclaimed == "" && left.missing == nil && !n.isBroken(&c) {
-			s.cases, s.places = append(s.cases, c), append(s.places, i)
+		if left.unclaimed == "" && left.missing == nil && !n.isPathBroken(&c) {
+			s.cases, s.originalIndexes = append(s.cases, c), append(s.originalIndexes, i)
 		} else {
-			s.left = append(s.left, left)
+			s.omitted = append(s.omitted, left)
 		}
 	}
 	return s
 }
 
-// clientFor returns the client that sends to a destination in this environment, or what is missing. Without an external
-// client, the host network of another node can stand in for it. That is sound only for a node port with
-// externalTrafficPolicy Cluster, because a proxy may serve its own node by that policy whatever the Service says.
+// clientFor returns the client to use for from in this environment, or an Omission if there is none. The host network of
+// another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster. A proxy
+// may apply that policy to traffic from nodes even if the Service says Local.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *Omission) {
 	if from.Node != "" && Restricted(candidate.NoHostNetwork) {
-		return from, new(restricted(candidate.NoHostNetwork))
+		return from, new(omissionForRestriction(candidate.NoHostNetwork))
 	}
-	if from.Gateway == "" || n.what.Has(spec.RoutedClient) {
+	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
 	}
-	node, missing := n.nodeWith(to.Addr()), noExternalClient
-	if n.what.Has(spec.ExternalClient) {
+	node, missing := n.sharedNodeWithAddress(to.Addr()), noExternalClient
+	if n.description.Has(spec.ExternalClient) {
 		switch {
 		case node == "":
 			missing = noRoutedClient
@@ -129,38 +129,38 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 			return from, nil
 		}
 	}
-	omit(missing)
+	recordOmission(missing)
 	n.mu.Lock()
-	anyPolicy := n.clusterPolicy[int32(to.Port())]
+	anyPolicy := n.hasClusterPolicy[int32(to.Port())]
 	n.mu.Unlock()
-	if node != "" && from.Address == 0 && anyPolicy && n.what.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
+	if node != "" && from.Address == 0 && anyPolicy && n.description.Has(spec.TwoNodes) && !Restricted(candidate.NoHostNetwork) {
 		return Host(n.otherNode(Host(node))), nil
 	}
 	return from, &missing
 }
 
-// needNodesFor ends the check if a Service has a Local traffic policy on a single node, where every endpoint is local.
-func (n *Network) needNodesFor(svc *corev1.Service) {
+// needTwoNodesIfLocal skips the check if svc has a Local traffic policy and there is only one node, where every endpoint is local.
+func (n *Network) needTwoNodesIfLocal(svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	local := svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal ||
 		svc.Spec.InternalTrafficPolicy != nil && *svc.Spec.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal
-	if local && !n.what.Has(spec.TwoNodes) {
+	if local && !n.description.Has(spec.TwoNodes) {
 		LeaveUnjudged(noSecondNode.TestedBy, "%s", noSecondNode.Reason)
 	}
 }
 
-// notePolicy remembers which node ports of a Service have externalTrafficPolicy Cluster. The caller holds n.mu.
-func (n *Network) notePolicy(svc *corev1.Service) {
-	if n.clusterPolicy == nil {
-		n.clusterPolicy = map[int32]bool{}
+// noteTrafficPolicy remembers which node ports of a Service have externalTrafficPolicy Cluster. The caller holds n.mu.
+func (n *Network) noteTrafficPolicy(svc *corev1.Service) {
+	if n.hasClusterPolicy == nil {
+		n.hasClusterPolicy = map[int32]bool{}
 	}
 	for _, p := range svc.Spec.Ports {
-		n.clusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
+		n.hasClusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
 	}
-	n.clusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port answers all clients alike
+	n.hasClusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port answers all clients alike
 }
 
-func (n *Network) nodeWith(a netip.Addr) string {
+func (n *Network) sharedNodeWithAddress(a netip.Addr) string {
 	for _, node := range n.plane.Nodes() {
 		if slices.Contains(node.Addresses, a) {
 			return node.Name
@@ -169,13 +169,13 @@ func (n *Network) nodeWith(a netip.Addr) string {
 	return ""
 }
 
-// isDirect reports whether a client is an external one that can send only to nodes and load balancers.
-func (n *Network) isDirect(from candidate.Client) bool {
-	return (from.Gateway != "" || from.Balanced) && !n.what.Has(spec.RoutedClient)
+// isUnroutedExternal reports whether a client is external and has no routes into the cluster, so it reaches only nodes and load balancers.
+func (n *Network) isUnroutedExternal(from candidate.Client) bool {
+	return (from.Gateway != "" || from.Balanced) && !n.description.Has(spec.RoutedClient)
 }
 
-// WithinClaims returns the cases that the claims, the declarations and the environment allow. If that leaves none that
-// is essential, the requirement is not applicable or not tested.
+// WithinClaims returns the cases that can run, given the implementation's claim and declarations and the environment. If no
+// essential case remains, the requirement is reported as not applicable or not tested.
 func (n *Network) WithinClaims(cases ...Case) []Case {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
@@ -184,28 +184,28 @@ func (n *Network) WithinClaims(cases ...Case) []Case {
 }
 
 // recordLeftOut records the cases that an assertion leaves out. If essential cases are among them, its requirements are not tested.
-func (n *Network) recordLeftOut(s *selection) {
+func (n *Network) recordLeftOut(s *caseSelection) {
 	ginkgo.GinkgoHelper()
-	if len(s.left) == 0 {
+	if len(s.omitted) == 0 {
 		return
 	}
-	if unclaimed, count := unclaimedIn(s.left); count > 0 {
-		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.left), listed(unclaimed, len(unclaimed)))
+	if unclaimed, count := summarizeUnclaimed(s.omitted); count > 0 {
+		Record("skipped", "%d of %d cases, because they require %s", count, len(s.cases)+len(s.omitted), joinTruncated(unclaimed, len(unclaimed)))
 	}
-	if slices.ContainsFunc(s.left, func(l leftOut) bool { return l.missing == &unservedPath }) {
-		Record("skipped", "some cases, because %s", unservedPath.Reason)
+	if slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.missing == &unservedPathOmission }) {
+		Record("skipped", "some cases, because %s", unservedPathOmission.Reason)
 	}
-	for _, essential := range n.essentials(s) {
-		lost := slices.DeleteFunc(slices.Clone(s.left), func(l leftOut) bool { return !essential(l.Case) })
+	for _, essential := range n.essentialCaseGroups(s) {
+		lost := slices.DeleteFunc(slices.Clone(s.omitted), func(l omittedCase) bool { return !essential(l.Case) })
 		if len(lost) == 0 || slices.ContainsFunc(s.cases, func(c Case) bool { return essential(&c) }) {
 			continue
 		}
-		unclaimed, count := unclaimedIn(lost)
-		missing := slices.IndexFunc(lost, func(l leftOut) bool { return l.missing != nil })
+		unclaimed, count := summarizeUnclaimed(lost)
+		missing := slices.IndexFunc(lost, func(l omittedCase) bool { return l.missing != nil })
 		switch {
 		case count == len(lost):
-			skip(verdict.UsesUnclaimed, notClaimed(unclaimed...))
-		case slices.ContainsFunc(lost, func(l leftOut) bool { return l.missing == nil && l.unclaimed == "" }):
+			skip(verdict.UsesUnclaimed, unclaimedReason(unclaimed...))
+		case slices.ContainsFunc(lost, func(l omittedCase) bool { return l.missing == nil && l.unclaimed == "" }):
 			recordGap(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
 			recordGap(lost[missing].missing)
@@ -214,9 +214,9 @@ func (n *Network) recordLeftOut(s *selection) {
 	}
 }
 
-// essentials returns predicates for groups of cases. At least one case of each group must run: of all cases, of those
-// marked Essential, of those about the current requirements, and of those that use a requirement's feature.
-func (n *Network) essentials(s *selection) []func(*Case) bool {
+// essentialCaseGroups returns one predicate for each group of cases in which at least one case must run. The groups are: all cases, the
+// cases marked Essential, the cases that test the current requirements, and the cases that use the feature of each such requirement.
+func (n *Network) essentialCaseGroups(s *caseSelection) []func(*Case) bool {
 	groups := []func(*Case) bool{
 		func(*Case) bool { return true },
 		func(c *Case) bool { return c.Essential },
@@ -225,18 +225,18 @@ func (n *Network) essentials(s *selection) []func(*Case) bool {
 	if current == nil {
 		return groups
 	}
-	if !slices.ContainsFunc(s.left, func(l leftOut) bool { return l.Decides == "" }) {
-		return nil // only cases about other requirements are left out, which are then not credited
+	if !slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.Decides == "" }) {
+		return nil // all skipped cases test other requirements (see About), which simply do not pass
 	}
 	for _, id := range current.subject() {
 		if feature := spec.Default().Get(id).Feature; isPathFeature(feature) {
-			groups = append(groups, func(c *Case) bool { return slices.Contains(n.featuresOf(c), feature) })
+			groups = append(groups, func(c *Case) bool { return slices.Contains(n.featuresOfCase(c), feature) })
 		}
 	}
 	return groups
 }
 
-func unclaimedIn(left []leftOut) (names []string, count int) {
+func summarizeUnclaimed(left []omittedCase) (names []string, count int) {
 	for _, l := range left {
 		if l.unclaimed == "" {
 			continue
@@ -249,11 +249,11 @@ func unclaimedIn(left []leftOut) (names []string, count int) {
 	return names, count
 }
 
-// sendable returns the probes with the clients that this environment has. A check cannot do without a probe that it
-// sends itself, so it ends as not tested if a probe has no client.
-func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
+// withAvailableClients returns the probes with each client replaced as clientFor says. Unlike a case, a probe that a check
+// sends directly cannot be skipped, so the check ends as not tested if a probe has no client.
+func (n *Network) withAvailableClients(probes []candidate.Probe) []candidate.Probe {
 	ginkgo.GinkgoHelper()
-	if n.what.Has(spec.RoutedClient) {
+	if n.description.Has(spec.RoutedClient) {
 		return probes
 	}
 	probes = slices.Clone(probes)
@@ -267,12 +267,12 @@ func (n *Network) sendable(probes []candidate.Probe) []candidate.Probe {
 	return probes
 }
 
-// SourceIP returns the address that a client is seen from if nothing translates it. That is the address of its own socket,
-// because the pod network may masquerade even traffic to a pod IP. The pod, on any node, must answer on BackendPort.
+// SourceIP returns the client's source IP before any NAT. It connects to the given pod on BackendPort and reads the client's
+// local socket address, because the pod network may masquerade even traffic to a pod IP. The pod may be on any node.
 func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod candidate.Pod, family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()
-	n.sendable([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
-	if known := AddressOf(n.what.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
+	n.withAvailableClients([]candidate.Probe{{From: client, To: netip.AddrPortFrom(AddressOf(n.plane.Nodes()[0].Addresses, family), 0)}})
+	if known := AddressOf(n.description.ExternalClientIPs, family); known.IsValid() && client.Gateway != "" {
 		return known
 	}
 	to := netip.AddrPortFrom(AddressOf(pod.Addresses, family), BackendPort)
@@ -283,14 +283,14 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	switch node := n.nodeOf(client); {
 	case o.Local.IsValid():
 		return o.Local
-	case node != "" && node != pod.Node: // an older client does not report it; at least avoid a tunnel
+	case node != "" && node != pod.Node: // an older agent reports no local address; use a pod on the same node, to avoid a tunnel's NAT
 		return n.SourceIP(ctx, client, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: true}), family)
 	}
 	return o.Source.Addr().Unmap()
 }
 
-// controlDirect proves that each direct client still reaches the node ports: an unused one refuses the connection.
-func (n *Network) controlDirect(ctx context.Context, cases []Case) {
+// verifyUnroutedClients verifies that the external client of each case can reach the node ports: an unused port must refuse the connection.
+func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
 	var done []netip.Addr
 	for _, c := range cases {
@@ -301,14 +301,14 @@ func (n *Network) controlDirect(ctx context.Context, cases []Case) {
 		if slices.Contains(done, to) {
 			continue
 		}
-		if !n.what.Has(spec.ExternalClient) {
+		if !n.description.Has(spec.ExternalClient) {
 			LeaveUnjudged(noExternalClient.TestedBy, "%s, so a missing response proves nothing", noExternalClient.Reason)
 		}
 		done = append(done, to)
 		_, last := n.NodePorts()
 		outcomes := slices.Concat(n.send(ctx, candidate.NodePortControls(from, to, last, 10*candidate.DefaultProbeTimeout)...)...)
-		if !slices.ContainsFunc(outcomes, refused) {
-			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describe(outcomes))
+		if !slices.ContainsFunc(outcomes, isRefused) {
+			Abort("positive control: the external client cannot reach unused node ports of %s: %s", to, describeOutcomes(outcomes))
 		}
 	}
 }
@@ -325,11 +325,11 @@ func familyOf(a netip.Addr) corev1.IPFamily {
 func (n *Network) Nodes() []candidate.Node {
 	nodes := n.plane.Nodes()
 	switch {
-	case !n.what.Has(spec.TwoNodes):
-		omit(noSecondNode)
+	case !n.description.Has(spec.TwoNodes):
+		recordOmission(noSecondNode)
 		return []candidate.Node{nodes[0], nodes[0], nodes[0]}
-	case !n.what.Has(spec.ThreeNodes):
-		omit(noThirdNode)
+	case !n.description.Has(spec.ThreeNodes):
+		recordOmission(noThirdNode)
 		return []candidate.Node{nodes[0], nodes[1], nodes[1]}
 	}
 	return nodes
@@ -340,9 +340,9 @@ func (n *Network) DistinctNodes() []candidate.Node {
 	return slices.CompactFunc(slices.Clone(n.Nodes()), func(a, b candidate.Node) bool { return a.Name == b.Name })
 }
 
-// Node is the name of a shared node, see Nodes.
+// Node returns the name of Nodes()[i].
 func (n *Network) Node(i int) string {
-	if i == 0 || i == 1 && n.what.Has(spec.TwoNodes) {
+	if i == 0 || i == 1 && n.description.Has(spec.TwoNodes) {
 		return n.plane.Nodes()[i].Name
 	}
 	return n.Nodes()[i].Name

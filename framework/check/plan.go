@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
-// declared holds the checks of the imported suites. Ginkgo calls It whenever it builds its tree; the first complete list is kept.
+// declared holds the checks of the imported suites. Each build of Ginkgo's spec tree fills building, and all keeps the first complete list.
 var declared struct{ all, building []Declaration }
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
@@ -38,10 +38,10 @@ func preview() {
 	reporting = false
 }
 
-// Plan is every check, with Runs and OtherRanges set for one run.
+// Plan lists every check, with its Runs and OtherRanges fields set for a particular run.
 type Plan []Declaration
 
-// Plan returns what a run with this setup selects. It changes no state.
+// Plan returns the plan of a run with this setup. It does not configure or start the run.
 func (s *Setup) Plan() Plan { return s.plan(allWithExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
@@ -54,7 +54,7 @@ func (s *Setup) plan(checks []Declaration) Plan {
 	return checks
 }
 
-// Each yields every selected check with each Service CIDR that it runs on, or with "" if it names none.
+// Each yields every selected check with each Service CIDR that it runs on, or with "" if the check specifies none.
 func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	return func(yield func(*Declaration, string) bool) {
 		for _, d := range s.Plan().Selected() {
@@ -68,7 +68,7 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	}
 }
 
-// SerialOn reports whether the check runs while no other does. The arguments are those of SharingOn.
+// SerialOn reports whether the check must run alone. serviceCIDR is the CIDR that it runs on, and own is the cluster's CIDR.
 func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
@@ -76,19 +76,19 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 // Scheduling reports whether the check has the options Long and Exclusive.
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
-// FirstSlice marks the short part of a generated test plan that covers all or most of its values once. A run starts
-// such a check early, unless it takes over a minute.
+// FirstSlice marks the first, short part of a generated test plan, which uses all or most of the plan's values once. A run
+// starts such a check early, unless it takes over a minute.
 func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
 
-// IsFirstSlice reports whether the check has that option.
+// IsFirstSlice reports whether the check was declared with the FirstSlice option.
 func (d *Declaration) IsFirstSlice() bool { return d.firstSlice }
 
-// AloneWith reports whether the check runs while no other does because the candidate lacks a capability, see AloneUnless.
+// AloneWith reports whether the check must run alone because the candidate lacks the capability passed to AloneUnless.
 func (d *Declaration) AloneWith(what *candidate.Description) bool {
 	return d.aloneUnless != "" && !what.Has(d.aloneUnless)
 }
 
-// Runs is the number of results that the run gives.
+// Runs returns the number of results to expect: one for each selected check and Service CIDR.
 func (p Plan) Runs() (n int) {
 	for i := range p {
 		n += p[i].Runs
@@ -101,7 +101,7 @@ func (p Plan) Selected() []Declaration {
 	return slices.DeleteFunc(slices.Clone(p), func(d Declaration) bool { return d.Runs == 0 })
 }
 
-// Index returns the checks as the index of a catalogue records them. Its Go type is not a stable API.
+// Index returns the checks as plain data, in the form that a catalogue's index stores. The Go type is not a stable API.
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]
@@ -113,8 +113,8 @@ func (p Plan) Index() (all []definition.Check) {
 	return all
 }
 
-// cidrsOf returns the Service CIDRs on which the run selects a check, with "" for a check that names none. others says
-// that the check is left out because it is about other CIDRs than those of the run.
+// cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. others is true if d is
+// skipped because it needs CIDRs that the run does not include.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
 	if d.exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {
 		return nil, false
@@ -138,8 +138,8 @@ func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
 	return cidrs, false
 }
 
-// Declarations returns the checks that Ginkgo's tree was last built with, as the last configured run selects them.
-// Call it after Preview or Run. Setup.Plan needs neither, and does not depend on earlier calls.
+// Declarations returns the checks in Ginkgo's most recently built spec tree, with Runs set for the configured run. Call it
+// after Preview or Run. Prefer Setup.Plan, which does not depend on earlier calls.
 func Declarations() []Declaration { return inTurn[0].plan(slices.Clone(declared.building)) }
 
 // Preview builds Ginkgo's tree without running any check, and returns Declarations.

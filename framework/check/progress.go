@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Step says how far a running check is. It has either a count or a Wait.
+// Step is a progress report from a running check. It has either a count (Done, Total and Unit) or a Wait.
 type Step struct {
 	Done  int `json:"done,omitempty"`
 	Total int `json:"total,omitempty"`
@@ -16,8 +16,8 @@ type Step struct {
 }
 
 const (
-	countEvery = time.Second
-	longWait   = 5 * time.Second
+	countReportInterval = time.Second
+	minReportedWait     = 5 * time.Second
 )
 
 // Progress shows a count in the progress line, such as "1,200 of 4,094 addresses". It is cheap and safe for concurrent use.
@@ -25,16 +25,16 @@ func Progress(done, total int, unit string) {
 	stepReports.send(Step{Done: done, Total: total, Unit: unit}, time.Now())
 }
 
-// stepReporter limits the rate of the steps of the running check, and drops those that come after its result.
+// stepReporter rate-limits the progress reports of the running check, and drops any that arrive after the check's result.
 type stepReporter struct {
 	mu   sync.Mutex
-	sink Sink // nil if no steps are wanted
+	sink Sink // nil if no check is running, or Setup.ReportSteps is off
 	last Event
 }
 
 var stepReports stepReporter
 
-// follow tracks which check is running, from the events for its start and its result.
+// follow is called with each start and result event, to track which check is running.
 func (r *stepReporter) follow(e Event, s *Setup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -47,9 +47,9 @@ func (r *stepReporter) follow(e Event, s *Setup) {
 func (r *stepReporter) send(s Step, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	due := s.Wait >= longWait
+	due := s.Wait >= minReportedWait
 	if s.Total > 0 {
-		due = now.Sub(r.last.Time) >= countEvery || s.Done == s.Total && r.last.Step != nil
+		due = now.Sub(r.last.Time) >= countReportInterval || s.Done == s.Total && r.last.Step != nil
 	}
 	if due && r.sink != nil {
 		r.last.Time, r.last.Step = now, &s

@@ -14,7 +14,7 @@ func TestStepsAreLimitedAndSentOnlyOnRequest(t *testing.T) {
 		s := &Setup{ReportSteps: asked, Sink: func(e Event) { got = append(got, *e.Step) }}
 		r.follow(Event{Time: now}, s)
 		for i := range 25 {
-			now = now.Add(countEvery / 10)
+			now = now.Add(countReportInterval / 10)
 			r.send(Step{Done: i + 1, Total: 25}, now)
 		}
 		r.send(Step{Wait: time.Second}, now)

@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// maxRestarts is how often ExpectAtPublished follows a change of addresses. After that, the last addresses must work.
-const maxRestarts = 5
+// maxAddressChanges is how many times ExpectAtPublished switches to new addresses. After that, the last addresses must work.
+const maxAddressChanges = 5
 
-// ExpectAtPublished is ExpectWithin for addresses that the implementation may replace, such as those of a load balancer. While the
-// cases are unmet, it calls published, and starts again if that returns other addresses. An empty list is not followed.
+// ExpectAtPublished is like ExpectWithin, for addresses that the implementation may replace, such as those of a load balancer. While the
+// cases fail, it calls published. If that returns a different, non-empty list, it updates *addresses and starts over with casesAt.
 func (n *Network) ExpectAtPublished(ctx context.Context, what string, within time.Duration, addresses *[]netip.Addr, published func() []netip.Addr,
 	casesAt func([]netip.Addr) []Case,
 ) [][]candidate.Outcome {
@@ -25,7 +25,7 @@ func (n *Network) ExpectAtPublished(ctx context.Context, what string, within tim
 		for i := range cases {
 			cases[i].superseded = func() bool {
 				now := published()
-				replaced = restarts < maxRestarts && len(now) > 0 && !slices.Equal(now, *addresses)
+				replaced = restarts < maxAddressChanges && len(now) > 0 && !slices.Equal(now, *addresses)
 				if replaced {
 					Record("published addresses", "%s: %v replaced %v", what, now, *addresses)
 					*addresses = now

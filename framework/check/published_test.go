@@ -14,24 +14,24 @@ var _ = ginkgo.Describe("an assertion on published addresses", func() {
 	stale, other := netip.MustParseAddr("10.96.0.8"), netip.MustParseAddr("10.96.0.9")
 	publishing := func(inTurn ...[]netip.Addr) TrafficBody {
 		return func(ctx context.Context, net *Network) {
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-				if p.To == vip {
-					return by("a")
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+				if p.To == serviceVIP {
+					return answerFrom("a")
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
 			addresses, reads := []netip.Addr{stale}, 0
 			published := func() []netip.Addr { reads++; return inTurn[(reads-1)%len(inTurn)] }
 			net.ExpectAtPublished(ctx, "nothing", ConvergenceBound, &addresses, published, func(all []netip.Addr) (cases []Case) {
 				for _, a := range all {
-					cases = append(cases, Case{From: Host("node-0"), To: netip.AddrPortFrom(a, vip.Port()), Want: AnsweredBy(podNamed("a"))})
+					cases = append(cases, Case{From: Host("node-0"), To: netip.AddrPortFrom(a, serviceVIP.Port()), Want: AnsweredBy(podNamed("a"))})
 				}
 				return cases
 			})
 		}
 	}
-	it("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{vip.Addr()}), wantResult{verdict: Conformant})
-	it("fails for a dead address that stays published", publishing([]netip.Addr{vip.Addr(), stale}), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	it("fails if no address is published any more", publishing(nil), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
-	it("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), wantResult{verdict: NonConformant})
+	declareCheck("follows a withdrawn address to its successor", publishing([]netip.Addr{stale}, nil, []netip.Addr{serviceVIP.Addr()}), wantResult{verdict: Conformant})
+	declareCheck("fails for a dead address that stays published", publishing([]netip.Addr{serviceVIP.Addr(), stale}), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	declareCheck("fails if no address is published any more", publishing(nil), wantResult{verdict: NonConformant, message: []string{"10.96.0.8"}})
+	declareCheck("fails for dead addresses that keep changing", publishing([]netip.Addr{other}, []netip.Addr{stale}), wantResult{verdict: NonConformant})
 })

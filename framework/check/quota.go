@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// bulkNamespace is where the next Service of a check that creates hundreds goes. An empty name is the check's own namespace.
+// bulkNamespace tracks the namespace in which InBulk puts the next Service. An empty name stands for the check's main namespace.
 type bulkNamespace struct {
 	mu       sync.Mutex
 	name     string
@@ -41,11 +41,11 @@ func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
 	}
 }
 
-// QuotaName is the name of a ResourceQuota that is under test. A rejection by any other quota says nothing about the request.
+// QuotaName is the name of the ResourceQuota that checks create. A rejection by any other quota is caused by the environment.
 const QuotaName = "conformance"
 
-// quotaRejection returns the error in a response if it comes from a ResourceQuota of the cluster. That may be temporary: a new quota
-// has no status yet, and its usage lags behind deletions. The plugin's 403 has no cause field, so only the message identifies it.
+// quotaRejection returns an error if the response is a rejection by one of the cluster's existing ResourceQuotas. It may be temporary: a
+// new quota has no status yet, and usage lags behind deletions. Only the message identifies such a 403, which lists no causes.
 func quotaRejection(response []byte) error {
 	var err apierrors.StatusError
 	_ = json.Unmarshal(response, &err.ErrStatus) // a body that is not a Status is not a rejection

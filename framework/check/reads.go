@@ -18,14 +18,14 @@ import (
 // Writes are not retried, because they may have taken effect, and only the sender knows whether a repeat is safe.
 type reads struct{ http.RoundTripper }
 
-var readRetries = wait.Backoff{Duration: retryPause, Factor: 2, Steps: 4}
+var readBackoff = wait.Backoff{Duration: retryPause, Factor: 2, Steps: 4}
 
-// readsGivenUp counts the reads that were retried. Converge does not blame the implementation for a wait that had any.
-var readsGivenUp atomic.Int64
+// retriedReadCount counts the GET requests that were retried. If it rises during a failed Converge, the check is inconclusive, not failed.
+var retriedReadCount atomic.Int64
 
-// RoundTrip implements http.RoundTripper. The last response is returned as it is.
+// RoundTrip implements http.RoundTripper. If all retries time out, it returns the last response.
 func (r reads) RoundTrip(q *http.Request) (*http.Response, error) {
-	pauses := readRetries
+	pauses := readBackoff
 	for {
 		response, err := r.RoundTripper.RoundTrip(q)
 		gaveUp := candidate.GaveUp(err) || err == nil && NoResponse(response.StatusCode, "")
@@ -35,7 +35,7 @@ func (r reads) RoundTrip(q *http.Request) (*http.Response, error) {
 		if err == nil {
 			response.Body.Close()
 		}
-		readsGivenUp.Add(1)
+		retriedReadCount.Add(1)
 		select {
 		case <-q.Context().Done():
 			return nil, q.Context().Err()
@@ -54,7 +54,7 @@ func NoResponse(code int, message string) bool {
 	return candidate.TimeoutInside(code, message)
 }
 
-// Responded returns the error of a typed client if it is a response of an API server, and aborts the check if there is none.
+// Responded returns err, the error from a typed client, unchanged. It aborts the check if err means that the API server did not respond.
 func Responded(err error) error {
 	ginkgo.GinkgoHelper()
 	if err != nil && HasNoResponse(err) {

@@ -19,13 +19,13 @@ func TestReadsAreSentAgain(t *testing.T) {
 			code, sent   int
 		}{
 			{http.MethodGet, "/api/v1/services", 2, http.StatusOK, 3},
-			{http.MethodGet, "/api/v1/services", 100, http.StatusGatewayTimeout, readRetries.Steps},
+			{http.MethodGet, "/api/v1/services", 100, http.StatusGatewayTimeout, readBackoff.Steps},
 			{http.MethodGet, "/api/v1/namespaces/a/services/b/proxy/busy", 1, http.StatusGatewayTimeout, 1},
 			{http.MethodPost, "/api/v1/services", 1, http.StatusGatewayTimeout, 1},
 			{http.MethodDelete, "/api/v1/services", 1, http.StatusGatewayTimeout, 1},
 		} {
 			sent := 0
-			server := reads{statusFunc(func(string) int {
+			server := reads{statusCodeTransport(func(string) int {
 				sent++
 				if sent <= c.refusals {
 					return http.StatusGatewayTimeout
@@ -47,7 +47,7 @@ func TestReadsAreSentAgain(t *testing.T) {
 func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for broken, sent := range map[error]int{http2.StreamError{StreamID: 1, Code: http2.ErrCodeInternal}: 2, errors.New("connection refused"): 1} {
-			server := &failsOnce{err: broken}
+			server := &failOnceTransport{err: broken}
 			q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://server/api", nil)
 			if err != nil {
 				t.Fatal(err)
@@ -59,12 +59,12 @@ func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 	})
 }
 
-type failsOnce struct {
+type failOnceTransport struct {
 	err  error
 	sent int
 }
 
-func (b *failsOnce) RoundTrip(*http.Request) (*http.Response, error) {
+func (b *failOnceTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	b.sent++
 	if b.sent == 1 {
 		return nil, b.err
@@ -79,7 +79,7 @@ func TestReadsEndWithTheirContext(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := (reads{statusFunc(func(string) int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := (reads{statusCodeTransport(func(string) int { return http.StatusServiceUnavailable })}).RoundTrip(q); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -13,21 +13,21 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// If a write allocates a cluster IP for a Service that was created in the same second, kube-apiserver's repair loop may release the
-// address (syncIPAddress in ipallocator/controller/repairip.go, v1.37.1). Any Service in the cluster can then get it, and loses its
-// allocation when the first one releases it again. That bug has checks and known deviations of its own. All other checks avoid it.
+// If a write allocates a cluster IP for a Service that was created in the same second, kube-apiserver's repair loop may release the address
+// (syncIPAddress in ipallocator/controller/repairip.go, v1.37.1). Another Service can then get the same address, and loses it when the first Service
+// releases it. Dedicated checks and known deviations cover that bug. This file keeps all other checks from triggering it.
 
-type withoutDelay struct{}
+type withoutDelayKey struct{}
 
-// WithoutDelay returns a context whose writes are sent at once. Otherwise, a write that may allocate another cluster IP for a
-// Service waits until the second of its creation has passed.
+// WithoutDelay returns a context whose writes are sent at once. By default, a write that may allocate a new cluster IP for an
+// existing Service waits until the second in that Service's creationTimestamp is over.
 func WithoutDelay(ctx context.Context) context.Context {
-	return context.WithValue(ctx, withoutDelay{}, true)
+	return context.WithValue(ctx, withoutDelayKey{}, true)
 }
 
-// RaceRepairLoop calls test twice, for n updates in all, with the cluster IP that each update requests. The first call has addresses
-// of the lower band, so that a server with the race fails before it endangers other Services. The second has empty strings, for
-// dynamic allocation.
+// RaceRepairLoop calls test twice, each time with the cluster IPs that its updates should request, n in total. The first call
+// gets addresses in the lower band, so that a server with the repair loop race fails before it can endanger other Services. The
+// second call gets empty strings, which request dynamic allocation.
 func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
 	ginkgo.GinkgoHelper()
 	var static []string
@@ -47,27 +47,27 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 	if !cp.Simulated() {
 		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)
 		Must(err)
-		cp.invariants.clock.waitPast(svc.CreationTimestamp.Time, get, cp.http.Do)
+		cp.invariants.clock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, cp.http.Do)
 	}
 }
 
 func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper) {
-	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelay{}) != nil {
+	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
 		return
 	}
-	if svc := x.gainsAddress(); svc != nil {
+	if svc := x.serviceGainingAddress(); svc != nil {
 		get := q.Clone(q.Context())
 		get.Method, get.Body, get.GetBody, get.ContentLength, get.URL.RawQuery = http.MethodGet, nil, nil, 0, ""
 		if x.method == http.MethodPost {
 			get.URL = get.URL.JoinPath(svc.Name)
 		}
-		x.clock.waitPast(svc.CreationTimestamp.Time, get, next.RoundTrip)
+		x.clock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, next.RoundTrip)
 	}
 }
 
-// gainsAddress returns the existing Service for which the request may allocate a cluster IP, or nil. A create allocates one before
-// it finds that the name is taken.
-func (x *serviceRequest) gainsAddress() *corev1.Service {
+// serviceGainingAddress returns the existing Service for which the request may allocate a cluster IP, or nil. That includes a
+// create with the name of an existing Service, because the server allocates the address before it detects the conflict.
+func (x *serviceRequest) serviceGainingAddress() *corev1.Service {
 	old := x.lastSeen(x.name)
 	w, err := x.request().Resolve(old)
 	switch requested := w.Requested; {
@@ -91,14 +91,14 @@ func (m *invariants) lastSeen(name types.NamespacedName) *corev1.Service {
 	return nil
 }
 
-// serverClock reads the API server's time from Date headers. Concurrent writes share one reading, so they stay concurrent.
+// serverClock reads the API server's time from Date headers. Delayed writes share one reading, so they are all released together.
 type serverClock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-// waitPast returns once the second that began at created has ended.
-func (c *serverClock) waitPast(created time.Time, get *http.Request, send func(*http.Request) (*http.Response, error)) {
+// waitUntilSecondEnds blocks until the server's clock is past the second in created. It reads that clock by sending the request get.
+func (c *serverClock) waitUntilSecondEnds(created time.Time, get *http.Request, send func(*http.Request) (*http.Response, error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.now.After(created) {

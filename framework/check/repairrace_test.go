@@ -21,10 +21,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// datedServer rejects every request. Its value says whether responses have a Date header.
-type datedServer bool
+// conflictServer responds to every request with 409 Conflict. If its value is true, the responses have a Date header.
+type conflictServer bool
 
-func (d datedServer) RoundTrip(*http.Request) (*http.Response, error) {
+func (d conflictServer) RoundTrip(*http.Request) (*http.Response, error) {
 	header := http.Header{}
 	if d {
 		header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
@@ -56,11 +56,11 @@ func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cp := &ControlPlane{journal: &journal{}}
-				cp.invariants = &invariants{cp: cp, services: map[types.NamespacedName]*tracked{}}
+				cp.invariants = &invariants{cp: cp, services: map[types.NamespacedName]*trackedService{}}
 				cp.invariants.cluster.Families = []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}
 				for _, svc := range []*corev1.Service{Service("alias", ExternalName("example.org")), Service("plain", WithClusterIPs("10.96.0.20"))} {
 					svc.CreationTimestamp = metav1.Now()
-					cp.invariants.services[types.NamespacedName{Namespace: "n", Name: svc.Name}] = &tracked{lastSeen: svc}
+					cp.invariants.services[types.NamespacedName{Namespace: "n", Name: svc.Name}] = &trackedService{lastSeen: svc}
 				}
 				time.Sleep(time.Second - left)
 				ctx, method, contentType := context.Background(), http.MethodPatch, string(types.MergePatchType)
@@ -73,7 +73,7 @@ func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
 				q, _ := http.NewRequestWithContext(ctx, method, "http://server/api/v1/namespaces/n/services"+c.target, strings.NewReader(c.body))
 				q.Header.Set("Content-Type", contentType)
 				began := time.Now()
-				response, err := cp.recording(datedServer(!c.undated)).RoundTrip(q)
+				response, err := cp.recording(conflictServer(!c.undated)).RoundTrip(q)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -86,25 +86,25 @@ func TestOnlyWritesThatRaceTheRepairLoopAreDelayed(t *testing.T) {
 	}
 }
 
-type leaseOfCIDR struct{ candidate.ControlPlane }
+type leaseWithCIDR struct{ candidate.ControlPlane }
 
-func (leaseOfCIDR) ServiceCIDRs() []netip.Prefix {
+func (leaseWithCIDR) ServiceCIDRs() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}
 }
 
 func TestRaceRepairLoopTriesTheLowerBandAndThenDynamicAllocation(t *testing.T) {
 	defer func(old Setup) { setup = old }(setup)
 	setup = Setup{givenIPs: &sync.Map{}}
-	empty := statusFunc(func(string) int { return http.StatusOK })
+	empty := statusCodeTransport(func(string) int { return http.StatusOK })
 	client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: empty})
 	if err != nil {
 		t.Fatal(err)
 	}
-	cp := &ControlPlane{lease: leaseOfCIDR{}, client: client, http: &http.Client{Transport: empty}, base: "http://server", random: seeded("race")}
+	cp := &ControlPlane{lease: leaseWithCIDR{}, client: client, http: &http.Client{Transport: empty}, base: "http://server", random: seeded("race")}
 	var calls [][]string
 	cp.RaceRepairLoop(t.Context(), corev1.IPv4Protocol, 50, func(ctx context.Context, requests []string) {
 		calls = append(calls, requests)
-		if ctx.Value(withoutDelay{}) == nil {
+		if ctx.Value(withoutDelayKey{}) == nil {
 			t.Error("the updates are delayed, so they cannot race")
 		}
 	})

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Once a MUST has failed, the run cannot pass, and another failure of the same MUST adds little. So an assertion stops waiting early if
-// its failing cases would count only against such requirements. Any other failure gets its full time to go away.
+// Once a MUST has failed, the run cannot pass, and another failure of the same MUST adds little. So an assertion stops waiting
+// early if its failing cases count only against requirements that have already failed. Otherwise it waits the full time.
 
 // AlreadyFailed returns the MUST requirements that other checks of the run have failed so far, apart from known deviations.
 func AlreadyFailed() []spec.ID {
@@ -21,7 +21,7 @@ func AlreadyFailed() []spec.ID {
 	return setup.Failed()
 }
 
-// SharedTriggers shares failure triggers with the run's other checks, and returns all of them. Its Go types are not a stable API.
+// SharedTriggers adds to the run's list of minimal settings that trigger a failure, and returns the whole list. The types are not a stable API.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	if setup.Triggers == nil {
 		return nil
@@ -29,23 +29,23 @@ func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	return setup.Triggers(add)
 }
 
-// failedBefore returns a predicate that lets an assertion stop waiting early, or nil if there can be no reason to. If the predicate
-// finds a broken path, it sets pathBroken: the assertion has to start over without the cases of that path.
-func (n *Network) failedBefore(ctx context.Context, what string, within time.Duration, cases []Case, pathBroken *bool) knownFailure {
+// earlyStopPredicate returns a predicate that ends a wait early for known or repeated failures, or nil if none are possible. If the
+// predicate finds a broken network path, it sets *pathBroken, and the caller must restart the assertion without the cases on that path.
+func (n *Network) earlyStopPredicate(ctx context.Context, what string, within time.Duration, cases []Case, pathBroken *bool) knownFailurePredicate {
 	var failed []spec.ID
 	if within == ConvergenceBound && setup.MaxWait == 0 {
 		failed = AlreadyFailed()
 	}
-	repeats := func(c Case) bool { return len(failed) > 0 && containsAll(failed, blamedFor(&c)) }
+	repeats := func(c Case) bool { return len(failed) > 0 && containsAll(failed, requirementsBlamedFor(&c)) }
 	onFailedPath := func(c Case) bool {
-		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.pathSuspected(&c, nil)
+		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.mayBeBrokenPath(&c, nil)
 	}
 	deviates, pathsTried := n.expectsFailure(within), false
 	if !deviates && !slices.ContainsFunc(cases, repeats) && !slices.ContainsFunc(cases, onFailedPath) {
 		return nil
 	}
 	return func(sent []Case, outcomes [][]candidate.Outcome) bool {
-		unmet := unmetOf(indexes(len(sent)), sent, outcomes)
+		unmet := unmetIndexes(indexesUpTo(len(sent)), sent, outcomes)
 		every := func(is func(Case) bool) bool {
 			return !slices.ContainsFunc(unmet, func(i int) bool { return !is(sent[i]) })
 		}
@@ -56,21 +56,21 @@ func (n *Network) failedBefore(ctx context.Context, what string, within time.Dur
 			Record("shorter wait", "%s: what is unmet has already failed in this run", what)
 			return true
 		case !pathsTried && every(onFailedPath):
-			n.controlUnanswered(ctx, sent, outcomes)
-			pathsTried, *pathBroken = true, len(n.blamePaths(ctx, what, within, sent, outcomes, unmet)) < len(unmet)
+			n.verifyUnansweredClients(ctx, sent, outcomes)
+			pathsTried, *pathBroken = true, len(n.diagnosePaths(ctx, what, within, sent, outcomes, unmet)) < len(unmet)
 		}
 		return *pathBroken
 	}
 }
 
-// blamedFor returns the requirements that a failure of the case would count against, at this point of the running check.
-func blamedFor(c *Case) (ids []spec.ID) {
+// requirementsBlamedFor returns the requirements that a failure of the case would count against, at this point of the running check.
+func requirementsBlamedFor(c *Case) (ids []spec.ID) {
 	if c.Decides != "" {
 		return []spec.ID{c.Decides}
 	}
 	note(func(l *ledger) {
 		ids = current.subject()
-		if behind := setUpOf(ids); behind != "" && !l.pastSetUp && !l.usedDeciding {
+		if behind := setUpRequirementOf(ids); behind != "" && !l.pastSetUp && !l.usedDeciding {
 			ids = []spec.ID{behind}
 		}
 	})

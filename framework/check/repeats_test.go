@@ -17,21 +17,21 @@ var _ = ginkgo.Describe("after a requirement has failed", func() {
 			setup.Failed = func() []spec.ID { return []spec.ID{failed} }
 			defer func() { setup.Failed = nil }()
 			pod := net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "backend"}, Node: "node-1"})
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-				if p.To == vip && script.spent >= delay {
-					return by(pod.Name)
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+				if p.To == serviceVIP && fakeCandidate.virtualTime >= delay {
+					return answerFrom(pod.Name)
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
-			direct := Case{From: Host("node-0"), To: controlAddress(pod, vip.Addr()), Want: AnsweredBy(pod)}
-			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: vip, Want: AnsweredBy(podNamed(pod.Name)), Decides: about})
+			direct := Case{From: Host("node-0"), To: controlAddress(pod, serviceVIP.Addr()), Want: AnsweredBy(pod)}
+			net.Expect(ctx, "a change", direct, Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed(pod.Name)), Decides: about})
 		}
 	}
 	const own, other, late = spec.ProxyClusterIPReachable, spec.ProxyUDPForwarded, 25 * time.Second
 
-	it("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: NonConformant, message: []string{"not met within 7.5s"}})
-	it("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: Conformant})
-	it("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: Conformant})
-	it("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: Conformant})
-	it("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: NonConformant, message: []string{"not met within 30s"}})
+	declareCheck("fails it again after a quarter of the time", servedAfter(time.Hour, own, ""), wantResult{verdict: NonConformant, message: []string{"not met within 7.5s"}})
+	declareCheck("passes it if it holds at once", servedAfter(0, own, ""), wantResult{verdict: Conformant})
+	declareCheck("gives another requirement its full time", servedAfter(late, other, ""), wantResult{verdict: Conformant})
+	declareCheck("gives a case about another requirement its full time", servedAfter(late, own, other), wantResult{verdict: Conformant})
+	declareCheck("still fails another requirement", servedAfter(time.Hour, other, ""), wantResult{verdict: NonConformant, message: []string{"not met within 30s"}})
 })

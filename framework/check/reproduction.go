@@ -22,14 +22,14 @@ import (
 
 // This file turns the journal of a failed check into the parts of a Failure that say how to reproduce it.
 
-// Bounds of what a failure stores.
+// Limits on how much is stored with a failure.
 const (
-	maxCommands    = 30
-	wholeResponses = 8 // how many of the last responses are stored in full; earlier ones are abridged
-	maxRequestSize = 1 << 20
+	maxCommands      = 30
+	maxFullResponses = 8 // how many of the last responses are stored in full; earlier ones are abridged
+	maxRequestSize   = 1 << 20
 )
 
-// describeFailure sets the commands, the offending request and the transcript of a failure that has its message.
+// describeFailure fills in the commands, the offending request and the transcript of f. f.Message must already be set.
 func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR string) {
 	defer func() { // the failure must be reported even if it cannot be described
 		if cause := recover(); cause != nil {
@@ -41,9 +41,9 @@ func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR 
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !strings.Contains(f.Message, j.mismatch.message) {
-		j.mismatch = mismatch{} // a later attempt passed
+		j.mismatch = mismatch{} // the recorded mismatch did not cause this failure: a later attempt passed
 	}
-	f.Offending = j.offending(f.Message, d.Traffic)
+	f.Offending = j.offendingCommands(f.Message, d.Traffic)
 	f.Transcript = j.transcript(d.Traffic)
 	if f.Transcript.Obstacle != "" {
 		return
@@ -104,8 +104,8 @@ func protobufToJSON(data []byte) []byte {
 	return converted
 }
 
-// serialNumber matches the numeric suffix in the names of objects that a loop creates.
-var serialNumber = regexp.MustCompile(`-[0-9]+\b`)
+// nameSuffixPattern matches the numeric suffix in the names of objects that a loop creates.
+var nameSuffixPattern = regexp.MustCompile(`-[0-9]+\b`)
 
 // commands returns at most limit kubectl commands, oldest first: the writes, and the reads after the last one. Loops
 // are collapsed. If there are still too many, the middle is left out, because the setup matters as much as the end.
@@ -125,8 +125,8 @@ func (j *journal) commands(limit int) []string {
 		if e.method == "" && e.question.Name == "" || e.method == http.MethodGet && i < lastWrite {
 			continue
 		}
-		command := e.full()
-		shape := serialNumber.ReplaceAllString(command, "")
+		command := e.commandWithServer()
+		shape := nameSuffixPattern.ReplaceAllString(command, "")
 		if shape != previous {
 			previous, repeats = shape, 0
 		}
@@ -148,15 +148,15 @@ func (j *journal) commands(limit int) []string {
 	return out
 }
 
-// allocatedValue finds the cluster IP in the JSON of a Service, and addressInText the addresses in a message.
+// clusterIPPattern finds the cluster IP in the JSON of a Service, and addressPattern the addresses in a message.
 var (
-	allocatedValue = regexp.MustCompile(`"clusterIP":"([0-9a-f.:]+)"`)
-	addressInText  = regexp.MustCompile(`[0-9a-f]+[.:][0-9a-f.:]*[0-9a-f:]`)
+	clusterIPPattern = regexp.MustCompile(`"clusterIP":"([0-9a-f.:]+)"`)
+	addressPattern   = regexp.MustCompile(`[0-9a-f]+[.:][0-9a-f.:]*[0-9a-f:]`)
 )
 
-// offending returns the request that the failure is about. If that is a read, the write that it observes comes first.
-// For traffic it is the last change, since the message shows the probes.
-func (j *journal) offending(message string, traffic bool) []string {
+// offendingCommands returns the request that caused the failure, as a command. If it is a read, the preceding write comes
+// first. For a traffic check it returns the last write, because the failure message already shows the probes.
+func (j *journal) offendingCommands(message string, traffic bool) []string {
 	requests, at := j.requests(message, traffic)
 	if at < 0 {
 		at = len(requests) - 1
@@ -164,10 +164,10 @@ func (j *journal) offending(message string, traffic bool) []string {
 	var commands []string
 	for i, e := range slices.Backward(requests[:at+1]) {
 		if e.method != http.MethodGet {
-			return append([]string{e.full()}, commands...)
+			return append([]string{e.commandWithServer()}, commands...)
 		}
 		if i == at && !traffic {
-			commands = []string{e.full()}
+			commands = []string{e.commandWithServer()}
 		}
 	}
 	return commands
@@ -178,37 +178,37 @@ func (j *journal) requests(message string, traffic bool) (requests []*entry, at 
 	requests = slices.DeleteFunc(slices.Clone(j.entries), func(e *entry) bool { return e.method == "" || e.createsNamespace() })
 	at = slices.Index(requests, j.mismatch.entry)
 	if at < 0 && !traffic {
-		at = blamed(requests, message)
+		at = indexOfBlamedRequest(requests, message)
 	}
 	return requests, at
 }
 
-// blamed returns the index of the last request whose response a message quotes, or else of the last write that got a
-// cluster IP which it names as observed. It returns -1 if there is none.
-func blamed(requests []*entry, message string) int {
+// indexOfBlamedRequest returns the index of the last request whose response the failure message quotes. If there is none, it
+// looks for the last write that was allocated the cluster IP that the message reports as observed. It returns -1 if both fail.
+func indexOfBlamedRequest(requests []*entry, message string) int {
 	for i, e := range slices.Backward(requests) {
 		if strings.Contains(message, fmt.Sprintf("%s %s: %d", e.method, e.target, e.code)) {
 			return i
 		}
 	}
 	_, observed, _ := strings.Cut(message, "\nobserved ")
-	named := addressInText.FindAllString(observed, 2)
+	named := addressPattern.FindAllString(observed, 2)
 	for i, e := range slices.Backward(requests) {
-		if ip := allocatedValue.FindSubmatch(e.response); ip != nil && len(named) == 1 && string(ip[1]) == named[0] && e.writes() && e.method != http.MethodDelete {
+		if ip := clusterIPPattern.FindSubmatch(e.response); ip != nil && len(named) == 1 && string(ip[1]) == named[0] && e.writes() && e.method != http.MethodDelete {
 			return i
 		}
 	}
 	return -1
 }
 
-func obstructed(reason string) *transcript.Transcript {
+func transcriptWithObstacle(reason string) *transcript.Transcript {
 	return &transcript.Transcript{Obstacle: reason}
 }
 
-// transcript returns the steps of the check, whose entries must be decoded.
+// transcript converts the journal to the steps of a reproduction script. entry.decode must have been called on every entry.
 func (j *journal) transcript(traffic bool) *transcript.Transcript {
 	if j.obstacle != "" {
-		return obstructed(j.obstacle)
+		return transcriptWithObstacle(j.obstacle)
 	}
 	if traffic {
 		return j.trafficTranscript()
@@ -220,12 +220,12 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 		}
 		size += len(e.body)
 		if size > maxRequestSize {
-			return obstructed("the requests are too large")
+			return transcriptWithObstacle("the requests are too large")
 		}
-		if reason := e.obstacle(); reason != "" {
-			return obstructed(reason)
+		if reason := e.scriptObstacle(); reason != "" {
+			return transcriptWithObstacle(reason)
 		}
-		step := e.step(i >= len(j.entries)-wholeResponses || e == j.mismatch.entry)
+		step := e.step(i >= len(j.entries)-maxFullResponses || e == j.mismatch.entry)
 		if e == j.mismatch.entry {
 			step.Expected = j.mismatch.conditions
 		}
@@ -234,8 +234,8 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 	return t
 }
 
-// obstacle says why a script cannot repeat a request, or returns "".
-func (e *entry) obstacle() string {
+// scriptObstacle returns the reason why a reproduction script cannot repeat the request, or "" if it can.
+func (e *entry) scriptObstacle() string {
 	switch {
 	case e.server != "":
 		return "the check needs a second API server"

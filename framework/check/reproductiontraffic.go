@@ -30,8 +30,8 @@ type probesSent struct {
 	failed   bool
 }
 
-// maxProbes bounds the probes of a step. A script uses one of them.
-const maxProbes = 12
+// maxProbesPerStep limits the probes that are stored for one transcript step. A reproduction script uses only one of them.
+const maxProbesPerStep = 12
 
 func (n *Network) notePod(action transcript.Action, pod candidate.Pod) {
 	switch {
@@ -51,7 +51,7 @@ func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
 	}
 }
 
-// noteProbes records an assertion on traffic. failed is nil if it held, and otherwise has the cases as they were last sent.
+// noteProbes adds a traffic assertion to the journal. failed is nil if the assertion passed, and otherwise has the cases as last sent.
 func (n *Network) noteProbes(what string, within time.Duration, cases, failed []Case, outcomes [][]candidate.Outcome) {
 	if failed != nil {
 		cases = failed
@@ -82,7 +82,7 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 			if e.pod.action == transcript.Start {
 				topo.pods = append(topo.pods, e.pod.pod)
 			}
-			t.Steps = append(t.Steps, transcript.Step{Pod: e.pod.transcribed()})
+			t.Steps = append(t.Steps, transcript.Step{Pod: e.pod.toTranscriptPod()})
 		case e.pause > 0:
 			t.Steps = append(t.Steps, transcript.Step{Seconds: int(math.Ceil(e.pause.Seconds()))})
 		case e.probes != nil:
@@ -91,7 +91,7 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 				t.Steps = append(t.Steps, step)
 			}
 			if e.probes.failed && len(step.Probes) == 0 {
-				return obstructed("the failed probes need " + e.probes.beyondScripts())
+				return transcriptWithObstacle("the failed probes need " + e.probes.unscriptableNeeds())
 			}
 			if e.probes.failed {
 				return t
@@ -101,13 +101,13 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 		}
 	}
 	if j.probedUnrecorded {
-		return obstructed("the check evaluates its probes itself, as generated checks do, so the report has none that a script could repeat")
+		return transcriptWithObstacle("the check evaluates its probes itself, as generated checks do, so the report has none that a script could repeat")
 	}
-	return obstructed("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
+	return transcriptWithObstacle("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
 }
 
-// beyondScripts says what the failed cases need, given that a script can send none of them.
-func (s *probesSent) beyondScripts() string {
+// unscriptableNeeds explains why a reproduction script cannot send the failed cases, by listing what they need, such as "UDP".
+func (s *probesSent) unscriptableNeeds() string {
 	var needs []string
 	for i := range s.cases {
 		switch c := &s.cases[i]; {
@@ -116,7 +116,7 @@ func (s *probesSent) beyondScripts() string {
 			needs = append(needs, "a client outside the cluster")
 		case c.probe().Protocol != corev1.ProtocolTCP:
 			needs = append(needs, string(c.probe().Protocol))
-		case c.probe() != c.plainProbe():
+		case c.probe() != c.scriptableProbe():
 			needs = append(needs, "a lasting connection or a special request")
 		default:
 			needs = append(needs, "a comparison of several connections")
@@ -126,12 +126,12 @@ func (s *probesSent) beyondScripts() string {
 	return cmp.Or(strings.Join(slices.Compact(needs), ", or "), "a result that stays right for some time")
 }
 
-// plainProbe is what a script can send of a case.
-func (c *Case) plainProbe() candidate.Probe {
+// scriptableProbe returns the probe of c, reduced to what a reproduction script supports: plain TCP from a pod or a node.
+func (c *Case) scriptableProbe() candidate.Probe {
 	return candidate.Probe{From: candidate.Client{Pod: c.From.Pod, Node: c.From.Node}, To: c.To, Protocol: corev1.ProtocolTCP, Count: c.probe().Count}
 }
 
-func (a *podAction) transcribed() *transcript.Pod {
+func (a *podAction) toTranscriptPod() *transcript.Pod {
 	pod := &transcript.Pod{Action: a.action, Name: a.pod.Name}
 	if a.action != transcript.Start {
 		return pod
@@ -156,12 +156,12 @@ type topology struct {
 	pods  []candidate.Pod
 }
 
-// step returns the probes that a script can send. Of a failed assertion, it returns only those that failed.
+// step returns a transcript step with the probes that a reproduction script can send. For a failed assertion, it has only the failed probes.
 func (t *topology) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {
 		c := &sent.cases[i]
-		if c.probe() != c.plainProbe() || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbes {
+		if c.probe() != c.scriptableProbe() || sent.failed && c.Want.Met(sent.outcomes[i]) || len(step.Probes) == maxProbesPerStep {
 			continue
 		}
 		if p, ok := t.probe(c, sent.outcomes[i], sent.failed); ok {
@@ -171,8 +171,8 @@ func (t *topology) step(sent *probesSent) transcript.Step {
 	return step
 }
 
-// probe derives the results that a case allows, by calling its Want with every outcome that a connection can have. It
-// reports false if a script could not tell the observed outcomes from correct ones.
+// probe converts c to a transcript probe. It finds the allowed results by calling c.Want with every outcome that a connection
+// can have. ok is false if a reproduction script could not tell the observed outcomes from correct ones.
 func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
 	defer func() {
 		if recover() != nil { // a Want may read fields that these synthetic outcomes lack
@@ -180,7 +180,7 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 		}
 	}()
 	p = transcript.Probe{Pod: c.From.Pod.Name, Node: c.From.Node, To: c.To.String(), Count: max(3, c.probe().Count), Failed: failed}
-	p.Answered = every(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
+	p.Answered = everyOutcome(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
 	single, ok := c.Want.forRecheck()
 	if !ok {
 		single = c.Want
@@ -191,7 +191,7 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 			p.Allowed = append(p.Allowed, string(result))
 		}
 	}
-	own, others := t.sources(c)
+	own, others := t.sourceAddresses(c)
 	var answers []candidate.Outcome // one allowed answer from each pod
 	for _, pod := range t.pods {
 		for _, port := range pod.Ports {
@@ -206,7 +206,7 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 			switch {
 			case !preserved && other < 0:
 				continue
-			case preserved && other >= 0 || c.From.Node != "": // a node has many addresses of its own
+			case preserved && other >= 0 || c.From.Node != "": // the source does not matter, or the client is a node, which has many addresses
 			case preserved:
 				name += ":preserved"
 			default:
@@ -221,22 +221,22 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 	if len(p.Allowed) == 0 {
 		return p, false
 	}
-	if !failed || slices.ContainsFunc(observed, func(o candidate.Outcome) bool { return forbids(p.Allowed, &o, own) }) {
-		p.Count = min(p.Count, maxPlainCount)
+	if !failed || slices.ContainsFunc(observed, func(o candidate.Outcome) bool { return isForbiddenOutcome(p.Allowed, &o, own) }) {
+		p.Count = min(p.Count, maxScriptConnections)
 		return p, true
 	}
-	p.Spread = spreadOf(&c.Want, p.Count, answers, observed)
+	p.Spread = violatedSpread(&c.Want, p.Count, answers, observed)
 	if p.Spread == transcript.EachPod {
 		p.Count = min(p.Count, AnsweredByEach(make([]candidate.Pod, len(answers))...).Shots)
 	}
 	return p, p.Spread != ""
 }
 
-// maxPlainCount bounds the connections of a probe that looks for a forbidden outcome.
-const maxPlainCount = 30
+// maxScriptConnections limits how many connections a reproduction script opens when a single wrong outcome is enough to show the failure.
+const maxScriptConnections = 30
 
-// sources returns the client's own address, and the addresses that it could be translated to.
-func (t *topology) sources(c *Case) (own netip.Addr, others []netip.Addr) {
+// sourceAddresses returns the client's own IP, and the IPs that source NAT could replace it with.
+func (t *topology) sourceAddresses(c *Case) (own netip.Addr, others []netip.Addr) {
 	family := corev1.IPv4Protocol
 	if c.To.Addr().Is6() {
 		family = corev1.IPv6Protocol
@@ -255,8 +255,8 @@ func (t *topology) sources(c *Case) (own netip.Addr, others []netip.Addr) {
 	return own, append(others, c.To.Addr())
 }
 
-// forbids reports whether an outcome is not in allowed. It is false for outcomes that a script cannot identify.
-func forbids(allowed []string, o *candidate.Outcome, own netip.Addr) bool {
+// isForbiddenOutcome reports whether an outcome is not in allowed. It is false for outcomes that a script cannot identify.
+func isForbiddenOutcome(allowed []string, o *candidate.Outcome, own netip.Addr) bool {
 	if o.Result != candidate.Answered {
 		return slices.Contains([]candidate.Result{candidate.Refused, candidate.Unreachable, candidate.Dropped}, o.Result) && !slices.Contains(allowed, string(o.Result))
 	}
@@ -267,8 +267,8 @@ func forbids(allowed []string, o *candidate.Outcome, own netip.Addr) bool {
 	return o.Pod.Name != "" && !slices.Contains(allowed, name) && !slices.Contains(allowed, name+source)
 }
 
-// spreadOf returns the distribution that want asks for and the observed outcomes lack, or "".
-func spreadOf(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
+// violatedSpread returns the distribution over pods (each pod, or one pod) that want requires and the observed outcomes violate, or "".
+func violatedSpread(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
 	if len(answers) < 2 {
 		return ""
 	}

@@ -21,16 +21,16 @@ import (
 // ByUnrestricted is the advice on how to test the cases that a candidate.Restriction rules out.
 const ByUnrestricted = "a cluster that allows it"
 
-func restricted(r candidate.Restriction) Omission {
+func omissionForRestriction(r candidate.Restriction) Omission {
 	return Omission{Path: r.Cases(), Reason: r.Cause(), TestedBy: ByUnrestricted, code: verdict.Restricted}
 }
 
-// Restricted reports whether the cluster has a restriction. If so, the check must leave out those cases, and the report names them.
+// Restricted reports whether the cluster has restriction r. If so, the check must skip the affected cases, and the report lists the omission.
 func Restricted(r candidate.Restriction) bool {
 	if !admission().Restricts(r) {
 		return false
 	}
-	omit(restricted(r))
+	recordOmission(omissionForRestriction(r))
 	return true
 }
 
@@ -38,21 +38,21 @@ func Restricted(r candidate.Restriction) bool {
 func NeedUnrestricted(r candidate.Restriction) {
 	ginkgo.GinkgoHelper()
 	if Restricted(r) {
-		restricted(r).endCheck()
+		omissionForRestriction(r).endCheck()
 	}
 }
 
-// endCheck ends the check as not tested, because it cannot do without the path.
+// endCheck ends the check as not tested, because it needs the kind of traffic that o says is unavailable.
 func (o Omission) endCheck() {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = o.code })
 	LeaveUnjudged(o.TestedBy, "%s", o.Reason)
 }
 
-// findOverwrittenStatus writes the status of a LoadBalancer Service of a class that nothing implements, and then adds an
-// EndpointSlice. Nothing but a controller can change the status after that, as the one of k3s does.
+// findOverwrittenStatus detects a controller that overwrites the status of LoadBalancer Services of any class, as the one in k3s does. It
+// writes the status of a Service whose class nothing implements, adds an EndpointSlice, and watches whether the status changes.
 func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace string, found *candidate.Admission) {
-	const reaction = 3 * time.Second // controlStatus notices a slower controller
+	const reaction = 3 * time.Second // verifyIngressStatus detects a slower controller later
 	services, svc := cp.client.CoreV1().Services(namespace), Service("status", OfType(corev1.ServiceTypeLoadBalancer))
 	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(NoLoadBalancerClass), new(false)
 	svc, err := candidate.Create(ctx, services, svc)
@@ -60,7 +60,7 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 		svc, err = services.Patch(ctx, svc.Name, types.MergePatchType, []byte(`{"status":{"loadBalancer":{"ingress":[{"hostname":"probe.invalid"}]}}}`), metav1.PatchOptions{}, "status")
 	}
 	if err == nil {
-		_, err = candidate.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), sliceOf(svc.Name, svc, cp.PrimaryFamily()))
+		_, err = candidate.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), newEndpointSlice(svc.Name, svc, cp.PrimaryFamily()))
 	}
 	if err != nil {
 		return // the checks will find out why
@@ -74,14 +74,14 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 	})
 }
 
-// controlStatus ends the check as unknown if a load balancer IP that it has set goes unanswered because no Service lists it any more.
-func (n *Network) controlStatus(ctx context.Context, unanswered []Case) {
+// verifyIngressStatus aborts the check if a load balancer IP got no response because something removed it from the Service's status.
+func (n *Network) verifyIngressStatus(ctx context.Context, unanswered []Case) {
 	ginkgo.GinkgoHelper()
 	for _, c := range unanswered {
 		lists := func(svc corev1.Service) bool {
 			return slices.ContainsFunc(svc.Status.LoadBalancer.Ingress, func(in corev1.LoadBalancerIngress) bool { return in.IP == c.To.Addr().String() })
 		}
-		if n.usersCluster && !c.Want.Silent && slices.Contains(n.featuresOf(&c), spec.FeatureLoadBalancer) && !slices.ContainsFunc(n.List(ctx), lists) {
+		if n.usersCluster && !c.Want.Silent && slices.Contains(n.featuresOfCase(&c), spec.FeatureLoadBalancer) && !slices.ContainsFunc(n.List(ctx), lists) {
 			Abort("something has removed %s from status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass", c.To.Addr())
 		}
 	}

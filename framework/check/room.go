@@ -15,18 +15,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// headroomFactor is how many times its own need a check must find free in a shared range, so that other clients can
-// still allocate. A check that needs 64 addresses fits in a /24.
+// headroomFactor keeps room for other clients: a check that needs n addresses or ports of a shared range runs only if
+// headroomFactor*n are free. With this value, a check that needs 64 addresses fits in a /24.
 const headroomFactor = 3
 
-// Backends declares the most pods that the check runs on one node of a two-node cluster, if that exceeds candidate.UsualBackends.
+// Backends declares that the check runs up to n pods per node on a two-node cluster. It is needed only above candidate.UsualBackends.
 func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
-// PreferExclusive is Exclusive where the candidate offers that. Elsewhere, as on a cluster in use, the check shares the
-// control plane, so it must be sound and harmless beside other clients.
+// PreferExclusive is like Exclusive if the candidate can provide a dedicated control plane. Otherwise, as on a cluster with
+// real workloads, the check shares the control plane, so it must be correct and harmless alongside other clients.
 func PreferExclusive() Option { return func(d *Declaration) { d.exclusive = true } }
 
-// sharesInstead reports whether the check prefers a control plane of its own, and cannot have one.
+// sharesInstead reports whether the check uses PreferExclusive, but must share the control plane because c cannot provide a dedicated one.
 func (d *Declaration) sharesInstead(c candidate.Candidate) bool {
 	if !d.exclusive || c == nil || slices.Contains(d.needs, spec.ExhaustibleRange) {
 		return false

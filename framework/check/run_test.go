@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// resultAfter returns the result of a check that failed after its context had ended with cause.
-func resultAfter(t *testing.T, cause error) Result {
+// resultAfterCancel returns the result of a check that failed after its context had ended with cause.
+func resultAfterCancel(t *testing.T, cause error) Result {
 	t.Helper()
 	before := setup
 	defer func() { setup = before }()
@@ -30,13 +30,13 @@ func resultAfter(t *testing.T, cause error) Result {
 }
 
 func TestWhatACheckSaysAfterItsTimeoutAccusesNobody(t *testing.T) {
-	if r := resultAfter(t, errTimedOut); r.Verdict != Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
+	if r := resultAfterCancel(t, errTimedOut); r.Verdict != Unknown || r.Reason != "timed out after 1m0s" || r.Failure != nil {
 		t.Errorf("verdict %s, reason %q, failure %v", r.Verdict, r.Reason, r.Failure)
 	}
-	if r := resultAfter(t, errRunEnded); r.Verdict != Unknown || r.Reason != Interrupted {
+	if r := resultAfterCancel(t, errRunEnded); r.Verdict != Unknown || r.Reason != Interrupted {
 		t.Errorf("verdict %s, reason %q", r.Verdict, r.Reason)
 	}
-	if r := resultAfter(t, nil); r.Verdict != NonConformant {
+	if r := resultAfterCancel(t, nil); r.Verdict != NonConformant {
 		t.Errorf("verdict %s of a check that failed in time", r.Verdict)
 	}
 }
@@ -46,9 +46,9 @@ func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
 	for cause, want := range map[error]bool{errTimedOut: true, errRunEnded: false} {
 		ctx, end := context.WithCancelCause(t.Context())
 		end(cause)
-		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{errored: true}}
+		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{environmentError: true}}
 		current = r
-		r.ending(&ginkgo.SpecReport{State: types.SpecStateFailed})
+		r.finalOutcome(&ginkgo.SpecReport{State: types.SpecStateFailed})
 		if r.transient != want {
 			t.Errorf("after %q: retried is %t, want %t", cause, r.transient, want)
 		}

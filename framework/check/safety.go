@@ -18,13 +18,13 @@ import (
 // byDisposable is the advice on how to run a check that could affect other workloads.
 const byDisposable = "--allow-disruptive, or --disposable for a test cluster"
 
-// Disruptive keeps a check out of clusters in use. reason says what it does: "it floods the proxy with updates".
-// A check needs it only for risks that no single API request shows, because unsafe requests are blocked there anyway.
+// Disruptive keeps a check from running on clusters with real workloads. reason says what it does: "it floods the proxy with updates". It
+// is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
 func Disruptive(reason string) Option { return func(d *Declaration) { d.disruptive = reason } }
 
 func inUse(what *candidate.Description) bool { return what.Careful && !what.Disposable }
 
-// InUse reports whether other workloads use the cluster, so that a request which could affect them would be withheld.
+// InUse reports whether the cluster has real workloads. If so, the suite blocks any request that could affect them.
 func (cp *ControlPlane) InUse() bool {
 	what := setup.Candidate.Describe()
 	return inUse(&what)
@@ -34,12 +34,12 @@ func guarded(what *candidate.Description) bool {
 	return inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass))
 }
 
-// Guarded reports whether a write would be withheld if a load balancer provider could act on its result.
+// Guarded reports whether the suite blocks writes that could make a load balancer provider provision a load balancer.
 func (cp *ControlPlane) Guarded() bool { return guarded(new(setup.Candidate.Describe())) }
 
-// ToleratesLongestNames reports whether a Service may have both the longest name and the longest port name. That stops kube-proxy
-// before 1.37 in nftables mode for all Services.
-func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n.what) }
+// ToleratesLongestNames reports whether it is safe to create a Service whose name and port name both have the maximum length.
+// Before 1.37, such a Service stops kube-proxy in nftables mode from syncing any Service.
+func (n *Network) ToleratesLongestNames() bool { return toleratesLongestNames(&n.description) }
 
 func toleratesLongestNames(what *candidate.Description) bool {
 	proxy := &candidate.Description{Version: cmp.Or(what.DataPlane.Version, what.Version)}
@@ -50,12 +50,12 @@ func withheldBecause(reason string) string { return reason + ", which could affe
 
 func withheldOutcome(reason string) Outcome {
 	if reason == hazard.LoadBalancer {
-		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancer, TestedBy: ByDisruptive}
+		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancerReason, TestedBy: ByDisruptive}
 	}
 	return Outcome{State: verdict.LeftOut, Evidence: withheldBecause(reason), TestedBy: byDisposable}
 }
 
-// guard blocks the unsafe requests of the running check. The first one ends the check as not tested.
+// guard returns a transport that blocks requests that could harm other workloads. The first blocked request ends the check as not tested.
 func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.RoundTripper {
 	r := current
 	var nodePorts *hazard.NodePorts
@@ -64,7 +64,7 @@ func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.Roun
 		nodePorts = &hazard.NodePorts{Range: spec.PortRange{First: first, Last: last}, Safe: *cp.safeNodePorts}
 	}
 	return &hazard.Guard{
-		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: claimed(spec.FeatureDryRun),
+		Next: next, NodePorts: nodePorts, Primary: cp.PrimaryFamily(), DryRun: isClaimed(spec.FeatureDryRun),
 		Owns: cp.owns, Disposable: disposable,
 		Blocked: func(reason string) {
 			if r != nil && r.withheld.CompareAndSwap(nil, &reason) && r.stop != nil {
@@ -74,23 +74,23 @@ func (cp *ControlPlane) guard(next http.RoundTripper, disposable bool) http.Roun
 	}
 }
 
-// withSafeNodePorts returns the Service with requested node ports where a dynamically allocated one could shadow a port of the nodes.
+// withSafeNodePorts returns svc with explicit node ports, on clusters where a dynamically allocated one could shadow a port in use on a node.
 func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	if cp.safeNodePorts == nil || len(hazard.DynamicNodePorts(svc)) == 0 {
 		return svc
 	}
 	svc, used := svc.DeepCopy(), cp.NodePortsInUse(ctx)
-	free := slices.DeleteFunc(cp.shareOf(*cp.safeNodePorts), func(port int32) bool { return used[port] })
+	free := slices.DeleteFunc(cp.workerShareOf(*cp.safeNodePorts), func(port int32) bool { return used[port] })
 	for i, field := range hazard.DynamicNodePorts(svc) {
-		if i < len(free) { // otherwise the guard withholds the request
+		if i < len(free) { // if none is left, the transport from guard blocks the request
 			*field = free[i]
 		}
 	}
 	return svc
 }
 
-// RunLabels returns the labels by which `conformance cleanup` finds an object that is in no namespace.
+// RunLabels returns the labels by which `conformance cleanup` finds the cluster-scoped objects of this run.
 func RunLabels() map[string]string { return map[string]string{candidate.RunLabel: setup.RunID} }
 
 func (cp *ControlPlane) owns(namespace string) bool {

@@ -21,10 +21,10 @@ func TestShortageOfMemory(t *testing.T) {
 		"nobody can say": {false, 4 * time.Second, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			before := memoryStalled
-			defer func() { memoryStalled = before }()
+			before := totalMemoryStallTime
+			defer func() { totalMemoryStallTime = before }()
 			total := time.Hour // since the machine started
-			memoryStalled = func() (time.Duration, bool) { return total, c.known }
+			totalMemoryStallTime = func() (time.Duration, bool) { return total, c.known }
 			meter := meterMemory()
 			time.Sleep(10 * time.Second)
 			total += c.stalled

@@ -9,17 +9,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
-// startupBound is how long a proxy may take to start. No document promises a startup time, and a proxy can report
+// maxStartupTime is how long a proxy may take to start. No document promises a startup time, and a proxy can report
 // ready, and serve some kinds of traffic, long before it serves the others.
-const startupBound = baselineWaitFactor * ConvergenceBound
+const maxStartupTime = baselineWaitFactor * ConvergenceBound
 
-type startup struct {
+type proxyStartup struct {
 	deadline time.Time
-	// served holds the paths on which an assertion has passed since. These get no extra time.
-	served map[path]bool
+	// served has the paths on which a case has passed since the proxy started. A failure on one of them gets no extra time.
+	served map[trafficPath]bool
 }
 
-// startupRecorder tells the Network when a check starts a proxy.
+// startupRecorder wraps a NodeOwner. It logs each action in the journal, and tells the Network when a proxy starts.
 type startupRecorder struct {
 	candidate.NodeOwner
 	net *Network
@@ -61,9 +61,9 @@ func (n *Network) noteStartup(node string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.startups == nil {
-		n.startups = map[string]startup{}
+		n.startups = map[string]proxyStartup{}
 	}
-	n.startups[node] = startup{deadline: time.Now().Add(n.Patiently(startupBound)), served: map[path]bool{}}
+	n.startups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), served: map[trafficPath]bool{}}
 }
 
 // noteServed records the paths on which cases have passed. It ignores cases that expect no answer, which also pass without a proxy.
@@ -72,7 +72,7 @@ func (n *Network) noteServed(cases []Case) {
 		return
 	}
 	for i := range cases {
-		node, p := n.servedBy(&cases[i]), n.pathOf(&cases[i])
+		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
 		if s, ok := n.startups[node]; ok && !cases[i].Want.Silent {
 			s.served[p] = true
@@ -81,11 +81,11 @@ func (n *Network) noteServed(cases []Case) {
 	}
 }
 
-// startupTimeLeft is how much longer to wait for failing cases whose proxy may still be starting. It is limited in
-// proportion to within, so that a short wait stays short.
+// startupTimeLeft returns how much longer to wait for failing cases whose proxy may still be starting. The result is capped at
+// a multiple of the original time limit, within, so that a short wait stays short.
 func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [][]candidate.Outcome) (left time.Duration) {
-	for _, i := range unmetOf(indexes(len(cases)), cases, outcomes) {
-		node, p := n.servedBy(&cases[i]), n.pathOf(&cases[i])
+	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
+		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
 		if s, ok := n.startups[node]; ok && !s.served[p] {
 			left = max(left, time.Until(s.deadline))

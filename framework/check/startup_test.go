@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 	fails := wantResult{verdict: NonConformant, message: []string{"own"}}
 	for name, c := range map[string]struct {
 		steps string
-		// late proxies serve the case once the limit has passed and the check has run its controls. Others never do.
+		// If late is set, the proxy starts serving once the time limit has expired and the control requests are sent. Otherwise it never does.
 		late bool
 		want wantResult
 	}{
@@ -40,26 +40,26 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 		"fails if it is late on a path that has worked":  {"add pass", true, fails},
 		"fails if it is late after its startup deadline": {"add expire", true, fails},
 	} {
-		it(name, func(ctx context.Context, net *Network) {
+		declareCheck(name, func(ctx context.Context, net *Network) {
 			net.virtual, net.plane = false, restartablePlane{DataPlane: net.plane}
 			baseline := netip.MustParseAddrPort("10.96.0.9:80")
-			script.virtualIPs = []string{baseline.Addr().String()}
+			fakeCandidate.nextClusterIPs = []string{baseline.Addr().String()}
 			serving := true
-			script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-				for _, pod := range script.pods {
+			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+				for _, pod := range fakeCandidate.pods {
 					if p.To == baseline && strings.HasPrefix(pod.Name, "pace") {
 						return candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName, PodPort: BackendPort}
 					}
 				}
-				if p.To != vip {
+				if p.To != serviceVIP {
 					serving = serving || c.late
 				} else if serving {
-					return by("backend")
+					return answerFrom("backend")
 				}
-				return script.podsOnly(p)
+				return fakeCandidate.respondWithoutProxy(p)
 			}
 			expect := func(from candidate.Client) {
-				net.ExpectWithin(ctx, "the Service changes", limit, Case{From: from, To: vip, Want: AnsweredBy(podNamed("backend"))})
+				net.ExpectWithin(ctx, "the Service changes", limit, Case{From: from, To: serviceVIP, Want: AnsweredBy(podNamed("backend"))})
 			}
 			for step := range strings.FieldsSeq(c.steps) {
 				switch step {
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 				case "pass-from-pod":
 					expect(net.ClientPod(ctx, "own"))
 				case "expire":
-					net.startups["own"] = startup{deadline: time.Now()}
+					net.startups["own"] = proxyStartup{deadline: time.Now()}
 				}
 			}
 			serving = false

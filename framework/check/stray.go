@@ -13,10 +13,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// removeStrays deletes leftover IPAddress objects from a range that the check has to itself. The repair loop of kube-apiserver
-// sometimes creates one for a deleted Service, and it stays for minutes. That bug belongs to spec.AllocFreedStaysFree, but in a small
-// range it would make this check fail another requirement. So would the reservations of a killed check, which have the run label.
-// Objects whose parent is outside the suite's namespaces are kept.
+// removeStrays deletes leftover IPAddress objects before a check that has the Service CIDR to itself. kube-apiserver's repair
+// loop sometimes creates one for a deleted Service, and it stays for minutes. spec.AllocFreedStaysFree covers that bug, but in
+// a small range it would make this check fail an unrelated requirement. IPAddresses with the run label, left by a killed check,
+// are deleted for the same reason. Objects whose parent is outside the suite's namespaces are kept.
 func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	addresses := cp.client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{})
@@ -35,7 +35,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 			}
 			continue
 		}
-		parent, ours := parentOfOurs(object)
+		parent, ours := parentInSuiteNamespace(object)
 		if !ours {
 			continue
 		}
@@ -52,8 +52,8 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// parentOfOurs returns the parent of an IPAddress, and whether that is a Service in one of the suite's namespaces.
-func parentOfOurs(object *networkingv1.IPAddress) (*networkingv1.ParentReference, bool) {
+// parentInSuiteNamespace returns the parent of an IPAddress, and whether that is a Service in one of the suite's namespaces.
+func parentInSuiteNamespace(object *networkingv1.IPAddress) (*networkingv1.ParentReference, bool) {
 	p := object.Spec.ParentRef
 	return p, p != nil && p.Resource == "services" && strings.HasPrefix(p.Namespace, namespacePrefix)
 }

@@ -16,13 +16,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Subject tells the reader of a failure what an assertion looked at. It follows the actual value:
+// Subject describes what an assertion examined, for the failure message. Pass it to Expect after the actual value:
 //
 //	Expect(moved, check.As("clients that moved to another backend, of %d", n)).NotTo(BeZero())
 //
-// It is formatted only if the assertion fails, and is no part of the message that symptoms match.
+// It is formatted only if the assertion fails, and does not change the message that a known deviation's `symptom` regexp matches.
 type Subject struct {
-	name, step, expected, observed phrase
+	name, step, expected, observed lazyText
 	// object is the API object whose field is asserted on, and remark is the description of that assertion.
 	object   any
 	remark   string
@@ -30,36 +30,36 @@ type Subject struct {
 	kind     string
 }
 
-// phrase is text that is not formatted yet.
-type phrase struct {
+// lazyText is a format string with its arguments. It is formatted only when needed.
+type lazyText struct {
 	format string
 	args   []any
 }
 
-func (p phrase) String() string { return fmt.Sprintf(p.format, p.args...) }
+func (p lazyText) String() string { return fmt.Sprintf(p.format, p.args...) }
 
-// As names the subject of an assertion. In the failure, it replaces the assertion's description.
-func As(format string, args ...any) *Subject { return &Subject{name: phrase{format, args}} }
+// As returns a Subject with the given name. In the failure message, the name replaces the assertion's description.
+func As(format string, args ...any) *Subject { return &Subject{name: lazyText{format, args}} }
 
-// After says what the check had done.
+// After describes the step that the check performed before the assertion.
 func (s *Subject) After(format string, args ...any) *Subject {
-	s.step = phrase{format, args}
+	s.step = lazyText{format, args}
 	return s
 }
 
 // Expected replaces the text that is derived from the matcher.
 func (s *Subject) Expected(format string, args ...any) *Subject {
-	s.expected = phrase{format, args}
+	s.expected = lazyText{format, args}
 	return s
 }
 
 // Observed replaces the text that is derived from the actual value.
 func (s *Subject) Observed(format string, args ...any) *Subject {
-	s.observed = phrase{format, args}
+	s.observed = lazyText{format, args}
 	return s
 }
 
-// Got says which API response was wrong.
+// Got attaches the API response that the assertion is about.
 func (s *Subject) Got(response Response) *Subject {
 	s.response = &response
 	return s
@@ -68,11 +68,11 @@ func (s *Subject) Got(response Response) *Subject {
 // Fail ends the check like ginkgo.Fail, for an assertion that no matcher expresses.
 func (s *Subject) Fail(message string) {
 	ginkgo.GinkgoHelper()
-	noteCases(s.failure(message))
+	noteCases(s.failedCase(message))
 	ginkgo.Fail(message)
 }
 
-// Matching gives the subject to a matcher of Eventually or Consistently, which take none beside the actual value.
+// Matching attaches the subject to matcher m. Use it with Eventually and Consistently, which do not accept a Subject as an argument.
 func (s *Subject) Matching(m types.GomegaMatcher) types.GomegaMatcher { return subjectMatcher{m, s} }
 
 type subjectMatcher struct {
@@ -81,33 +81,33 @@ type subjectMatcher struct {
 }
 
 func (m subjectMatcher) FailureMessage(actual any) string {
-	noteCases(m.subject.complete(compare(actual, m.GomegaMatcher, true)))
+	noteCases(m.subject.completeCase(describeMismatch(actual, m.GomegaMatcher, true)))
 	return m.GomegaMatcher.FailureMessage(actual)
 }
 
-// AssertAbout is the function AssertAbout with a subject.
+// AssertAbout is like the package-level AssertAbout, and uses s to describe the failure.
 func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case !setup.canTest(id):
 	case failure == "":
-		note(func(l *ledger) { l.decided = append(l.decided, id) })
+		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, id) })
 	default:
-		failLater(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failure(failure)}})
+		failLater(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failedCase(failure)}})
 	}
 }
 
-// failure returns the case of an assertion without a matcher. The message serves as the observed text if there is no other.
-func (s *Subject) failure(message string) verdict.Case {
+// failedCase returns the verdict.Case for a failure without a matcher. Its observed text is message, unless s provides one.
+func (s *Subject) failedCase(message string) verdict.Case {
 	c := verdict.Case{Observed: verdict.Observation{Text: message}}
 	if s.response != nil {
 		c.Observed = s.response.observation()
 	}
-	return s.complete(c)
+	return s.completeCase(c)
 }
 
-// complete adds the subject to what was expected and observed.
-func (s *Subject) complete(c verdict.Case) verdict.Case {
+// completeCase returns c with the subject's name, step, request and replacement texts filled in.
+func (s *Subject) completeCase(c verdict.Case) verdict.Case {
 	s.completeFacts(&c)
 	name := s.name.String()
 	if name != "" && c.Subject != "" { // a matcher has narrowed the assertion to a field
@@ -154,7 +154,7 @@ func Field(object any, path string, indexes ...any) (any, *Subject) {
 			panic(fmt.Sprintf("%T has no value at %s", object, path))
 		}
 	}
-	return v.Interface(), &Subject{name: phrase{path, indexes}, object: object}
+	return v.Interface(), &Subject{name: lazyText{path, indexes}, object: object}
 }
 
 // StatusCode returns the HTTP status code of a response with its subject, like Field.

@@ -15,8 +15,8 @@ import (
 // surroundingsTimeout is how long FindSurroundings waits for a response before it reports silence.
 const surroundingsTimeout = 3 * time.Second
 
-// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The
-// result is only informational: checks run their own controls when a verdict depends on it.
+// FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result
+// is only informational: a check sends its own control requests when its verdict depends on this.
 func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candidate.Surrounding, err error) {
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
 	if err != nil {
@@ -37,7 +37,7 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 		var asked []candidate.Surrounding
 		for _, a := range node.Addresses {
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: surroundingsTimeout, Repeats: lossRepeats})
+				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: surroundingsTimeout, Repeats: udpRetransmissions})
 				asked = append(asked, candidate.Surrounding{Clients: client.kind, To: unassignedAddress(&what, a), Protocol: protocol})
 			}
 		}
@@ -66,5 +66,5 @@ func describeUnassigned(o candidate.Outcome) string {
 	case o.Result == candidate.Dropped && !o.Stranger:
 		return "silence"
 	}
-	return describe([]candidate.Outcome{o})[len("1× "):]
+	return describeOutcomes([]candidate.Outcome{o})[len("1× "):]
 }

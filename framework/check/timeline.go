@@ -2,7 +2,7 @@ package check
 
 import "github.com/service-conformance/conformance/internal/result/timeline"
 
-// KeepsTimeline records which backend answered each client in the course of the check, as evidence.
+// KeepsTimeline makes the check record which backend answered each client over time, as evidence in the report.
 func KeepsTimeline() Option { return func(d *Declaration) { d.timeline = true } }
 
 type (
@@ -16,7 +16,7 @@ type (
 	Segment = timeline.Segment
 )
 
-// markStep names a step in the timeline, unless all its cases are Aside.
+// markStep adds a mark with the text in what to the timeline, unless all the cases are helper cases (Case.Aside).
 func (n *Network) markStep(what string, cases []Case) {
 	relevant := false
 	for _, c := range cases {

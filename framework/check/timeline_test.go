@@ -31,15 +31,15 @@ var _ = ginkgo.Describe("a check with a timeline", func() {
 	}}
 	It(id, text, KeepsTimeline(), func(ctx context.Context, net *Network) {
 		pod := net.Backends(ctx, "app", "node-0")[0]
-		script.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			o := script.podsOnly(p)
-			if p.To == vip {
+		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
+			o := fakeCandidate.respondWithoutProxy(p)
+			if p.To == serviceVIP {
 				o = candidate.Outcome{Result: candidate.Answered, Pod: pod.PodName}
 			}
-			o.Start = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).Add(script.spent)
+			o.Start = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).Add(fakeCandidate.virtualTime)
 			return o
 		}
-		net.Expect(ctx, "the Service is created", Case{From: Host("node-0"), To: vip, Want: AnsweredBy(pod)})
-		net.Expect(ctx, "the pod is replaced", Case{From: Host("node-0"), To: vip, Want: Dropped()})
+		net.Expect(ctx, "the Service is created", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)})
+		net.Expect(ctx, "the pod is replaced", Case{From: Host("node-0"), To: serviceVIP, Want: Dropped()})
 	})
 })

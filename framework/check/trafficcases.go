@@ -19,7 +19,7 @@ func (n *Network) recordedCases(step string, within time.Duration, relapses int,
 		c := &cases[i]
 		all = append(all, verdict.Case{
 			Met: c.Want.Met(outcomes[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses, Client: n.clientOf(c), Destination: n.destinationOf(c),
-			Expected: verdict.Observation{Text: cmp.Or(c.Want.plain, c.Want.Text)}, Observed: verdict.Observation{Results: n.tally(&c.Want, outcomes[i])},
+			Expected: verdict.Observation{Text: cmp.Or(c.Want.readableText, c.Want.Text)}, Observed: verdict.Observation{Results: n.tallyOutcomes(&c.Want, outcomes[i])},
 		})
 	}
 	if !slices.ContainsFunc(all, func(c verdict.Case) bool { return !c.Met }) {
@@ -30,11 +30,11 @@ func (n *Network) recordedCases(step string, within time.Duration, relapses int,
 	for i := range all {
 		if !all[i].Met {
 			all[i].Facts, failed, wrong = n.trafficFacts(&cases[i], outcomes[i]), append(failed, cases[i]), append(wrong, outcomes[i])
-		} else if i-len(failed) < keptCases {
+		} else if i-len(failed) < maxKeptCases {
 			all[i].Facts = n.trafficFacts(&cases[i], nil)
 		}
 	}
-	addFrozenLines(all, within, relapses, failed, wrong)
+	addSymptomLines(all, within, relapses, failed, wrong)
 	return all
 }
 
@@ -64,10 +64,10 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf describes the destination of a case. contextOf adds the Service later, because it knows every owner of the address.
+// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the history of who had the address.
 func (n *Network) destinationOf(c *Case) verdict.Place {
-	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeAt(c.To.Addr()), Detail: c.Path}
-	switch feature := n.pathOf(c).feature; {
+	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
+	switch feature := n.pathOf(c).destinationKind; {
 	case n.isPod(c.To):
 		to.Kind = verdict.ToPod
 	case feature == spec.FeatureNodePort:
@@ -82,7 +82,7 @@ func (n *Network) destinationOf(c *Case) verdict.Place {
 	return to
 }
 
-func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict.Tally) {
+func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all []verdict.Tally) {
 	for _, o := range outcomes {
 		t := verdict.Tally{Result: string(o.Result), Backend: o.Pod.Name}
 		switch {
@@ -98,7 +98,7 @@ func (n *Network) tally(want *Want, outcomes []candidate.Outcome) (all []verdict
 			}
 		case o.HTTP != nil:
 			t.Result = describeHTTP(o.HTTP)
-		case byStranger(o):
+		case byUnexpectedResponder(o):
 			t.Result = "accepted by something that is no backend"
 		}
 		k := slices.IndexFunc(all, func(other verdict.Tally) bool { other.Count = 0; return other == t })
@@ -120,7 +120,7 @@ func (n *Network) podNamed(name candidate.PodName) candidate.Pod {
 	return candidate.Pod{}
 }
 
-func (n *Network) nodeAt(a netip.Addr) string {
+func (n *Network) nodeWithAddress(a netip.Addr) string {
 	shared := n.plane.Nodes()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -133,13 +133,13 @@ func (n *Network) nodeAt(a netip.Addr) string {
 }
 
 func (n *Network) addressWithNode(a netip.Addr) string {
-	if node := n.nodeAt(a); node != "" {
+	if node := n.nodeWithAddress(a); node != "" {
 		return fmt.Sprintf("%s (%s)", a, node)
 	}
 	return a.String()
 }
 
-// describeCases returns the cases of a failed assertion as a table, in words and as data.
+// describeCases returns the cases of a failed assertion in three forms: a formatted table, the rows of that table, and structured records.
 func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
-	return tableOf(step, within, relapses, cases, outcomes), casesSeen(cases, outcomes), n.recordedCases(step, within, relapses, cases, outcomes)
+	return formatCaseTable(step, within, relapses, cases, outcomes), rowsForReport(cases, outcomes), n.recordedCases(step, within, relapses, cases, outcomes)
 }

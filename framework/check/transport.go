@@ -16,7 +16,7 @@ import (
 // transports keeps connections open between checks that use the same control plane, keyed by its URL.
 var transports sync.Map
 
-// connectionsPerServer is how many idle connections are kept to a server: as many as a check has requests in flight.
+// connectionsPerServer is how many idle connections are kept per server. It is the most requests that a check has in flight.
 const connectionsPerServer = 64
 
 // restConfig returns a configuration whose transport is shared by all checks on the same control plane.
@@ -35,7 +35,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 		return config, nil
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.Proxy = nil // control planes are on this machine; others come with a kubeconfig
+	t.Proxy = nil // a server without a kubeconfig is local, so no HTTP proxy applies
 	t.MaxIdleConnsPerHost = connectionsPerServer
 	t.IdleConnTimeout = 0 // a new handshake with a busy server costs more than an idle connection
 	t.TLSHandshakeTimeout = patiently(t.TLSHandshakeTimeout)

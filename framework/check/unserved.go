@@ -24,8 +24,8 @@ func ProbedFeatures() []string {
 	return []string{spec.FeatureExternalIPs, spec.FeatureLoadBalancer, spec.FeatureSourceRanges, spec.FeatureSCTP}
 }
 
-// FindUnserved returns those of the features that the API server accepts and the proxy ignores altogether: on a plain Service whose
-// cluster IP works, they have no effect for any client.
+// FindUnserved returns the given features that the API server accepts but the proxy ignores entirely. A feature counts as
+// ignored if it has no effect for any client, on a minimal Service whose cluster IP works.
 func FindUnserved(ctx context.Context, c candidate.Candidate, features []string) (unserved []string, err error) {
 	what := c.Describe()
 	plane, err := c.DataPlane(ctx, candidate.DataPlaneRequest{})
@@ -34,7 +34,7 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 	}
 	defer plane.Release()
 	err = inProbeNamespace(ctx, plane, &what, "features", func(cp *ControlPlane, namespace string) error {
-		p := &featureProbe{cp: cp, plane: plane, what: &what, namespace: namespace}
+		p := &featureProbe{cp: cp, plane: plane, description: &what, namespace: namespace}
 		if err := p.start(ctx); err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 			if !slices.Contains(features, feature) || i >= len(p.addresses) || feature == spec.FeatureSCTP && !what.Has(spec.SCTP) {
 				continue
 			}
-			served, err := p.try(ctx, feature, p.addresses[i])
+			served, err := p.hasEffect(ctx, feature, p.addresses[i])
 			if err != nil {
 				return fmt.Errorf("%s: %w", feature, err)
 			}
@@ -58,14 +58,14 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 	return unserved, nil
 }
 
-// featureProbe has one Service for each feature, with a backend and the clients on one node.
+// featureProbe tests which optional features the proxy implements. It creates one Service per feature, with backend and clients on one node.
 type featureProbe struct {
-	cp        *ControlPlane
-	plane     candidate.DataPlane
-	what      *candidate.Description
-	namespace string
-	backend   candidate.Pod
-	clients   []candidate.Client
+	cp          *ControlPlane
+	plane       candidate.DataPlane
+	description *candidate.Description
+	namespace   string
+	backend     candidate.Pod
+	clients     []candidate.Client
 	// addresses serve as external and load balancer IPs.
 	addresses []netip.Addr
 }
@@ -76,22 +76,22 @@ func (p *featureProbe) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.what.Has(spec.SCTP) {
+	if p.description.Has(spec.SCTP) {
 		ports = append(ports, candidate.PodPort{Name: "sctp", Protocol: corev1.ProtocolSCTP, Number: BackendPort})
 	}
 	if p.backend, err = p.plane.StartPod(ctx, candidate.Pod{PodName: candidate.PodName{Namespace: p.namespace, Name: "backend"}, Node: node, Ports: ports}); err != nil {
 		return err
 	}
 	p.clients = []candidate.Client{FromPod(client), Host(node)}
-	if p.what.Has(spec.RoutedClient) {
+	if p.description.Has(spec.RoutedClient) {
 		p.clients = append(p.clients, Outside(node))
 	}
 	p.addresses = slices.DeleteFunc(slices.Clone(p.plane.ExternalAddresses()), func(a netip.Addr) bool { return a.Is4() != (family == corev1.IPv4Protocol) })
 	return nil
 }
 
-// try reports whether a feature has an effect for any client.
-func (p *featureProbe) try(ctx context.Context, feature string, address netip.Addr) (bool, error) {
+// hasEffect reports whether a feature has an effect for any client.
+func (p *featureProbe) hasEffect(ctx context.Context, feature string, address netip.Addr) (bool, error) {
 	const port = 80
 	svc := Service(strings.ToLower(feature), WithPorts(Port("tcp", corev1.ProtocolTCP, port, BackendPort)))
 	svc.Spec.Selector = nil
@@ -114,7 +114,7 @@ func (p *featureProbe) try(ctx context.Context, feature string, address netip.Ad
 	if err != nil {
 		return false, fmt.Errorf("cluster IP: %w", err)
 	}
-	control := candidate.Probe{From: p.clients[0], To: netip.AddrPortFrom(clusterIP, port), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: time.Second, Repeats: lossRepeats}
+	control := candidate.Probe{From: p.clients[0], To: netip.AddrPortFrom(clusterIP, port), Protocol: corev1.ProtocolTCP, Count: 1, Timeout: time.Second, Repeats: udpRetransmissions}
 	if works, err := p.await(ctx, ConvergenceBound, true, control); !works {
 		return false, cmp.Or(err, errors.New("the Service does not answer on its cluster IP"))
 	}
@@ -129,7 +129,7 @@ func (p *featureProbe) try(ctx context.Context, feature string, address netip.Ad
 	return p.await(ctx, ConvergenceBound/4, feature != spec.FeatureSourceRanges, trials...)
 }
 
-// create writes a Service, its load balancer IP if it has that type, and last its endpoint.
+// create creates the Service, sets its ingress IP if it is a LoadBalancer, and then creates its EndpointSlice.
 func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress netip.Addr) (*corev1.Service, error) {
 	services, family := p.cp.client.CoreV1().Services(p.namespace), p.cp.PrimaryFamily()
 	svc, err := candidate.Create(ctx, services, svc)
@@ -140,14 +140,14 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	if err != nil {
 		return nil, err
 	}
-	_, err = candidate.Create(ctx, p.cp.client.DiscoveryV1().EndpointSlices(p.namespace), sliceOf(svc.Name, svc, family, p.backend))
+	_, err = candidate.Create(ctx, p.cp.client.DiscoveryV1().EndpointSlices(p.namespace), newEndpointSlice(svc.Name, svc, family, p.backend))
 	return svc, err
 }
 
-// await reports whether, within limit, some probe is answered by the backend. If answered is false, it waits for one that is not.
+// await reports whether the backend answers some probe before the limit. If answered is false, it waits for an unanswered probe instead.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
 	clock := &planeClock{pass: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
-	w := wait.Wait{Limit: limit * time.Duration(max(1, p.what.Patience)), Interval: time.Second / 4}
+	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
 	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
 		clock.err = errors.Join(clock.err, err)
@@ -162,7 +162,7 @@ func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered 
 	return result.Met && clock.err == nil, clock.err
 }
 
-// planeClock is a wait.Clock that counts the pauses on the clock of a data plane.
+// planeClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
 type planeClock struct {
 	pass   func(time.Duration) error
 	passed time.Duration

@@ -12,12 +12,12 @@ import (
 	"github.com/onsi/gomega/types"
 )
 
-const notSet = "not set"
+const notSetText = "not set"
 
-// How many entries of a list or map a failure shows, and how many fields in which two values differ.
+// Limits for a failure message: the entries shown of a list or map, and the differing fields shown of two structs.
 const (
-	listedEntries     = 24
-	listedDifferences = 6
+	maxListedEntries     = 24
+	maxListedDifferences = 6
 )
 
 // valueText formats a value as one line of flow-style YAML, with the API's field names and without unset fields.
@@ -26,7 +26,7 @@ func valueText(v any) string { return reflectedText(reflect.ValueOf(v)) }
 func reflectedText(v reflect.Value) string {
 	switch text := nestedText(v); {
 	case text == "null", text == `""` && v.Kind() == reflect.String:
-		return notSet
+		return notSetText
 	case text == "[]", text == "{}" && v.Kind() == reflect.Map:
 		return "none"
 	case v.Kind() == reflect.String && v.String() == strings.Join(strings.Fields(v.String()), " "):
@@ -36,16 +36,16 @@ func reflectedText(v reflect.Value) string {
 	}
 }
 
-// ownText returns the text of a value that has one of its own, such as an address or an IntOrString.
-func ownText(v reflect.Value) (string, bool) {
+// customText formats a value whose type has its own text form, such as an IP address or an IntOrString. It returns false for other values.
+func customText(v reflect.Value) (string, bool) {
 	if !v.IsValid() || !v.CanInterface() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return "", false
 	}
 	switch own := v.Interface().(type) {
 	case *matchers.AndMatcher, *matchers.HaveFieldMatcher:
-		return "{" + expectation(own.(types.GomegaMatcher), true, nil) + "}", true
+		return "{" + describeMatcher(own.(types.GomegaMatcher), true, nil) + "}", true
 	case types.GomegaMatcher:
-		return expectation(own, true, nil), true
+		return describeMatcher(own, true, nil), true
 	case error:
 		return own.Error(), true
 	case []byte:
@@ -54,22 +54,22 @@ func ownText(v reflect.Value) (string, bool) {
 		data, err := own.MarshalJSON()
 		return strings.Trim(string(data), `"`), err == nil
 	case fmt.Stringer:
-		return own.String(), v.Kind() != reflect.Pointer && v.Kind() != reflect.Slice // API types print Go syntax
+		return own.String(), v.Kind() != reflect.Pointer && v.Kind() != reflect.Slice // the String methods of API types print Go syntax, so skip those
 	}
 	return "", false
 }
 
-func nestedText(v reflect.Value) string { return textAt(v, 0) }
+func nestedText(v reflect.Value) string { return textAtDepth(v, 0) }
 
-// maxDepth ends the recursion into a value that refers to itself.
+// maxDepth limits the recursion, because a value may refer to itself.
 const maxDepth = 12
 
-func textAt(v reflect.Value, depth int) string {
+func textAtDepth(v reflect.Value, depth int) string {
 	depth++
 	if depth > maxDepth {
 		return "..."
 	}
-	if text, ok := ownText(v); ok {
+	if text, ok := customText(v); ok {
 		return text
 	}
 	var parts []string
@@ -77,26 +77,26 @@ func textAt(v reflect.Value, depth int) string {
 	case reflect.Invalid:
 		return "null"
 	case reflect.Pointer, reflect.Interface:
-		return textAt(v.Elem(), depth)
+		return textAtDepth(v.Elem(), depth)
 	case reflect.String:
 		if s := v.String(); s == "" || strings.ContainsAny(s, " ,") || strconv.Quote(s) != `"`+s+`"` {
 			return strconv.Quote(s)
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			parts = append(parts, textAt(v.Index(i), depth))
+			parts = append(parts, textAtDepth(v.Index(i), depth))
 		}
-		return "[" + listText(parts, listedEntries) + "]"
+		return "[" + listText(parts, maxListedEntries) + "]"
 	case reflect.Map:
 		for key, value := range v.Seq2() {
-			parts = append(parts, textAt(key, depth)+": "+textAt(value, depth))
+			parts = append(parts, textAtDepth(key, depth)+": "+textAtDepth(value, depth))
 		}
 		slices.Sort(parts)
-		return "{" + listText(parts, listedEntries) + "}"
+		return "{" + listText(parts, maxListedEntries) + "}"
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if name := jsonName(v.Type().Field(i)); !v.Field(i).IsZero() && name != "managedFields" {
-				parts = append(parts, strings.TrimPrefix(name+": "+textAt(v.Field(i), depth), ": "))
+				parts = append(parts, strings.TrimPrefix(name+": "+textAtDepth(v.Field(i), depth), ": "))
 			}
 		}
 		return "{" + strings.Join(parts, ", ") + "}"

@@ -15,25 +15,25 @@ import (
 type Want struct {
 	// Text describes the expectation in the table of a failure.
 	Text string
-	// Shots is how many requests are needed to decide.
+	// Shots is the number of requests that Met needs for a reliable result.
 	Shots int
-	// Met reports whether the outcomes meet the expectation. None of them is Broken.
+	// Met reports whether the outcomes meet the expectation. It is never called with a candidate.Broken outcome.
 	Met func([]candidate.Outcome) bool
-	// Still, if set, is a weaker expectation for confirming a result with a few requests. For example, not every backend
-	// has to answer again. It must apply to each request on its own, so that one wrong outcome decides.
+	// Still, if set, is a weaker expectation for confirming a pass with only a few requests. For example, not every backend has to
+	// answer again. It must be a condition on each single request, so that one wrong outcome proves a failure.
 	Still *Want
-	// Silent marks an expectation that a client without any connectivity would meet too, so it needs controls.
+	// Silent is set if a client without any connectivity would pass too. Control requests then verify the client's connectivity.
 	Silent bool
-	// ConnectionRefused marks an expectation that Unreachable meets too, unless any unassigned address gives the same error.
+	// ConnectionRefused is set if a rejection is expected. An Unreachable result counts, unless unassigned addresses give the same error.
 	ConnectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
 
-	// plain replaces Text for people. Symptoms match Text, so that cannot change.
-	plain string
+	// readableText, if set, is shown to users instead of Text. Text itself cannot be reworded, because expectations files match it.
+	readableText string
 }
 
-// recheckRequests is the most requests that confirming a result takes, if its expectation allows a small sample.
+// recheckRequests is the maximum number of requests that are sent to confirm a pass, if the expectation allows a small sample.
 const recheckRequests = 4
 
 // forRecheck returns the expectation for a small sample. ok is false if confirming takes as many requests as the first poll.
@@ -49,10 +49,10 @@ func (w *Want) forRecheck() (still Want, ok bool) {
 
 // AnsweredBy expects every request to be answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
-	return Want{Text: "answered by " + names(pods), plain: "answered by " + strings.ReplaceAll(names(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return every(os, answeredBy(pods)) }}
+	return Want{Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return everyOutcome(os, answeredBy(pods)) }}
 }
 
-// validForFewRequests marks an expectation as valid for a small sample too.
+// validForFewRequests returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
 func validForFewRequests(w Want) Want {
 	still := w
 	w.Still = &still
@@ -71,25 +71,25 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 	still := AnsweredBy(pods...)
 	plain := ""
 	if len(pods) == 1 {
-		plain = still.plain
+		plain = still.readableText
 	}
-	return Want{Text: "answered by each of " + names(pods), plain: plain, Shots: max(3, requests), Still: &still, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "answered by each of " + joinPodNames(pods), readableText: plain, Shots: max(3, requests), Still: &still, Met: func(os []candidate.Outcome) bool {
 		seen := map[candidate.PodName]bool{}
 		for _, o := range os {
 			seen[o.Pod] = true
 		}
-		return every(os, answeredBy(pods)) && len(seen) == len(pods)
+		return everyOutcome(os, answeredBy(pods)) && len(seen) == len(pods)
 	}}
 }
 
 // Evenly expects each pod's share of the requests to be within 50% of an even share. The sample is large enough for uniform random
 // selection to fail with a probability below FalseAlarm. A pod with twice its share, or with none, always fails it.
-func Evenly(pods ...candidate.Pod) Want { return evenShares(pods, 1.0/2) }
+func Evenly(pods ...candidate.Pod) Want { return wantEvenShares(pods, 1.0/2) }
 
 // Equally is like Evenly, with a tolerance of 25%. It takes about four times as many requests.
-func Equally(pods ...candidate.Pod) Want { return evenShares(pods, 1.0/4) }
+func Equally(pods ...candidate.Pod) Want { return wantEvenShares(pods, 1.0/4) }
 
-func evenShares(pods []candidate.Pod, tolerance float64) Want {
+func wantEvenShares(pods []candidate.Pod, tolerance float64) Want {
 	if len(pods) < 2 {
 		return AnsweredBy(pods...)
 	}
@@ -97,12 +97,12 @@ func evenShares(pods []candidate.Pod, tolerance float64) Want {
 	t := tolerance / n
 	requests := TrialsWithin(1/n, t, 2*len(pods))
 	still := AnsweredBy(pods...)
-	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", names(pods), 1/n, t), Shots: requests, Met: func(os []candidate.Outcome) bool {
+	return Want{Still: &still, Text: fmt.Sprintf("answered evenly by %s (share %.2f ± %.2f)", joinPodNames(pods), 1/n, t), Shots: requests, Met: func(os []candidate.Outcome) bool {
 		count := map[candidate.PodName]int{}
 		for _, o := range os {
 			count[o.Pod]++
 		}
-		return every(os, answeredBy(pods)) && !slices.ContainsFunc(pods, func(p candidate.Pod) bool {
+		return everyOutcome(os, answeredBy(pods)) && !slices.ContainsFunc(pods, func(p candidate.Pod) bool {
 			return math.Abs(float64(count[p.PodName])/float64(len(os))-1/n) > t
 		})
 	}}
@@ -112,9 +112,9 @@ func evenShares(pods []candidate.Pod, tolerance float64) Want {
 // this happens by chance with a probability below FalseAlarm.
 func AlwaysBySame(pods ...candidate.Pod) Want {
 	return validForFewRequests(Want{
-		Text: "always answered by the same pod among " + names(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
+		Text: "always answered by the same pod among " + joinPodNames(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
 		Met: func(os []candidate.Outcome) bool {
-			return every(os, answeredBy(pods)) && every(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
+			return everyOutcome(os, answeredBy(pods)) && everyOutcome(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
 		},
 	})
 }
@@ -123,7 +123,7 @@ func AlwaysBySame(pods ...candidate.Pod) Want {
 // and neither does a network that has no route to the address.
 func ConnectionRefused() Want {
 	return Want{Text: "refused", Shots: 2, Silent: true, ConnectionRefused: true, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool {
+		return everyOutcome(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Refused || o.Result == candidate.Unreachable
 		})
 	}}
@@ -131,30 +131,30 @@ func ConnectionRefused() Want {
 
 // Dropped expects every request to time out.
 func Dropped() Want {
-	return Want{Text: "dropped", plain: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
+	return Want{Text: "dropped", readableText: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
+		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	}}
 }
 
 // Unanswered expects no request to be answered. Rejections and timeouts both meet it.
 func Unanswered() Want {
 	return Want{Text: "not answered", Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool { return o.Result != candidate.Answered })
+		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result != candidate.Answered })
 	}}
 }
 
 // NotBy expects no request to be answered by any of the pods. An unanswered request meets it too.
 func NotBy(pods ...candidate.Pod) Want {
-	return Want{Text: "not answered by " + names(pods), Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
+	return Want{Text: "not answered by " + joinPodNames(pods), Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
 		by := answeredBy(pods)
-		return every(os, func(o candidate.Outcome) bool { return !by(o) })
+		return everyOutcome(os, func(o candidate.Outcome) bool { return !by(o) })
 	}}
 }
 
 // SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, seen from %s", joined(addresses)), plain: "the backend sees source IP " + joined(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, seen from %s", joinAddresses(addresses)), readableText: "the backend sees source IP " + joinAddresses(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+		return everyOutcome(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
 	}}
@@ -162,8 +162,8 @@ func SeenFrom(addresses ...netip.Addr) Want {
 
 // NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
-	return Want{Text: fmt.Sprintf("answered, not seen from %s", joined(addresses)), plain: "the backend sees a source IP other than " + listed(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool {
+	return Want{Text: fmt.Sprintf("answered, not seen from %s", joinAddresses(addresses)), readableText: "the backend sees a source IP other than " + joinTruncated(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
+		return everyOutcome(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && !slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
 	}}
@@ -172,21 +172,21 @@ func NotSeenFrom(addresses ...netip.Addr) Want {
 // OnPort expects every request to be answered by a backend on this target port.
 func OnPort(port int) Want {
 	return Want{Text: fmt.Sprintf("answered on port %d", port), AboutPort: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
+		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
 	}}
 }
 
 // Carrying expects every request to carry payload bytes to the backend and back unchanged.
 func Carrying(payload int) Want {
 	return Want{Text: fmt.Sprintf("carrying %d bytes each way", payload), Shots: 1, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.Payload == payload })
+		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.Payload == payload })
 	}}
 }
 
 // HTTPStatus expects every request, an HTTP GET, to get this status code.
 func HTTPStatus(code int) Want {
 	return Want{Text: fmt.Sprintf("HTTP %d", code), Shots: 1, Met: func(os []candidate.Outcome) bool {
-		return every(os, func(o candidate.Outcome) bool { return o.HTTP != nil && o.HTTP.Code == code })
+		return everyOutcome(os, func(o candidate.Outcome) bool { return o.HTTP != nil && o.HTTP.Code == code })
 	}}
 }
 
@@ -211,13 +211,13 @@ func AllOf(wants ...Want) Want {
 	}
 	var texts, plain []string
 	for _, w := range wants {
-		texts, plain = append(texts, w.Text), append(plain, cmp.Or(w.plain, w.Text))
+		texts, plain = append(texts, w.Text), append(plain, cmp.Or(w.readableText, w.Text))
 		all.Shots = max(all.Shots, w.Shots)
 		all.AboutSource, all.AboutPort = all.AboutSource || w.AboutSource, all.AboutPort || w.AboutPort
 		all.Silent = all.Silent || w.Silent
 		all.ConnectionRefused = all.ConnectionRefused || w.ConnectionRefused
 	}
-	all.Text, all.plain = strings.Join(texts, "; "), strings.Join(plain, "; ")
+	all.Text, all.readableText = strings.Join(texts, "; "), strings.Join(plain, "; ")
 	return all
 }
 
@@ -233,7 +233,7 @@ func (n *Network) NoEndpoints(declared string) Want {
 	return Unanswered()
 }
 
-func every(os []candidate.Outcome, condition func(candidate.Outcome) bool) bool {
+func everyOutcome(os []candidate.Outcome, condition func(candidate.Outcome) bool) bool {
 	return len(os) > 0 && !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !condition(o) })
 }
 
@@ -243,7 +243,7 @@ func answeredBy(pods []candidate.Pod) func(candidate.Outcome) bool {
 	}
 }
 
-func names(pods []candidate.Pod) string {
+func joinPodNames(pods []candidate.Pod) string {
 	var ns []string
 	for _, p := range pods {
 		ns = append(ns, p.Name)
@@ -251,7 +251,7 @@ func names(pods []candidate.Pod) string {
 	return strings.Join(ns, ", ")
 }
 
-func joined(addresses []netip.Addr) string {
+func joinAddresses(addresses []netip.Addr) string {
 	var ns []string
 	for _, a := range addresses {
 		ns = append(ns, a.String())

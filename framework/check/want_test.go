@@ -16,7 +16,7 @@ func podNamed(name string) candidate.Pod {
 	return candidate.Pod{PodName: candidate.PodName{Namespace: "ns", Name: name}}
 }
 
-func podsNamed(n int) []candidate.Pod {
+func numberedPods(n int) []candidate.Pod {
 	var pods []candidate.Pod
 	for i := range n {
 		pods = append(pods, podNamed(fmt.Sprintf("p%d", i)))
@@ -24,19 +24,19 @@ func podsNamed(n int) []candidate.Pod {
 	return pods
 }
 
-// by returns an answer from the named pod on port 8080, which saw the client as 10.0.0.1.
-func by(name string) candidate.Outcome {
+// answerFrom returns an answer from the named pod on port 8080, which saw the client as 10.0.0.1.
+func answerFrom(name string) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, Pod: podNamed(name).PodName, PodPort: 8080, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 }
 
-func outcome(r candidate.Result) candidate.Outcome { return candidate.Outcome{Result: r} }
+func outcomeWith(r candidate.Result) candidate.Outcome { return candidate.Outcome{Result: r} }
 
-func httpCode(code int) candidate.Outcome {
+func httpOutcome(code int) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, HTTP: &candidate.HTTPAnswer{Code: code}}
 }
 
-// drawn returns answers from random pods, each chosen with a probability in proportion to its weight.
-func drawn(r *rand.Rand, requests int, pods []candidate.Pod, weight func(i int) float64) []candidate.Outcome {
+// drawAnswers returns answers from random pods, each chosen with a probability in proportion to its weight.
+func drawAnswers(r *rand.Rand, requests int, pods []candidate.Pod, weight func(i int) float64) []candidate.Outcome {
 	var total float64
 	for i := range pods {
 		total += weight(i)
@@ -48,23 +48,23 @@ func drawn(r *rand.Rand, requests int, pods []candidate.Pod, weight func(i int) 
 			x -= weight(i)
 			i++
 		}
-		os[k] = by(pods[i].Name)
+		os[k] = answerFrom(pods[i].Name)
 	}
 	return os
 }
 
-func fair(int) float64 { return 1 }
+func equalWeight(int) float64 { return 1 }
 
 func TestEachWantTellsMetFromUnmet(t *testing.T) {
 	type outcomes = []candidate.Outcome
 	a, b, c := podNamed("a"), podNamed("b"), podNamed("c")
-	stranger := by("a")
+	stranger := answerFrom("a")
 	stranger.Pod.Namespace = "other"
-	mapped, onOther := by("a"), by("a")
+	mapped, onOther := answerFrom("a"), answerFrom("a")
 	mapped.Source = netip.MustParseAddrPort("[::ffff:10.0.0.1]:40000")
 	onOther.PodPort = 9090
 	one, two := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
-	refused, unreachable, dropped, reset := outcome(candidate.Refused), outcome(candidate.Unreachable), outcome(candidate.Dropped), outcome(candidate.Reset)
+	refused, unreachable, dropped, reset := outcomeWith(candidate.Refused), outcomeWith(candidate.Unreachable), outcomeWith(candidate.Dropped), outcomeWith(candidate.Reset)
 	for _, w := range []struct {
 		want       Want
 		text       string
@@ -73,58 +73,58 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 	}{
 		{
 			AnsweredBy(a, b), "answered by a, b", false,
-			[]outcomes{{by("a")}, {by("a"), by("b")}},
-			[]outcomes{{by("a"), by("c")}, {by("a"), dropped}, {stranger}, {refused}, {reset}},
+			[]outcomes{{answerFrom("a")}, {answerFrom("a"), answerFrom("b")}},
+			[]outcomes{{answerFrom("a"), answerFrom("c")}, {answerFrom("a"), dropped}, {stranger}, {refused}, {reset}},
 		}, {
 			AnsweredByEach(a, b), "answered by each of a, b", false,
-			[]outcomes{{by("a"), by("b")}, {by("b"), by("b"), by("a")}},
-			[]outcomes{{by("a"), by("a")}, {by("a"), by("b"), by("c")}, {by("a"), by("c")}, {by("a"), by("b"), dropped}, {by("a"), stranger}},
+			[]outcomes{{answerFrom("a"), answerFrom("b")}, {answerFrom("b"), answerFrom("b"), answerFrom("a")}},
+			[]outcomes{{answerFrom("a"), answerFrom("a")}, {answerFrom("a"), answerFrom("b"), answerFrom("c")}, {answerFrom("a"), answerFrom("c")}, {answerFrom("a"), answerFrom("b"), dropped}, {answerFrom("a"), stranger}},
 		}, {
-			AnsweredByEach(a), "answered by each of a", false, []outcomes{{by("a")}}, []outcomes{{by("b")}, {dropped}},
+			AnsweredByEach(a), "answered by each of a", false, []outcomes{{answerFrom("a")}}, []outcomes{{answerFrom("b")}, {dropped}},
 		}, {
 			Evenly(a, b), "answered evenly by a, b (share 0.50 ± ", false,
-			[]outcomes{{by("a"), by("b")}},
-			[]outcomes{{by("a"), by("a")}, {by("a"), by("a"), by("a"), by("a"), by("b")}, {by("a"), by("b"), by("c")}, {by("a"), by("b"), dropped}},
+			[]outcomes{{answerFrom("a"), answerFrom("b")}},
+			[]outcomes{{answerFrom("a"), answerFrom("a")}, {answerFrom("a"), answerFrom("a"), answerFrom("a"), answerFrom("a"), answerFrom("b")}, {answerFrom("a"), answerFrom("b"), answerFrom("c")}, {answerFrom("a"), answerFrom("b"), dropped}},
 		}, {
 			AlwaysBySame(a, b), "always answered by the same pod among a, b", false,
-			[]outcomes{{by("a"), by("a")}, {by("b"), by("b")}},
-			[]outcomes{{by("a"), by("b")}, {by("c"), by("c")}, {by("a"), dropped}, {by("a"), stranger}},
+			[]outcomes{{answerFrom("a"), answerFrom("a")}, {answerFrom("b"), answerFrom("b")}},
+			[]outcomes{{answerFrom("a"), answerFrom("b")}, {answerFrom("c"), answerFrom("c")}, {answerFrom("a"), dropped}, {answerFrom("a"), stranger}},
 		}, {
 			ConnectionRefused(), "refused", true,
 			[]outcomes{{refused}, {refused, unreachable}},
-			[]outcomes{{dropped}, {refused, dropped}, {by("a")}, {reset}},
+			[]outcomes{{dropped}, {refused, dropped}, {answerFrom("a")}, {reset}},
 		}, {
-			Dropped(), "dropped", true, []outcomes{{dropped}, {dropped, dropped}}, []outcomes{{refused}, {unreachable}, {dropped, by("a")}, {reset}},
+			Dropped(), "dropped", true, []outcomes{{dropped}, {dropped, dropped}}, []outcomes{{refused}, {unreachable}, {dropped, answerFrom("a")}, {reset}},
 		}, {
 			Unanswered(), "not answered", true,
 			[]outcomes{{dropped}, {refused, dropped, unreachable, reset}},
-			[]outcomes{{by("a")}, {dropped, by("a")}, {httpCode(503)}},
+			[]outcomes{{answerFrom("a")}, {dropped, answerFrom("a")}, {httpOutcome(503)}},
 		}, {
 			NotBy(a, b), "not answered by a, b", true,
-			[]outcomes{{dropped}, {refused, by("c")}, {stranger}},
-			[]outcomes{{by("a")}, {dropped, by("b")}},
+			[]outcomes{{dropped}, {refused, answerFrom("c")}, {stranger}},
+			[]outcomes{{answerFrom("a")}, {dropped, answerFrom("b")}},
 		}, {
 			SeenFrom(two, one), "answered, seen from 10.0.0.2 or 10.0.0.1", false,
-			[]outcomes{{by("a"), by("b")}, {mapped}},
-			[]outcomes{{dropped}, {by("a"), refused}, {httpCode(200)}},
+			[]outcomes{{answerFrom("a"), answerFrom("b")}, {mapped}},
+			[]outcomes{{dropped}, {answerFrom("a"), refused}, {httpOutcome(200)}},
 		}, {
-			SeenFrom(two), "answered, seen from 10.0.0.2", false, nil, []outcomes{{by("a")}, {mapped}},
+			SeenFrom(two), "answered, seen from 10.0.0.2", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
 		}, {
 			NotSeenFrom(two), "answered, not seen from 10.0.0.2", false,
-			[]outcomes{{by("a")}, {mapped, by("b")}},
-			[]outcomes{{dropped}, {by("a"), refused}},
+			[]outcomes{{answerFrom("a")}, {mapped, answerFrom("b")}},
+			[]outcomes{{dropped}, {answerFrom("a"), refused}},
 		}, {
-			NotSeenFrom(two, one), "answered, not seen from 10.0.0.2 or 10.0.0.1", false, nil, []outcomes{{by("a")}, {mapped}},
+			NotSeenFrom(two, one), "answered, not seen from 10.0.0.2 or 10.0.0.1", false, nil, []outcomes{{answerFrom("a")}, {mapped}},
 		}, {
 			OnPort(8080), "answered on port 8080", false,
-			[]outcomes{{by("a"), by("c")}},
-			[]outcomes{{by("a"), onOther}, {by("a"), dropped}, {{Result: candidate.Reset, PodPort: 8080}}},
+			[]outcomes{{answerFrom("a"), answerFrom("c")}},
+			[]outcomes{{answerFrom("a"), onOther}, {answerFrom("a"), dropped}, {{Result: candidate.Reset, PodPort: 8080}}},
 		}, {
-			HTTPStatus(503), "HTTP 503", false, []outcomes{{httpCode(503)}}, []outcomes{{httpCode(200)}, {by("a")}, {httpCode(503), dropped}},
+			HTTPStatus(503), "HTTP 503", false, []outcomes{{httpOutcome(503)}}, []outcomes{{httpOutcome(200)}, {answerFrom("a")}, {httpOutcome(503), dropped}},
 		}, {
 			AllOf(AnsweredBy(a, b, c), NotSeenFrom(two), OnPort(8080)), "answered by a, b, c; answered, not seen from 10.0.0.2; answered on port 8080", false,
-			[]outcomes{{by("a"), by("c")}},
-			[]outcomes{{onOther}, {by("d")}, {dropped}},
+			[]outcomes{{answerFrom("a"), answerFrom("c")}},
+			[]outcomes{{onOther}, {answerFrom("d")}, {dropped}},
 		},
 	} {
 		t.Run(w.text, func(t *testing.T) {
@@ -133,16 +133,16 @@ func TestEachWantTellsMetFromUnmet(t *testing.T) {
 			}
 			for _, os := range w.met {
 				if !w.want.Met(os) {
-					t.Errorf("unmet by %s", describe(os))
+					t.Errorf("unmet by %s", describeOutcomes(os))
 				}
 			}
 			// No expectation may be met by zero requests.
 			for _, os := range append(w.unmet, outcomes{}) {
 				if w.want.Met(os) {
-					t.Errorf("met by %s", describe(os))
+					t.Errorf("met by %s", describeOutcomes(os))
 				}
 			}
-			// A client without connectivity must not meet an expectation that has no controls.
+			// If a client without connectivity meets the expectation, it must be marked Silent, so that control requests are sent.
 			if nothing := (outcomes{dropped, dropped}); w.want.Met(nothing) && !w.want.Silent {
 				t.Error("met by silence, and not marked as silent")
 			}
@@ -159,12 +159,12 @@ func TestNoEndpointsFollowsTheDeclaration(t *testing.T) {
 	}
 }
 
-// missed returns the probability that uniform random selection among n pods leaves one without any of the requests.
-func missed(n, requests int) float64 {
-	var sum, selectCases float64 = 0, 1
-	for k := 1; k < n; k++ { // inclusion and exclusion of the pods that are missed
-		selectCases *= float64(n-k+1) / float64(k)
-		term := selectCases * math.Pow(1-float64(k)/float64(n), float64(requests))
+// missProbability returns the probability that at least one of n pods gets no request, if each request picks a pod uniformly at random.
+func missProbability(n, requests int) float64 {
+	var sum, binomial float64 = 0, 1
+	for k := 1; k < n; k++ { // the inclusion-exclusion principle, over sets of k missed pods
+		binomial *= float64(n-k+1) / float64(k)
+		term := binomial * math.Pow(1-float64(k)/float64(n), float64(requests))
 		if k%2 == 0 {
 			term = -term
 		}
@@ -174,15 +174,15 @@ func missed(n, requests int) float64 {
 }
 
 func TestShotsOfAnsweredByEachFollowFromTheBound(t *testing.T) {
-	if p := missed(2, 3); p != 0.25 { // three requests miss one of two pods with probability 2·(1/2)³
+	if p := missProbability(2, 3); p != 0.25 { // three requests miss one of two pods with probability 2·(1/2)³
 		t.Fatalf("the probability to miss one of two pods in three shots is computed as %g", p)
 	}
 	for n := 2; n <= 32; n++ {
-		requests := AnsweredByEach(podsNamed(n)...).Shots
-		if p := missed(n, requests); p > FalseAlarm {
+		requests := AnsweredByEach(numberedPods(n)...).Shots
+		if p := missProbability(n, requests); p > FalseAlarm {
 			t.Errorf("%d pods: one is missed in %d shots with probability %g", n, requests, p)
 		}
-		if p := missed(n, requests-2); p < FalseAlarm {
+		if p := missProbability(n, requests-2); p < FalseAlarm {
 			t.Errorf("%d pods: %d shots are more than it takes", n, requests)
 		}
 	}
@@ -190,44 +190,44 @@ func TestShotsOfAnsweredByEachFollowFromTheBound(t *testing.T) {
 
 func TestShotsOfAlwaysBySameFollowFromTheBound(t *testing.T) {
 	for n := 2; n <= 32; n++ {
-		w := AlwaysBySame(podsNamed(n)...)
+		w := AlwaysBySame(numberedPods(n)...)
 		if p := math.Pow(1/float64(n), float64(w.Shots-1)); p > FalseAlarm*(1+1e-12) { // 10 pods meet the bound exactly
 			t.Errorf("%d pods: without affinity all of %d shots meet the same with probability %g", n, w.Shots, p)
 		}
 	}
 	r := rand.New(rand.NewPCG(1, 2))
-	pods := podsNamed(2)
+	pods := numberedPods(2)
 	w := AlwaysBySame(pods...)
 	for range 1000 {
-		if w.Met(drawn(r, w.Shots, pods, fair)) {
+		if w.Met(drawAnswers(r, w.Shots, pods, equalWeight)) {
 			t.Fatal("met without affinity")
 		}
 	}
 }
 
-const draws = 200
+const samplesPerTest = 200
 
 func TestEvenlyAcceptsAFairDraw(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
-		pods := podsNamed(n)
+		pods := numberedPods(n)
 		w := Evenly(pods...)
 		r := rand.New(rand.NewPCG(uint64(n), 1))
-		for range draws {
-			if os := drawn(r, w.Shots, pods, fair); !w.Met(os) {
-				t.Fatalf("%d pods, %d shots: unmet by %s", n, w.Shots, describe(os))
+		for range samplesPerTest {
+			if os := drawAnswers(r, w.Shots, pods, equalWeight); !w.Met(os) {
+				t.Fatalf("%d pods, %d shots: unmet by %s", n, w.Shots, describeOutcomes(os))
 			}
 		}
 	}
 }
 
-// refusals returns how many samples Evenly rejects if the first of n pods gets times its even share, and the others split the rest.
-func refusals(n int, times float64) int {
-	pods := podsNamed(n)
+// countRejectedSamples returns how many random samples fail Evenly if the first of n pods gets its even share multiplied by times.
+func countRejectedSamples(n int, times float64) int {
+	pods := numberedPods(n)
 	w := Evenly(pods...)
 	r := rand.New(rand.NewPCG(uint64(n), math.Float64bits(times)))
 	refused := 0
-	for range draws {
-		if !w.Met(drawn(r, w.Shots, pods, func(i int) float64 {
+	for range samplesPerTest {
+		if !w.Met(drawAnswers(r, w.Shots, pods, func(i int) float64 {
 			if i == 0 {
 				return times / float64(n)
 			}
@@ -241,31 +241,31 @@ func refusals(n int, times float64) int {
 
 func TestEvenlyRefusesAShareOfDouble(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
-		if k := refusals(n, 2); k != draws {
-			t.Errorf("one of %d pods has twice its share: refused in %d of %d draws", n, k, draws)
+		if k := countRejectedSamples(n, 2); k != samplesPerTest {
+			t.Errorf("one of %d pods has twice its share: refused in %d of %d draws", n, k, samplesPerTest)
 		}
 	}
 }
 
 func TestEvenlyRefusesAPodWithoutAShare(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
-		if k := refusals(n, 0); k != draws {
-			t.Errorf("one of %d pods has no share: refused in %d of %d draws", n, k, draws)
+		if k := countRejectedSamples(n, 0); k != samplesPerTest {
+			t.Errorf("one of %d pods has no share: refused in %d of %d draws", n, k, samplesPerTest)
 		}
 	}
 }
 
 func TestEvenlyRefusesAShareOfATenth(t *testing.T) {
 	for _, n := range []int{2, 3, 5} {
-		if k := refusals(n, 0.1); k != draws {
-			t.Errorf("one of %d pods has a tenth of its share: refused in %d of %d draws", n, k, draws)
+		if k := countRejectedSamples(n, 0.1); k != samplesPerTest {
+			t.Errorf("one of %d pods has a tenth of its share: refused in %d of %d draws", n, k, samplesPerTest)
 		}
 	}
 }
 
 func TestSecondLookIsSound(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	pods := podsNamed(5)
+	pods := numberedPods(5)
 	unordered := Want{Text: "by chance", Shots: 60, Met: func(os []candidate.Outcome) bool {
 		return !slices.IsSortedFunc(os, func(a, b candidate.Outcome) int { return strings.Compare(a.Pod.Name, b.Pod.Name) })
 	}}
@@ -274,12 +274,12 @@ func TestSecondLookIsSound(t *testing.T) {
 		right []candidate.Pod // the pods that answer, with equal probability, in a correct implementation
 		wrong []candidate.Outcome
 	}{
-		"each":          {AnsweredByEach(pods...), pods, []candidate.Outcome{by("p0"), by("other")}},
-		"evenly":        {Evenly(pods...), pods, []candidate.Outcome{by("p0"), outcome(candidate.Dropped)}},
-		"same":          {AlwaysBySame(pods...), pods[:1], []candidate.Outcome{by("p0"), by("p1")}},
-		"by":            {AnsweredBy(pods...), pods, []candidate.Outcome{by("other")}},
-		"each on port":  {AllOf(AnsweredByEach(pods...), OnPort(8080)), pods, []candidate.Outcome{by("other")}},
-		"each and even": {AllOf(AnsweredByEach(pods...), Evenly(pods...)), pods, []candidate.Outcome{outcome(candidate.Refused)}},
+		"each":          {AnsweredByEach(pods...), pods, []candidate.Outcome{answerFrom("p0"), answerFrom("other")}},
+		"evenly":        {Evenly(pods...), pods, []candidate.Outcome{answerFrom("p0"), outcomeWith(candidate.Dropped)}},
+		"same":          {AlwaysBySame(pods...), pods[:1], []candidate.Outcome{answerFrom("p0"), answerFrom("p1")}},
+		"by":            {AnsweredBy(pods...), pods, []candidate.Outcome{answerFrom("other")}},
+		"each on port":  {AllOf(AnsweredByEach(pods...), OnPort(8080)), pods, []candidate.Outcome{answerFrom("other")}},
+		"each and even": {AllOf(AnsweredByEach(pods...), Evenly(pods...)), pods, []candidate.Outcome{outcomeWith(candidate.Refused)}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			still, ok := w.want.forRecheck()
@@ -287,12 +287,12 @@ func TestSecondLookIsSound(t *testing.T) {
 				t.Fatal("is looked at again with as many shots")
 			}
 			for range 1000 {
-				if os := drawn(r, recheckRequests, w.right, fair); !still.Met(os) {
-					t.Fatalf("few shots make a false alarm: %s", describe(os))
+				if os := drawAnswers(r, recheckRequests, w.right, equalWeight); !still.Met(os) {
+					t.Fatalf("few shots make a false alarm: %s", describeOutcomes(os))
 				}
 			}
 			if still.Met(w.wrong) {
-				t.Errorf("the second look is met by %s", describe(w.wrong))
+				t.Errorf("the second look is met by %s", describeOutcomes(w.wrong))
 			}
 		})
 	}
@@ -310,7 +310,7 @@ func TestSecondLookIsSound(t *testing.T) {
 }
 
 func TestBothCombines(t *testing.T) {
-	pods := podsNamed(3)
+	pods := numberedPods(3)
 	each, silent := AnsweredByEach(pods...), NotBy(podNamed("other"))
 	both := AllOf(OnPort(8080), each, silent)
 	if both.Shots != each.Shots {
@@ -322,32 +322,32 @@ func TestBothCombines(t *testing.T) {
 	if both.Text != "answered on port 8080; answered by each of p0, p1, p2; not answered by other" {
 		t.Errorf("text %q", both.Text)
 	}
-	if both.Still == nil || !both.Still.Met([]candidate.Outcome{by("p0"), by("p0")}) {
+	if both.Still == nil || !both.Still.Met([]candidate.Outcome{answerFrom("p0"), answerFrom("p0")}) {
 		t.Error("the second look demands what takes many shots")
 	}
-	elsewhere := by("p0")
+	elsewhere := answerFrom("p0")
 	elsewhere.PodPort = 9090
-	if both.Still != nil && (both.Still.Met([]candidate.Outcome{elsewhere}) || both.Still.Met([]candidate.Outcome{by("other")})) {
+	if both.Still != nil && (both.Still.Met([]candidate.Outcome{elsewhere}) || both.Still.Met([]candidate.Outcome{answerFrom("other")})) {
 		t.Error("the second look leaves a demand out")
 	}
 }
 
-// The faulty proxy offers a connection to each endpoint in turn with the same probability, and gives the rest to the
-// last. The bias shows with three endpoints.
+// The test simulates a faulty proxy that picks each endpoint in turn with probability 1/3, and sends all remaining connections
+// to the last one. With three endpoints, the shares are 3/9, 2/9 and 4/9.
 func TestEquallyRefusesTheRestForTheLast(t *testing.T) {
-	pods := podsNamed(3)
+	pods := numberedPods(3)
 	w := Equally(pods...)
 	r := rand.New(rand.NewPCG(3, 9))
 	refused := 0
-	for range draws {
-		if !w.Met(drawn(r, w.Shots, pods, func(i int) float64 { return []float64{3.0 / 9, 2.0 / 9, 4.0 / 9}[i] })) {
+	for range samplesPerTest {
+		if !w.Met(drawAnswers(r, w.Shots, pods, func(i int) float64 { return []float64{3.0 / 9, 2.0 / 9, 4.0 / 9}[i] })) {
 			refused++
 		}
-		if os := drawn(r, w.Shots, pods, func(int) float64 { return 1.0 / 3 }); !w.Met(os) {
-			t.Fatalf("equal shares are refused: %s", describe(os))
+		if os := drawAnswers(r, w.Shots, pods, func(int) float64 { return 1.0 / 3 }); !w.Met(os) {
+			t.Fatalf("equal shares are refused: %s", describeOutcomes(os))
 		}
 	}
-	if refused*1000 < draws*999 {
-		t.Errorf("the last of three pods has 4 of 9: refused in %d of %d draws", refused, draws)
+	if refused*1000 < samplesPerTest*999 {
+		t.Errorf("the last of three pods has 4 of 9: refused in %d of %d draws", refused, samplesPerTest)
 	}
 }
