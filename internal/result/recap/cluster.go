@@ -20,36 +20,36 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// Cluster tracks the Services and endpoints of a check, to find those that a traffic case is about. Unlike a Log, it is
-// updated while the check runs.
+// Cluster tracks the Services and endpoints of a check, so that Route can find the ones that a probe targets. It is updated
+// while the check runs, whereas a Log is built only after a failure.
 type Cluster struct {
-	services map[types.NamespacedName]*service
-	owners   map[address]owner
+	services map[types.NamespacedName]*trackedService
+	owners   map[serviceAddress]addressOwner
 	// serviceByList maps each EndpointSlice and Endpoints object to its Service.
-	serviceByList map[string]*service
+	serviceByList map[string]*trackedService
 	pods          map[candidate.PodName]*endpoint
 }
 
-// address is where a Service is reached. A node port has no IP, and a cluster IP also has an entry without a port.
-type address struct {
+// serviceAddress is an address of a Service. For a node port, ip is empty. For a cluster IP, port and protocol are zero.
+type serviceAddress struct {
 	ip       string
 	port     int32
 	protocol corev1.Protocol
 }
 
-// owner is the Service that has an address, or had it last.
-type owner struct {
-	*service
+// addressOwner is the Service that has an address, or had it last.
+type addressOwner struct {
+	*trackedService
 	kind string
 	// previous is the Service that had the address before, or nil.
-	previous *service
+	previous *trackedService
 }
 
-type service struct {
+type trackedService struct {
 	corev1.Service
-	lists                                         map[string][]endpoint
+	endpointLists                                 map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
-	// fields holds the settings of the current object, and history the settings that record how it was changed.
+	// fields has the settings of the current Service object. history has settings that describe its past changes, such as "endpointAdded".
 	fields, history bug.Settings
 	// probed is set once the Service has been probed. After that, a new EndpointSlice counts as a change.
 	probed bool
@@ -59,19 +59,19 @@ type endpoint struct {
 	candidate.Pod
 	terminating, hinted bool
 	details             bug.Settings
-	// ports are those of its EndpointSlice.
+	// ports are the ports of the EndpointSlice that lists this endpoint.
 	ports []discoveryv1.EndpointPort
 }
 
 // NewCluster returns a cluster without objects.
 func NewCluster() *Cluster {
-	return &Cluster{map[types.NamespacedName]*service{}, map[address]owner{}, map[string]*service{}, map[candidate.PodName]*endpoint{}}
+	return &Cluster{map[types.NamespacedName]*trackedService{}, map[serviceAddress]addressOwner{}, map[string]*trackedService{}, map[candidate.PodName]*endpoint{}}
 }
 
-func (c *Cluster) service(namespace, name string) *service {
+func (c *Cluster) serviceNamed(namespace, name string) *trackedService {
 	key := types.NamespacedName{Namespace: namespace, Name: name}
 	if c.services[key] == nil {
-		c.services[key] = &service{lists: map[string][]endpoint{}}
+		c.services[key] = &trackedService{endpointLists: map[string][]endpoint{}}
 	}
 	return c.services[key]
 }
@@ -90,13 +90,13 @@ func (c *Cluster) Follow(r Request) {
 	switch kind {
 	case "Service":
 		var now corev1.Service
-		if s := c.service(namespace, name); gone {
+		if s := c.serviceNamed(namespace, name); gone {
 			s.deleted, s.probed = true, false
 		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
 			c.store(s, &now)
 			var sent struct{ Spec corev1.ServiceSpec }
 			if r.Method == http.MethodPost && json.Unmarshal(r.Body, &sent) == nil {
-				s.history.Add(requested(&sent.Spec))
+				s.history.Add(requestedValueSettings(&sent.Spec))
 			}
 		}
 	case "Pod":
@@ -113,21 +113,21 @@ func (c *Cluster) Follow(r Request) {
 		var before []endpoint
 		was := c.serviceByList[key]
 		if was != nil {
-			before, was.endpointsChanged = was.lists[key], true
-			delete(was.lists, key)
+			before, was.endpointsChanged = was.endpointLists[key], true
+			delete(was.endpointLists, key)
 		}
 		if !gone {
-			c.serviceByList[key] = c.service(namespace, name)
-			c.serviceByList[key].lists[key] = listed(stored.Endpoints, stored.Ports, stored.Subsets)
+			c.serviceByList[key] = c.serviceNamed(namespace, name)
+			c.serviceByList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Ports, stored.Subsets)
 			c.serviceByList[key].history.Flag("endpointAdded", was != c.serviceByList[key] && c.serviceByList[key].probed)
 		}
 		if was != nil {
-			was.history.Add(changedEndpoints(before, was.lists[key]))
+			was.history.Add(changedEndpoints(before, was.endpointLists[key]))
 		}
 	}
 }
 
-func (c *Cluster) store(s *service, now *corev1.Service) {
+func (c *Cluster) store(s *trackedService, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
 	if s.Name != "" && !s.deleted {
 		s.history.Add(changedFields(&s.Service, now))
@@ -136,29 +136,29 @@ func (c *Cluster) store(s *service, now *corev1.Service) {
 	s.fields.Add(serviceDetails(now))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
-		c.claim(address{"", p.NodePort, p.Protocol}, s, "nodePort")
+		c.setOwner(serviceAddress{"", p.NodePort, p.Protocol}, s, "nodePort")
 		for _, ip := range now.Spec.ExternalIPs {
-			c.claim(address{ip, p.Port, p.Protocol}, s, "externalIP")
+			c.setOwner(serviceAddress{ip, p.Port, p.Protocol}, s, "externalIP")
 		}
 		for _, in := range now.Status.LoadBalancer.Ingress {
-			c.claim(address{cmp.Or(in.IP, in.Hostname), p.Port, p.Protocol}, s, "loadBalancerIP")
+			c.setOwner(serviceAddress{cmp.Or(in.IP, in.Hostname), p.Port, p.Protocol}, s, "loadBalancerIP")
 		}
 	}
 	for _, ip := range now.Spec.ClusterIPs {
-		c.claim(address{ip: ip}, s, "clusterIP")
+		c.setOwner(serviceAddress{ip: ip}, s, "clusterIP")
 	}
-	c.claim(address{"", now.Spec.HealthCheckNodePort, corev1.ProtocolTCP}, s, "healthCheckNodePort")
+	c.setOwner(serviceAddress{"", now.Spec.HealthCheckNodePort, corev1.ProtocolTCP}, s, "healthCheckNodePort")
 }
 
-func (c *Cluster) claim(a address, s *service, kind string) {
+func (c *Cluster) setOwner(a serviceAddress, s *trackedService, kind string) {
 	o := c.owners[a]
-	if o.service != s {
-		o.previous = o.service
+	if o.trackedService != s {
+		o.previous = o.trackedService
 	}
-	c.owners[a] = owner{s, kind, o.previous}
+	c.owners[a] = addressOwner{s, kind, o.previous}
 }
 
-func listed(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
+func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
 	add := func(ip string, node *string, unready, terminating, hinted bool, details bug.Settings) {
 		if a, err := netip.ParseAddr(ip); err == nil {
 			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted, details, ports})
@@ -201,7 +201,7 @@ func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 	c.recordPodChange(p, change)
 }
 
-// recordPodChange records a change of a Pod in the Services that select it.
+// recordPodChange sets the flag named in change, such as "endpointAdded", in the history of each Service that selects pod p.
 func (c *Cluster) recordPodChange(p *endpoint, change string) {
 	for _, s := range c.services {
 		if s.selects(p) {
@@ -211,13 +211,13 @@ func (c *Cluster) recordPodChange(p *endpoint, change string) {
 	}
 }
 
-func (s *service) selects(p *endpoint) bool {
+func (s *trackedService) selects(p *endpoint) bool {
 	return len(s.Spec.Selector) > 0 && p.Namespace == s.Namespace && labels.ValidatedSetSelector(s.Spec.Selector).Matches(labels.Set(p.Labels))
 }
 
-// endpointsOf returns a Service's endpoints in the IP family of an address, and the number of objects that list any.
-func (c *Cluster) endpointsOf(s *service, sameFamilyAs netip.Addr) (all []endpoint, lists int) {
-	for _, list := range s.lists {
+// endpointsOf returns the endpoints of s in one IP family, and the number of EndpointSlices and Endpoints objects that list any of them.
+func (c *Cluster) endpointsOf(s *trackedService, sameFamilyAs netip.Addr) (all []endpoint, lists int) {
+	for _, list := range s.endpointLists {
 		before := len(all)
 		for _, e := range list {
 			if e.Addresses[0].Is4() == sameFamilyAs.Is4() {

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// This file derives the fine-grained settings of a traffic case. They cover what shrinking can remove from a scenario.
+// This file derives the fine-grained settings of a traffic case: one for each detail that can be removed when a failing scenario is minimized.
 
 // maxContainerPortName is the maximum length of a container port's name. A Service port's name can be longer.
 const maxContainerPortName = 15
@@ -54,8 +54,8 @@ func serviceDetails(svc *corev1.Service) (s bug.Settings) {
 	return s
 }
 
-// requested records whether a create request asks for a specific cluster IP or node port.
-func requested(spec *corev1.ServiceSpec) (s bug.Settings) {
+// requestedValueSettings returns settings that say whether a create request asks for a specific cluster IP or node port.
+func requestedValueSettings(spec *corev1.ServiceSpec) (s bug.Settings) {
 	s.Flag("requestedClusterIP", spec.ClusterIP != "" && spec.ClusterIP != corev1.ClusterIPNone)
 	s.Flag("requestedNodePort", slices.ContainsFunc(spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort != 0 }))
 	return s
@@ -84,8 +84,8 @@ func endpointDetails(e *discoveryv1.Endpoint) (s bug.Settings) {
 	return s
 }
 
-// addAddress adds which of its Service's ports and addresses a probe goes to.
-func (r *Route) addAddress(s *service, p *candidate.Probe) {
+// addAddress adds settings to r.When that say which port and which address of Service s the probe targets.
+func (r *Route) addAddress(s *trackedService, p *candidate.Probe) {
 	ports, number := s.Spec.Ports, int32(p.To.Port())
 	port := slices.IndexFunc(ports, func(q corev1.ServicePort) bool {
 		return q.Protocol == p.Protocol && (r.To == "nodePort" && q.NodePort == number || r.To != "nodePort" && q.Port == number)
@@ -105,23 +105,23 @@ func (r *Route) addAddress(s *service, p *candidate.Probe) {
 	position := 0
 	switch r.To {
 	case "clusterIP":
-		position = positionOf(p.To.Addr(), s.Spec.ClusterIPs)
+		position = indexInFamily(p.To.Addr(), s.Spec.ClusterIPs)
 	case "externalIP":
-		position = positionOf(p.To.Addr(), s.Spec.ExternalIPs)
+		position = indexInFamily(p.To.Addr(), s.Spec.ExternalIPs)
 	case "loadBalancerIP":
 		var ips []string
 		for _, in := range s.Status.LoadBalancer.Ingress {
 			ips = append(ips, in.IP)
 		}
-		position = positionOf(p.To.Addr(), ips)
+		position = indexInFamily(p.To.Addr(), ips)
 	}
 	r.When.Flag("afterFirstAddress", position > 0)
 	r.When.Flag("unlistedAddress", position < 0 || port < 0 && number != s.Spec.HealthCheckNodePort)
 	r.When.Flag("secondaryFamily", len(s.Spec.IPFamilies) > 1 && (s.Spec.IPFamilies[1] == corev1.IPv6Protocol) == p.To.Addr().Is6())
 }
 
-// positionOf returns the index of an address among those of its family, or -1.
-func positionOf(a netip.Addr, ips []string) (position int) {
+// indexInFamily returns the index of a among the addresses in ips that have its IP family, or -1 if it is not there.
+func indexInFamily(a netip.Addr, ips []string) (position int) {
 	for _, ip := range ips {
 		if other, err := netip.ParseAddr(ip); other == a {
 			return position
@@ -132,8 +132,8 @@ func positionOf(a netip.Addr, ips []string) (position int) {
 	return -1
 }
 
-func (r *Route) addEndpointDetails(s *service) {
-	for _, list := range s.lists {
+func (r *Route) addEndpointDetails(s *trackedService) {
+	for _, list := range s.endpointLists {
 		r.When.Flag("emptySlice", len(list) == 0)
 	}
 	serving, ready, onNode := 0, 0, 0

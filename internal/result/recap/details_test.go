@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// routeAfter creates a Service with one endpoint on the client's node, and updates its objects by replacing some text.
-func routeAfter(old, now string) *Route {
+// routeAfterUpdate creates a Service and its EndpointSlice, updates both by replacing old with now in their JSON, and returns a probe's route.
+func routeAfterUpdate(old, now string) *Route {
 	c := NewCluster()
 	for i, pod := range []string{"near", "far"} {
 		c.FollowPod(transcript.Start, candidate.Pod{PodName: candidate.PodName{Name: pod}, Node: pod, Addresses: []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.1.0.", i))}})
@@ -40,7 +40,7 @@ func TestDetailsFollowFromTheObjects(t *testing.T) {
 		"wrongNodeName":                {"near", "far"},
 		"readinessChanged":             {`"near"`, `"near","conditions":{"ready":false}`},
 	} {
-		if standard := bug.Settings("").Get(name); routeAfter("", "").When.Get(name) != standard || routeAfter(edit[0], edit[1]).When.Get(name) == standard {
+		if standard := bug.Settings("").Get(name); routeAfterUpdate("", "").When.Get(name) != standard || routeAfterUpdate(edit[0], edit[1]).When.Get(name) == standard {
 			t.Errorf("%s does not follow from %s", name, edit[1])
 		}
 	}
@@ -50,7 +50,7 @@ func TestAPassRulesOutOnlyWhatItCouldHaveShown(t *testing.T) {
 	near := candidate.Outcome{Result: candidate.Answered, Pod: candidate.PodName{Name: "near"}}
 	isNear := func(o candidate.Outcome) bool { return o == near }
 	for further, want := range map[string]bool{"": false, `{"addresses":["10.1.0.1"],"conditions":{"ready":false}},`: true} {
-		p := routeAfter(`"endpoints":[`, `"endpoints":[`+further).Pass(Expectation{Accepts: isNear, Sticky: isNear}, []candidate.Outcome{near})
+		p := routeAfterUpdate(`"endpoints":[`, `"endpoints":[`+further).Pass(Expectation{Accepts: isNear, Sticky: isNear}, []candidate.Outcome{near})
 		if p.RulesOut.Has(bug.UnreadyEndpoint) != want || !p.RulesOut.Has(bug.NoAnswer) || !p.Sampled {
 			t.Errorf("%+v", p)
 		}

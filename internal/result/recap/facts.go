@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// ServiceSettings returns what can trigger a bug in a Service.
+// ServiceSettings returns the settings of svc that can trigger a bug, such as its type and traffic policies.
 func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
 	spec := &svc.Spec
 	s.Set("type", string(spec.Type))
@@ -48,7 +48,7 @@ func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
 	return s
 }
 
-func (s *service) settings() bug.Settings {
+func (s *trackedService) settings() bug.Settings {
 	when := s.fields
 	when.Add(s.history)
 	when.Flag("deleted", s.deleted)
@@ -58,7 +58,7 @@ func (s *service) settings() bug.Settings {
 	return when
 }
 
-// Shared returns the settings that all Services have, for an assertion that names none of them.
+// Shared returns the settings that all the check's Services have in common. It is for assertions that are not about a particular Service.
 func (c *Cluster) Shared() bug.Settings {
 	var all []bug.Settings
 	for _, s := range c.services {
@@ -73,7 +73,7 @@ func (c *Cluster) Shared() bug.Settings {
 func (c *Cluster) Named(name string) bug.Settings {
 	labels := strings.Split(strings.ToLower(name), ".")
 	if i := slices.Index(labels, "svc"); i >= 2 {
-		return c.service(labels[i-1], labels[i-2]).settings().WithoutDetails()
+		return c.serviceNamed(labels[i-1], labels[i-2]).settings().WithoutDetails()
 	}
 	return ""
 }
@@ -83,30 +83,30 @@ type Route struct {
 	bug.Facts
 	cluster   *Cluster
 	endpoints []endpoint
-	// listed holds the same endpoints, indexed by Pod.
-	listed map[candidate.PodName][]endpoint
-	// previous are the endpoints of a Service that gave up the address in an update.
+	// endpointsByPod has the elements of endpoints, grouped by the Pod that has their address.
+	endpointsByPod map[candidate.PodName][]endpoint
+	// previous has the endpoints of the Service that had this address until an update removed it.
 	previous []endpoint
 	// node is the node whose proxy handles the probe. local is set if a traffic policy keeps the probe on that node.
 	node  string
 	local bool
 }
 
-// Route finds the Service of a probe.
+// Route finds the Service that probe p targets, and returns the route from the client to that Service's endpoints.
 func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	r := &Route{Facts: bug.Facts{From: from.Kind, To: verdict.Destinations[to.Kind]}, cluster: c, node: cmp.Or(to.Node, from.Node)}
 	ip, port := p.To.Addr().String(), int32(p.To.Port())
-	o := cmp.Or(c.owners[address{ip, port, p.Protocol}], c.owners[address{ip: ip}])
+	o := cmp.Or(c.owners[serviceAddress{ip, port, p.Protocol}], c.owners[serviceAddress{ip: ip}])
 	if to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode {
-		o = cmp.Or(o, c.owners[address{"", port, p.Protocol}])
+		o = cmp.Or(o, c.owners[serviceAddress{"", port, p.Protocol}])
 	}
-	if o.service != nil {
+	if o.trackedService != nil {
 		r.To, r.When = o.kind, o.settings()
-		r.addAddress(o.service, p)
+		r.addAddress(o.trackedService, p)
 	}
-	if o.service != nil && !o.deleted {
+	if o.trackedService != nil && !o.deleted {
 		o.probed = true
-		r.addEndpoints(o.service, p)
+		r.addEndpoints(o.trackedService, p)
 	}
 	if was := o.previous; was != nil && !was.deleted && !was.recreated {
 		r.previous, _ = c.endpointsOf(was, p.To.Addr())
@@ -125,7 +125,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	return r
 }
 
-func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
+func (r *Route) addEndpoints(s *trackedService, p *candidate.Probe) {
 	var lists int
 	r.endpoints, lists = r.cluster.endpointsOf(s, p.To.Addr())
 	policy := "externalTrafficPolicy"
@@ -140,10 +140,10 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
 	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
 	r.When.Flag("hints", some(func(e endpoint) bool { return e.hinted }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
-	r.listed = map[candidate.PodName][]endpoint{}
+	r.endpointsByPod = map[candidate.PodName][]endpoint{}
 	for name, pod := range r.cluster.pods {
-		if listings := r.cluster.listings(r.endpoints, name); len(listings) > 0 {
-			r.listed[name] = listings
+		if listings := r.cluster.endpointsOfPod(r.endpoints, name); len(listings) > 0 {
+			r.endpointsByPod[name] = listings
 			r.When.Flag("hairpin", name == p.From.Pod)
 			r.When.Flag("hostNetwork", pod.HostNetwork)
 			r.When.Flag("wrongNodeName", slices.ContainsFunc(listings, func(e endpoint) bool { return e.Node != "" && e.Node != pod.Node }))
@@ -152,8 +152,7 @@ func (r *Route) addEndpoints(s *service, p *candidate.Probe) {
 	r.addEndpointDetails(s)
 }
 
-// listings returns the endpoints that have an address of the Pod.
-func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) (all []endpoint) {
+func (c *Cluster) endpointsOfPod(endpoints []endpoint, name candidate.PodName) (all []endpoint) {
 	pod := c.pods[name]
 	for _, e := range endpoints {
 		if pod != nil && slices.ContainsFunc(e.Addresses, func(a netip.Addr) bool { return slices.Contains(pod.Addresses, a) }) {
@@ -165,7 +164,7 @@ func (c *Cluster) listings(endpoints []endpoint, name candidate.PodName) (all []
 
 // whyIneligible returns the kind of wrong result if the Pod should not have answered, or "" if the API objects allow it.
 func (r *Route) whyIneligible(pod candidate.PodName) string {
-	listings := r.listed[pod]
+	listings := r.endpointsByPod[pod]
 	none := func(is func(e endpoint) bool) bool { return !slices.ContainsFunc(listings, is) }
 	switch {
 	case len(listings) == 0:
@@ -180,9 +179,9 @@ func (r *Route) whyIneligible(pod candidate.PodName) string {
 	return ""
 }
 
-// Facts returns the facts of an API request whose response is wrong about a field. field may be empty.
+// Facts describes a request that got a wrong response, for matching known deviations. field is the API field at fault, and may be empty.
 func (r *Request) Facts(field string) bug.Facts {
-	f := bug.Facts{Request: verbs[r.Method], Field: FieldName(field)}
+	f := bug.Facts{Request: verbByMethod[r.Method], Field: FieldName(field)}
 	if strings.HasPrefix(r.ContentType, "application/apply-patch") {
 		f.Request = "apply"
 	}
@@ -216,7 +215,7 @@ func (r *Request) Facts(field string) bug.Facts {
 	return f
 }
 
-// unusualNumbers lists the numbers in a spec, except port 80 and node ports. They distinguish bugs if the response names no field.
+// unusualNumbers lists the numeric fields of a spec, except port 80 and node ports. They tell bugs apart when no field is known to be at fault.
 func unusualNumbers(name string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:
@@ -236,16 +235,16 @@ func unusualNumbers(name string, value any) (all []string) {
 }
 
 var (
-	listIndex   = regexp.MustCompile(`\[[^]]*\]`)
-	simpleValue = regexp.MustCompile(`^[\w./-]{1,32}$`)
+	listIndexPattern   = regexp.MustCompile(`\[[^]]*\]`)
+	simpleValuePattern = regexp.MustCompile(`^[\w./-]{1,32}$`)
 )
 
 // FieldName returns the path of a field without its list indexes.
-func FieldName(path string) string { return listIndex.ReplaceAllString(path, "") }
+func FieldName(path string) string { return listIndexPattern.ReplaceAllString(path, "") }
 
-// StableValue returns a short scalar as text, unless the run or the server may have chosen it.
+// StableValue formats a short scalar value. It returns "" for a long one, or one that may differ between runs, such as an allocated address.
 func StableValue(value any) string {
-	if text := fmt.Sprint(value); simpleValue.MatchString(text) && verdict.Mask(text) == text {
+	if text := fmt.Sprint(value); simpleValuePattern.MatchString(text) && verdict.Mask(text) == text {
 		return text
 	}
 	return ""

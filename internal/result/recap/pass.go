@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// manyRequests is the minimum number of probes in a case that tests the choice of endpoints.
-const manyRequests = 15
+// minRequestsToTestBalancing is how many requests a case must send to count as a test of how the proxy chooses endpoints.
+const minRequestsToTestBalancing = 15
 
-// Pass describes a traffic case that passed. outcomes must not be empty.
+// Pass describes a traffic case that passed, including the kinds of wrong result that it rules out. outcomes must not be empty.
 func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 	p, first := bug.Pass{From: r.From, To: r.To, When: r.When}, outcomes[0]
 	results := append(make([]string, 0, 16), bug.NonEndpoint)
@@ -24,7 +24,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 	switch {
 	case first.Pod.Name != "":
 		allowed := 0
-		for name := range r.listed {
+		for name := range r.endpointsByPod {
 			other := first
 			other.Pod = name
 			if name == first.Pod || want.Accepts(other) {
@@ -33,11 +33,11 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 				add(true, cmp.Or(r.whyIneligible(name), bug.WrongEndpoint))
 			}
 		}
-		affinity, many := r.When.Get("sessionAffinity") == "ClientIP", len(outcomes) >= manyRequests
+		affinity, many := r.When.Get("sessionAffinity") == "ClientIP", len(outcomes) >= minRequestsToTestBalancing
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
 		add(want.AboutSource, bug.WrongSource)
 		add(affinity && many && allowed > 1, bug.AffinityLost)
-		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // a case of this kind also fails if the session lasts too long
+		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // such a case would also fail if session affinity outlasted its timeout
 		add(!want.Sticky(first), bug.Unbalanced)
 		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
 	case first.HTTP != nil:
@@ -45,8 +45,8 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(first.HTTP.Code != http.StatusOK, bug.Status(http.StatusOK))
 		add(first.HTTP.Code == http.StatusOK, bug.Status(http.StatusServiceUnavailable))
 	default:
-		for name := range r.listed {
-			add(true, unwantedAnswer(r.whyIneligible(name)))
+		for name := range r.endpointsByPod {
+			add(true, unwantedAnswerKind(r.whyIneligible(name)))
 		}
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Refused}), bug.Refused)
 		add(!want.Accepts(candidate.Outcome{Result: candidate.Dropped}), bug.Dropped)

@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Limits on the size of a context.
+// Limits on how much of a check the context of a failure shows.
 const (
 	maxSteps    = 5
 	maxServices = 2
@@ -36,15 +36,15 @@ const TrafficPassed = "traffic was as expected"
 type Log struct {
 	Nodes []candidate.Node
 
-	objects  []*object // in the order of their last change
-	versions []corev1.Service
-	pods     []*pod
-	steps    []string
-	// changed is set once the check has gone beyond its set-up.
-	changed bool
+	objects         []*loggedObject // in the order of their last change
+	serviceVersions []corev1.Service
+	pods            []*pod
+	steps           []string
+	// pastSetUp is set once the check has done more than create its initial objects.
+	pastSetUp bool
 }
 
-type object struct {
+type loggedObject struct {
 	kind, namespace, name string
 	data                  []byte
 	deleted               bool
@@ -55,29 +55,29 @@ type pod struct {
 	state []string
 }
 
-// Did adds a step.
+// Did appends the description of a step that the check performed, unless it repeats the previous step.
 func (l *Log) Did(step string) {
-	l.changed = l.changed || len(l.objects) > 0
+	l.pastSetUp = l.pastSetUp || len(l.objects) > 0
 	if len(l.steps) == 0 || l.steps[len(l.steps)-1] != step {
 		l.steps = append(l.steps, step)
 	}
 }
 
-// setUp adds a step, unless the check is still in its set-up. The context shows those objects anyway.
-func (l *Log) setUp(step string) {
-	if l.changed {
+// addStepAfterSetUp is like Did, but ignores steps during the check's set-up, because the failure context shows the resulting objects anyway.
+func (l *Log) addStepAfterSetUp(step string) {
+	if l.pastSetUp {
 		l.Did(step)
 	}
 }
 
-// Started adds a pod.
+// Started records that the check started a pod.
 func (l *Log) Started(p candidate.Pod) {
 	if p.Name == "" || l.pod(p.Name) != nil {
 		return
 	}
 	l.pods = append(l.pods, &pod{Pod: p})
 	if len(p.Labels) > 0 {
-		l.setUp(fmt.Sprintf("started pod %s on %s", p.Name, p.Node))
+		l.addStepAfterSetUp(fmt.Sprintf("started pod %s on %s", p.Name, p.Node))
 	}
 }
 
@@ -125,15 +125,15 @@ func (l *Log) Read(r Request) {
 	var svc corev1.Service
 	for _, o := range l.objects {
 		if kind == "Service" && o.kind == kind && o.namespace == namespace && o.name == name && json.Unmarshal(r.Response, &svc) == nil && svc.Name == name {
-			o.data, l.versions = r.Response, append(l.versions, svc)
+			o.data, l.serviceVersions = r.Response, append(l.serviceVersions, svc)
 		}
 	}
 }
 
 // Stored records the state of an object after a write.
 func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
-	now, old := &object{kind, namespace, name, data, deleted}, &object{deleted: true}
-	if i := slices.IndexFunc(l.objects, func(o *object) bool { return o.kind == kind && o.namespace == namespace && o.name == name }); i >= 0 {
+	now, old := &loggedObject{kind, namespace, name, data, deleted}, &loggedObject{deleted: true}
+	if i := slices.IndexFunc(l.objects, func(o *loggedObject) bool { return o.kind == kind && o.namespace == namespace && o.name == name }); i >= 0 {
 		old = l.objects[i]
 		l.objects = slices.Delete(l.objects, i, i+1)
 	}
@@ -144,35 +144,35 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 		l.Did("deleted " + what)
 		return
 	case old.deleted:
-		l.setUp("created " + what)
+		l.addStepAfterSetUp("created " + what)
 	default:
 		changes := l.settingsOf(now).changesSince(l.settingsOf(old))
 		step := "updated " + what + joinWithPrefix(" to ", changes)
-		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a status cannot be set on creation, so this may be set-up
-			l.setUp(step)
+		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a create cannot set the status, so this update may be part of the set-up
+			l.addStepAfterSetUp(step)
 		} else if len(changes) > 0 {
 			l.Did(step)
 		}
 	}
 	var svc corev1.Service
 	if kind == "Service" && json.Unmarshal(data, &svc) == nil {
-		l.versions = append(l.versions, svc)
+		l.serviceVersions = append(l.serviceVersions, svc)
 	}
 }
 
 // settingsOf returns the settings of an object, with each endpoint named after its Pod.
-func (l *Log) settingsOf(o *object) settings {
+func (l *Log) settingsOf(o *loggedObject) settings {
 	s := settingsOf(o.data)
 	if s == nil {
 		return settings{}
 	}
-	if backends, ok := l.listedIn(o); ok {
+	if backends, ok := l.backendsListedIn(o); ok {
 		var names []string
 		for _, b := range backends {
 			names = append(names, b.Name+joinWithPrefix(" {", b.Settings)+strings.Repeat("}", min(1, len(b.Settings))))
 		}
 		if len(names) > maxBackends {
-			names = append(names[:longList], fmt.Sprintf("and %d more", len(names)-longList))
+			names = append(names[:maxListLength], fmt.Sprintf("and %d more", len(names)-maxListLength))
 		}
 		delete(s, "subsets")
 		s["endpoints"] = "[" + strings.Join(names, ", ") + "]"
@@ -180,8 +180,8 @@ func (l *Log) settingsOf(o *object) settings {
 	return s
 }
 
-// listedIn returns the endpoints of an EndpointSlice or an Endpoints object.
-func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
+// backendsListedIn returns the endpoints of an EndpointSlice or an Endpoints object.
+func (l *Log) backendsListedIn(o *loggedObject) (backends []verdict.Backend, ok bool) {
 	var listing struct {
 		Endpoints []json.RawMessage
 		Subsets   []struct{ Addresses, NotReadyAddresses []struct{ IP string } }
@@ -211,7 +211,7 @@ func (l *Log) listedIn(o *object) (backends []verdict.Backend, ok bool) {
 		for _, key := range []string{"kind", "name", "namespace", "uid"} {
 			delete(s, "targetRef."+key)
 		}
-		b.Settings = append(b.Settings, s.list(s["ready"] == "false")...) // the other conditions then matter
+		b.Settings = append(b.Settings, s.list(s["ready"] == "false")...) // for an unready endpoint, show default conditions too
 		backends = append(backends, b)
 	}
 	for _, subset := range listing.Subsets {
@@ -249,14 +249,14 @@ func (p *pod) backend() verdict.Backend {
 	return b
 }
 
-// Resolve sets the Service of a destination, if one has or had that address.
+// Resolve sets to.Name and to.Kind from the Service that has, or last had, the address to.Address.
 func (l *Log) Resolve(to *verdict.Place) {
 	at, err := netip.ParseAddrPort(to.Address)
 	if err != nil || to.Name != "" {
 		return
 	}
 	ip, port := at.Addr().String(), int32(at.Port())
-	for _, svc := range slices.Backward(l.versions) {
+	for _, svc := range slices.Backward(l.serviceVersions) {
 		hasPort := slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.Port == port })
 		onNode := to.Kind == verdict.ToNodePort || to.Kind == verdict.ToNode
 		switch {
@@ -278,15 +278,15 @@ func (l *Log) Resolve(to *verdict.Place) {
 	}
 }
 
-var aboutZones = regexp.MustCompile(`hints.forZones|trafficDistribution|topology`)
+var zoneSettingPattern = regexp.MustCompile(`hints.forZones|trafficDistribution|topology`)
 
-// Context returns the last steps, and the Services with the given names, or else those that changed last. It returns all if there are few.
+// Context returns the last steps and up to maxServices Services. It prefers the Services with the given names, then those changed last.
 func (l *Log) Context(names ...string) *verdict.Context {
-	c := lastOf(l.steps)
+	c := contextWithLastSteps(l.steps)
 	if slices.Equal(l.steps, []string{TrafficPassed}) {
 		c.Steps = nil
 	}
-	var named, others []*object
+	var named, others []*loggedObject
 	for _, o := range slices.Backward(l.objects) {
 		if o.kind == "Service" && slices.Contains(names, o.name) {
 			named = append(named, o)
@@ -300,12 +300,12 @@ func (l *Log) Context(names ...string) *verdict.Context {
 		shown = named
 	}
 	for _, o := range shown[:min(len(shown), maxServices)] {
-		c.Services = append(c.Services, l.service(o))
+		c.Services = append(c.Services, l.describeService(o))
 	}
 	if len(all) > maxServices {
 		c.Notes = append(c.Notes, fmt.Sprintf("the check has %d Services in all", len(all)))
 	}
-	if len(l.Nodes) > 0 && aboutZones.MatchString(fmt.Sprint(c.Services)) {
+	if len(l.Nodes) > 0 && zoneSettingPattern.MatchString(fmt.Sprint(c.Services)) {
 		var zones []string
 		for _, node := range l.Nodes {
 			zones = append(zones, node.Name+" in "+cmp.Or(node.Zone, "none"))
@@ -315,12 +315,12 @@ func (l *Log) Context(names ...string) *verdict.Context {
 	return c
 }
 
-func lastOf(steps []string) *verdict.Context {
+func contextWithLastSteps(steps []string) *verdict.Context {
 	earlier := max(0, len(steps)-maxSteps)
 	return &verdict.Context{Steps: slices.Clone(steps[earlier:]), Earlier: earlier}
 }
 
-func (l *Log) service(o *object) verdict.Service {
+func (l *Log) describeService(o *loggedObject) verdict.Service {
 	s := verdict.Service{Name: o.name, Deleted: o.deleted, Settings: settingsOf(o.data).list(false)}
 	var svc corev1.Service
 	_ = json.Unmarshal(o.data, &svc) // on error, the selector is empty
@@ -346,7 +346,7 @@ func (l *Log) service(o *object) verdict.Service {
 		if other.deleted || other.namespace != o.namespace || slice.Labels[discoveryv1.LabelServiceName] != o.name && (other.kind != "Endpoints" || other.name != o.name) {
 			continue
 		}
-		backends, _ := l.listedIn(other)
+		backends, _ := l.backendsListedIn(other)
 		rest := l.settingsOf(other)
 		delete(rest, "endpoints")
 		delete(slice.Labels, discoveryv1.LabelManagedBy)
@@ -367,8 +367,7 @@ func (l *Log) service(o *object) verdict.Service {
 	return s
 }
 
-// Lacking returns the settings of Services and backends that a variant of a context lacks. It is empty if the variant
-// differs in another way.
+// Lacking returns the Service and backend settings that are in whole but not in variant. It returns nil if the two contexts differ in any other way.
 func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
@@ -390,7 +389,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	for _, setting := range kept {
 		if i := slices.Index(lacking, setting); i >= 0 {
 			lacking = slices.Delete(lacking, i, i+1)
-		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // these fields are always set, so another value counts as removing the setting
+		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // port and targetPort are always set, so a changed value counts as removed
 			return nil
 		}
 	}
@@ -406,8 +405,8 @@ func Lacking(whole, variant *verdict.Context) []string {
 	return distinct
 }
 
-// Needs describes the sets of settings without which a scenario passes. It omits a set that contains another, since the
-// smaller set is more precise.
+// Needs formats each set of settings as "a and b". Each set is one whose removal makes a failing scenario pass. A set that
+// contains another set is left out, because the smaller one is more precise.
 func Needs(sets [][]string) (needs []string) {
 	contains := func(set, part []string) bool {
 		return !slices.ContainsFunc(part, func(setting string) bool { return !slices.Contains(set, setting) })

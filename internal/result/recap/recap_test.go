@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-const services = "/api/v1/namespaces/n/services"
+const servicesPath = "/api/v1/namespaces/n/services"
 
 func serviceJSON(name, spec string) []byte {
 	return fmt.Appendf(nil, `{"kind":"Service","metadata":{"name":%q,"uid":"1"},"spec":{%s}}`, name, spec)
@@ -28,11 +28,11 @@ func TestTheContextOfTraffic(t *testing.T) {
 			Addresses: []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(i)})},
 		})
 	}
-	log.Wrote(Request{Method: "POST", Target: services, Response: serviceJSON("web", spec+`"Cluster"`)})
+	log.Wrote(Request{Method: "POST", Target: servicesPath, Response: serviceJSON("web", spec+`"Cluster"`)})
 	log.Wrote(Request{Method: "POST", Target: "/apis/discovery.k8s.io/v1/namespaces/n/endpointslices", Response: []byte(
 		`{"metadata":{"name":"more","labels":{"kubernetes.io/service-name":"web"}},"addressType":"IPv4","endpoints":[{"addresses":["10.0.0.2"],"conditions":{"ready":true}}]}`)})
 	log.Did(TrafficPassed)
-	log.Wrote(Request{Method: "PATCH", Target: services + "/web", Response: serviceJSON("web", spec+`"Local"`)})
+	log.Wrote(Request{Method: "PATCH", Target: servicesPath + "/web", Response: serviceJSON("web", spec+`"Local"`)})
 	log.SetReady("pod-1", false)
 
 	to := verdict.Place{Kind: verdict.ToNode, Address: "172.30.0.2:30007"}
@@ -57,7 +57,7 @@ func TestTheContextOfTraffic(t *testing.T) {
 
 func TestStepsLeaveOutUnrelatedRequestsAndFoldLoops(t *testing.T) {
 	create := func(name, sent, ip string) Request {
-		return Request{Method: "POST", Target: services, Code: 201, Body: serviceJSON(name, sent), Response: serviceJSON(name, `"clusterIP":"`+ip+`"`)}
+		return Request{Method: "POST", Target: servicesPath, Code: 201, Body: serviceJSON(name, sent), Response: serviceJSON(name, `"clusterIP":"`+ip+`"`)}
 	}
 	var requests []Request
 	for i := range 20 {
@@ -90,11 +90,11 @@ func TestOnlyASettingThatIsMissingIsNamed(t *testing.T) {
 	}
 }
 
-// FuzzRequests checks that no body of a request or response keeps a failure from being reported.
+// FuzzRequests checks that a failure can be described for any request or response body.
 func FuzzRequests(f *testing.F) {
-	f.Add(services, serviceJSON("a", `"ports":[{"port":80}]`))
+	f.Add(servicesPath, serviceJSON("a", `"ports":[{"port":80}]`))
 	f.Add("/apis/discovery.k8s.io/v1/namespaces/n/endpointslices/a", []byte(`{"endpoints":[null,{"addresses":[""]}]}`))
-	f.Add(services+"/a/status?dryRun=All", []byte("null"))
+	f.Add(servicesPath+"/a/status?dryRun=All", []byte("null"))
 	f.Fuzz(func(t *testing.T, target string, body []byte) {
 		var log Log
 		var requests []Request

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Request is an API request with its response, or another step that Action describes.
+// Request is an API request with its response. If Action is set, it is instead some other step of the check, which Action describes.
 type Request struct {
 	Method, Target, ContentType string
 	Body, Response              []byte
@@ -24,8 +24,8 @@ type Request struct {
 }
 
 var (
-	resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?/?$`)
-	kinds        = map[string]string{
+	resourcePath   = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?/?$`)
+	kindByResource = map[string]string{
 		"services": "Service", "endpointslices": "EndpointSlice", "endpoints": "Endpoints", "servicecidrs": "ServiceCIDR", "ipaddresses": "IPAddress",
 		"resourcequotas": "ResourceQuota", "pods": "Pod", "nodes": "Node", "namespaces": "Namespace",
 	}
@@ -44,22 +44,22 @@ func (r *Request) Object() (kind, namespace, name string) {
 			m[3] = object.Metadata.Name
 		}
 	}
-	return cmp.Or(kinds[m[2]], m[2]), m[1], m[3]
+	return cmp.Or(kindByResource[m[2]], m[2]), m[1], m[3]
 }
 
 // Accepted reports whether the request succeeded.
 func (r *Request) Accepted() bool { return r.Code/100 == 2 }
 
-// allocation matches an address or a node port in JSON.
-var allocation = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
+// allocatedValuePattern matches an address or a node port in JSON.
+var allocatedValuePattern = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
 
-// related reports whether a request can matter to a later one: it is about the same object, or about no Service, or it got
-// an address or node port that the later one names.
-func (r *Request) related(later *Request) bool {
+// isRelatedTo reports whether r can affect the later request. That is so if r is an Action, or if it succeeded and is about the
+// same object, is not about a Service, or was allocated an address or node port that the later request mentions.
+func (r *Request) isRelatedTo(later *Request) bool {
 	kind, _, name := r.Object()
 	_, _, laterName := later.Object()
 	return name == laterName && r.Accepted() || r.Action != "" || r.Accepted() && (kind != "Service" ||
-		slices.ContainsFunc(allocation.FindAll(r.Response, -1), func(value []byte) bool {
+		slices.ContainsFunc(allocatedValuePattern.FindAll(r.Response, -1), func(value []byte) bool {
 			return strings.Contains(string(later.Body)+string(later.Response), string(value))
 		}))
 }
@@ -77,11 +77,11 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 		if r.Accepted() && name != "" {
 			stored[kind+name] = settingsOf(r.Response)
 		}
-		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !all && !r.related(&requests[len(requests)-1]) && !last) {
+		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !all && !r.isRelatedTo(&requests[len(requests)-1]) && !last) {
 			continue
 		}
 		step := cmp.Or(r.Action, r.describe(was))
-		if now := numbers.ReplaceAllString(strings.Replace(step, " ("+concurrently+")", "", 1), "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
+		if now := varyingNumberPattern.ReplaceAllString(strings.Replace(step, " ("+concurrentNote+")", "", 1), "") + fmt.Sprint(r.Code); now != shape || last && lastIsWrong {
 			shape, repeats = now, 0
 		}
 		count := fmt.Sprint(repeats)
@@ -93,32 +93,32 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 		case repeats <= 2:
 			steps = append(steps, step)
 		default:
-			steps[len(steps)-1] = count + " more like it; the last: " + r.outcome()
+			steps[len(steps)-1] = count + " more like it; the last: " + r.describeResponse()
 		}
 	}
-	return lastOf(steps)
+	return contextWithLastSteps(steps)
 }
 
-// numbers matches the numbers and addresses in which the requests of a loop differ.
-var numbers = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
+// varyingNumberPattern matches the numbers and addresses in which the requests of a loop differ.
+var varyingNumberPattern = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
 
 // ignoredByProxyLabel is the label that makes proxies ignore the Services that only fill a range.
 const ignoredByProxyLabel = "{service.kubernetes.io/service-proxy-name: service-conformance-none}"
 
-const concurrently = "concurrently"
+const concurrentNote = "concurrently"
 
-var verbs = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
+var verbByMethod = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
 
-// describe says what the request asks for, and how the server responded. was has the object's settings before it.
+// describe says what the request asks for, and how the server responded. was has the object's settings before the request.
 func (r *Request) describe(was settings) string {
 	kind, _, name := r.Object()
 	path, query, _ := strings.Cut(r.Target, "?")
 	if kind == "" {
-		return r.Method + " " + r.Target + ": " + r.outcome()
+		return r.Method + " " + r.Target + ": " + r.describeResponse()
 	}
-	text := strings.TrimSpace(cmp.Or(verbs[r.Method], r.Method) + " " + kind + " " + name)
-	if len(name) > longString {
-		text = fmt.Sprintf("%s %s with a name of %d characters", verbs[r.Method], kind, len(name))
+	text := strings.TrimSpace(cmp.Or(verbByMethod[r.Method], r.Method) + " " + kind + " " + name)
+	if len(name) > maxStringLength {
+		text = fmt.Sprintf("%s %s with a name of %d characters", verbByMethod[r.Method], kind, len(name))
 	}
 	var how []string
 	if subresource := resourcePath.FindStringSubmatch(path)[4]; subresource != "" {
@@ -132,7 +132,7 @@ func (r *Request) describe(was settings) string {
 		how = append(how, r.ContentType)
 	}
 	if r.Concurrent {
-		how = append(how, concurrently)
+		how = append(how, concurrentNote)
 	}
 	if len(how) > 0 {
 		text += joinWithPrefix(" (", how) + ")"
@@ -155,11 +155,11 @@ func (r *Request) describe(was settings) string {
 	case len(r.Body) > 0:
 		text += " with a body of type " + r.ContentType
 	}
-	return text + " → " + r.outcome()
+	return text + " → " + r.describeResponse()
 }
 
-// outcome describes the status of the response, and any allocated cluster IPs and node ports.
-func (r *Request) outcome() string {
+// describeResponse describes the status of the response, and any allocated cluster IPs and node ports.
+func (r *Request) describeResponse() string {
 	if r.Code == 0 {
 		return "no response"
 	}
@@ -172,7 +172,7 @@ func (r *Request) outcome() string {
 	if ip := got["clusterIP"]; ip != "" && r.Method == http.MethodPost && !strings.Contains(sent, `"clusterIP`) {
 		allocated = append(allocated, "cluster IP "+strings.Trim(cmp.Or(got["clusterIPs"], ip), "[]"))
 	}
-	for _, m := range nodePort.FindAllStringSubmatch(got["ports"], 2) {
+	for _, m := range nodePortPattern.FindAllStringSubmatch(got["ports"], 2) {
 		if r.Method == http.MethodPost && !strings.Contains(sent, m[1]) {
 			allocated = append(allocated, "node port "+m[1])
 		}
@@ -180,4 +180,4 @@ func (r *Request) outcome() string {
 	return text + joinWithPrefix(", ", allocated)
 }
 
-var nodePort = regexp.MustCompile(`nodePort: ([0-9]+)`)
+var nodePortPattern = regexp.MustCompile(`nodePort: ([0-9]+)`)

@@ -12,22 +12,22 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// settings are the fields of an object as YAML, by their path without "spec." or "metadata.".
+// settings maps the field paths of an object, without the "spec." or "metadata." prefix, to their values in flow-style YAML.
 type settings map[string]string
 
 // Strings and lists beyond these lengths are abbreviated.
 const (
-	longString = 70
-	longList   = 6
+	maxStringLength = 70
+	maxListLength   = 6
 )
 
-// bookkeeping lists the fields that do not affect a Service's behavior.
-var bookkeeping = []string{
+// bookkeepingFields are left out of settings, because they do not affect a Service's behavior.
+var bookkeepingFields = []string{
 	"apiVersion", "kind", "name", "namespace", "uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", "deletionGracePeriodSeconds",
 }
 
-// defaults are the values that the API server gives a Service, and that a check gives an endpoint.
-var defaults = settings{
+// defaultSettings are the values that the API server defaults in a Service, and the values that checks normally set in an endpoint.
+var defaultSettings = settings{
 	"type": "ClusterIP", "sessionAffinity": "None", "sessionAffinityConfig.clientIP.timeoutSeconds": "10800", "internalTrafficPolicy": "Cluster",
 	"externalTrafficPolicy": "Cluster", "ipFamilyPolicy": "SingleStack", "ipFamilies": "[IPv4]", "allocateLoadBalancerNodePorts": "true",
 	"ready": "true", "serving": "true", "terminating": "false", "addressType": "IPv4",
@@ -41,7 +41,7 @@ func settingsOf(data []byte) settings {
 	}
 	s := settings{}
 	s.add("", object)
-	maps.DeleteFunc(s, func(key, _ string) bool { return slices.Contains(bookkeeping, key) })
+	maps.DeleteFunc(s, func(key, _ string) bool { return slices.Contains(bookkeepingFields, key) })
 	if s["clusterIPs"] == "["+s["clusterIP"]+"]" {
 		delete(s, "clusterIPs")
 	}
@@ -84,25 +84,25 @@ func sortedKeys[V any](m map[string]V) []string {
 	return slices.SortedFunc(maps.Keys(m), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) })
 }
 
-// plain matches the strings that need no quotes to be read as strings.
-var plain = regexp.MustCompile(`^[\w:][\w.:/-]*$`)
+// unquotedStringPattern matches the strings that need no quotes to be read as strings.
+var unquotedStringPattern = regexp.MustCompile(`^[\w:][\w.:/-]*$`)
 
-// flowYAML returns a JSON value in YAML's flow style, without TCP and an unset targetPort.
+// flowYAML formats a decoded JSON value as flow-style YAML. It leaves out "protocol: TCP" and "targetPort: 0".
 func flowYAML(value any) string {
 	var parts []string
 	switch v := value.(type) {
 	case nil:
 		return "null"
 	case string:
-		if runes := []rune(v); len(runes) > longString {
-			return fmt.Sprintf("a string of %d characters that starts with %q", len(runes), string(runes[:longString/4]))
-		} else if !plain.MatchString(v) || strings.Trim(v, "0123456789") == "" {
+		if runes := []rune(v); len(runes) > maxStringLength {
+			return fmt.Sprintf("a string of %d characters that starts with %q", len(runes), string(runes[:maxStringLength/4]))
+		} else if !unquotedStringPattern.MatchString(v) || strings.Trim(v, "0123456789") == "" {
 			return fmt.Sprintf("%q", v)
 		}
 		return v
 	case []any:
 		for i, item := range v {
-			if i == 2 && len(v) > longList {
+			if i == 2 && len(v) > maxListLength {
 				parts = append(parts, fmt.Sprintf("%d more", len(v)-i-1), flowYAML(v[len(v)-1]))
 				break
 			}
@@ -111,7 +111,7 @@ func flowYAML(value any) string {
 		return "[" + strings.Join(parts, ", ") + "]"
 	case map[string]any:
 		for i, key := range sortedKeys(v) {
-			if i == 2*longList {
+			if i == 2*maxListLength {
 				parts = append(parts, fmt.Sprintf("and %d more", len(v)-i))
 				break
 			}
@@ -124,23 +124,23 @@ func flowYAML(value any) string {
 	return fmt.Sprint(value)
 }
 
-// list returns each setting as "field: value", with or without those that have their default.
+// list returns each setting as "field: value". It includes settings that have their default value only if withDefaults is set.
 func (s settings) list(withDefaults bool) (all []string) {
 	for _, key := range sortedKeys(s) {
-		if withDefaults || s[key] != defaults[key] && s[key] != "null" {
+		if withDefaults || s[key] != defaultSettings[key] && s[key] != "null" {
 			all = append(all, key+": "+s[key])
 		}
 	}
 	return all
 }
 
-// changesSince returns the settings that differ from earlier ones, each with its former value.
+// changesSince returns the settings that differ between old and s, each as "field: new (was old)".
 func (s settings) changesSince(old settings) (changes []string) {
 	both := settings{}
 	maps.Copy(both, s)
 	maps.Copy(both, old)
 	for _, key := range sortedKeys(both) {
-		if now, was := cmp.Or(s[key], defaults[key], "unset"), cmp.Or(old[key], defaults[key], "unset"); now != was {
+		if now, was := cmp.Or(s[key], defaultSettings[key], "unset"), cmp.Or(old[key], defaultSettings[key], "unset"); now != was {
 			changes = append(changes, fmt.Sprintf("%s: %s (was %s)", key, now, was))
 		}
 	}
@@ -153,11 +153,11 @@ func ProxySettings(proxy candidate.ProxyConfiguration) string {
 		return " without a proxy"
 	}
 	proxy.Rewrite = false
-	data, _ := json.Marshal(proxy) // it always encodes
+	data, _ := json.Marshal(proxy) // this type cannot fail to encode
 	return joinWithPrefix(" with the proxy settings ", settingsOf(data).list(true))
 }
 
-// joinWithPrefix joins a list after a prefix. It is empty if the list is.
+// joinWithPrefix returns prefix followed by the comma-separated list, or "" if the list is empty.
 func joinWithPrefix(prefix string, list []string) string {
 	if len(list) == 0 {
 		return ""
