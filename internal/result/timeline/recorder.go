@@ -18,20 +18,20 @@ import (
 type Recorder struct {
 	virtual bool
 
-	mu      sync.Mutex
-	clock   time.Time // virtual time, inferred from requests and waits; zero before the first request
-	base    time.Time // time of the first mark or request
-	marks   []recordedMark
-	left    int // the number of marks dropped beyond maxMarks
-	lanes   []*recordedLane
-	ignored map[netip.AddrPort]bool
+	mu           sync.Mutex
+	clock        time.Time // virtual time, inferred from requests and waits; zero before the first request
+	startTime    time.Time // time of the first mark or request
+	marks        []recordedMark
+	droppedMarks int // the number of marks dropped beyond maxMarks
+	lanes        []*recordedLane
+	ignored      map[netip.AddrPort]bool
 }
 
-// recordedMark is a change by the check. Its text is empty from the call of Changing until Expecting names the change.
+// recordedMark is a point in the timeline at which the check changed something. Changing creates it without text, and Expecting sets the text.
 type recordedMark struct {
-	at   time.Time
-	what string
-	used bool // a request has followed it
+	at          time.Time
+	what        string
+	hasRequests bool // a request was sent between this mark and the next
 }
 
 type recordedLane struct {
@@ -48,8 +48,8 @@ func NewRecorder(virtual bool) *Recorder {
 	return &Recorder{virtual: virtual, ignored: map[netip.AddrPort]bool{}}
 }
 
-// clockSlack is the tolerated skew of a prober's clock. Beyond it, requests are shifted to the time at which the check sent the probe.
-const clockSlack = 50 * time.Millisecond
+// maxClockSkew is the tolerated skew of a client's clock. Beyond it, requests are shifted to the time at which the check issued the probe.
+const maxClockSkew = 50 * time.Millisecond
 
 func (r *Recorder) now() time.Time {
 	if r.virtual {
@@ -58,26 +58,26 @@ func (r *Recorder) now() time.Time {
 	return time.Now()
 }
 
-// Changing records that the check starts a change, which Expecting names later.
+// Changing records that the check is starting a change. The next call of Expecting supplies its description.
 func (r *Recorder) Changing() {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n := len(r.marks); n > 0 && r.marks[n-1].used && r.marks[n-1].what != "" {
+	if n := len(r.marks); n > 0 && r.marks[n-1].hasRequests && r.marks[n-1].what != "" {
 		r.addMark("")
 	}
 }
 
-// Expecting names what the check has changed.
+// Expecting labels the latest change in the timeline with a description, such as "the Service is created".
 func (r *Recorder) Expecting(what string) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.name(what)
+	r.labelMark(what)
 }
 
 // Ignore leaves out all traffic to an address.
@@ -101,17 +101,17 @@ func (r *Recorder) Passed(d time.Duration, mark bool) {
 		r.clock = r.clock.Add(d)
 	}
 	if n := len(r.marks); mark && (n == 0 || r.marks[n-1].what != "") { // otherwise the wait is part of a change that has no name yet
-		r.name(d.String() + " pass")
+		r.labelMark(d.String() + " pass")
 	}
 }
 
-// name names the pending mark. If none is pending, it adds a mark, or extends the last mark if no request has followed it.
-func (r *Recorder) name(what string) {
+// labelMark sets the text of the last mark if it has none. Otherwise it adds a mark, or appends to the last one if no request has followed it.
+func (r *Recorder) labelMark(what string) {
 	n := len(r.marks)
 	switch {
 	case n > 0 && r.marks[n-1].what == "":
 		r.marks[n-1].what = what
-	case n == 0 || r.marks[n-1].used:
+	case n == 0 || r.marks[n-1].hasRequests:
 		r.addMark(what)
 	case r.marks[n-1].what != what:
 		r.marks[n-1].what += "; " + what
@@ -121,7 +121,7 @@ func (r *Recorder) name(what string) {
 func (r *Recorder) addMark(what string) {
 	if len(r.marks) == maxMarks {
 		if what != "" {
-			r.left++
+			r.droppedMarks++
 		}
 		return
 	}
@@ -147,7 +147,8 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 	}
 }
 
-// add records the outcomes of a probe that was issued at asked, after mark. On a real clock, each outcome's own time selects its mark.
+// add records the outcomes of probe p. asked is when it was issued, and mark is the index of the last mark at that time. On a
+// real clock, each outcome is instead assigned to a mark by its own start time.
 func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
 	if len(r.marks) == 0 {
 		r.marks = []recordedMark{{at: asked, what: "the first requests are sent"}}
@@ -164,11 +165,11 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 		if end.After(r.clock) {
 			r.clock = end
 		}
-	} else if start.Before(asked.Add(-clockSlack)) || end.After(time.Now().Add(clockSlack)) { // the prober's machine has a skewed clock
+	} else if start.Before(asked.Add(-maxClockSkew)) || end.After(time.Now().Add(maxClockSkew)) { // the prober's machine has a skewed clock
 		shift = asked.Sub(start)
 	}
-	if r.base.IsZero() {
-		r.base = r.marks[0].at
+	if r.startTime.IsZero() {
+		r.startTime = r.marks[0].at
 	}
 	lane := r.lane(p)
 	for _, o := range outcomes {
@@ -177,14 +178,14 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 		if !r.virtual {
 			k = max(0, r.markAt(at))
 		}
-		r.marks[k].used = true
+		r.marks[k].hasRequests = true
 		lane.requests = append(lane.requests, request{
-			start: max(0, at.Sub(r.base)), end: max(0, at.Add(o.Duration).Sub(r.base)), sent: o.Start.UnixNano(), mark: k, got: responseOf(&o),
+			start: max(0, at.Sub(r.startTime)), end: max(0, at.Add(o.Duration).Sub(r.startTime)), sent: o.Start.UnixNano(), mark: k, got: responseOf(&o),
 		})
 	}
 }
 
-// markAt returns the index of the last mark at or before the given time.
+// markAt returns the index of the last mark at or before the given time, or 0 if all marks are later.
 func (r *Recorder) markAt(at time.Time) int {
 	k := len(r.marks) - 1
 	for k > 0 && r.marks[k].at.After(at) {
@@ -205,7 +206,7 @@ func (r *Recorder) lane(p *candidate.Probe) *recordedLane {
 	return &l
 }
 
-// Lost changes a recorded request from answered to dropped, for a check that counts the loss of its first packet.
+// Lost changes the recorded result of request o from answered to dropped. It is for checks that count a lost SYN as a dropped connection.
 func (r *Recorder) Lost(p *candidate.Probe, o *candidate.Outcome) {
 	if r == nil {
 		return
@@ -243,22 +244,22 @@ func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline
 	if len(r.lanes) == 0 {
 		return nil, 0
 	}
-	t = &Timeline{MarksLeftOut: r.left}
+	t = &Timeline{MarksLeftOut: r.droppedMarks}
 	place := make([]int, len(r.marks)) // index in t.Marks, which omits unnamed and unused marks
 	for i, m := range r.marks {
-		if m.what != "" && (m.used || i == 0) {
-			t.Marks = append(t.Marks, Mark{At: seconds(max(0, m.at.Sub(r.base))), What: m.what})
+		if m.what != "" && (m.hasRequests || i == 0) {
+			t.Marks = append(t.Marks, Mark{At: seconds(max(0, m.at.Sub(r.startTime))), What: m.what})
 		}
 		place[i] = max(0, len(t.Marks)-1)
 	}
-	for _, l := range r.byClient() {
+	for _, l := range r.lanesByClient() {
 		requests += len(l.requests)
 		for i := range l.requests {
 			l.requests[i].mark = place[l.requests[i].mark]
 		}
 		t.Lanes = append(t.Lanes, Lane{Client: describe(l.from) + l.connectionSuffix(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.requests)})
 	}
-	t.Lanes, t.LanesLeftOut = boundLanes(t.Lanes)
+	t.Lanes, t.LanesLeftOut = limitLanes(t.Lanes)
 	return t, requests
 }
 
@@ -269,8 +270,8 @@ func (l *recordedLane) connectionSuffix() string {
 	return fmt.Sprintf(" on connection %q", l.connection)
 }
 
-// byClient returns the lanes grouped by client, in the order in which the clients first appeared.
-func (r *Recorder) byClient() []*recordedLane {
+// lanesByClient returns the lanes grouped by client, in the order in which the clients first appeared.
+func (r *Recorder) lanesByClient() []*recordedLane {
 	firstLane := map[candidate.Client]int{}
 	for i, l := range r.lanes {
 		if _, before := firstLane[l.from]; !before {
@@ -282,8 +283,8 @@ func (r *Recorder) byClient() []*recordedLane {
 	return lanes
 }
 
-// boundLanes drops lanes to stay within the limits, and keeps their order. It prefers the lanes whose results change most often.
-func boundLanes(lanes []Lane) (kept []Lane, left int) {
+// limitLanes drops lanes to stay within the limits, and keeps their order. It prefers the lanes whose results change most often.
+func limitLanes(lanes []Lane) (kept []Lane, left int) {
 	order := make([]int, len(lanes))
 	for i := range order {
 		order[i] = i

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// request is one request of a lane, with the index of the mark before it and its response. start and end are on the
+// request is one recorded request, with its response and the index of the preceding timeline mark. start and end are on the
 // candidate's clock, relative to the start of the timeline.
 type request struct {
 	start, end time.Duration
@@ -23,7 +23,7 @@ type response struct {
 	answered bool
 }
 
-// maxSegmentsPerMark is the number of segments between two marks above which unanswered requests no longer get segments of their own.
+// maxSegmentsPerMark limits the segments between two marks. Above it, answered and unanswered requests may share a segment.
 const maxSegmentsPerMark = 12
 
 // segmentsOf groups the requests of a lane into segments. A segment ends at each mark, where a backend starts or stops
@@ -40,13 +40,13 @@ func segmentsOf(requests []request) (all []Segment) {
 		if n < 0 {
 			n = len(requests)
 		}
-		all = append(all, betweenMarks(requests[:n])...)
+		all = append(all, splitIntoSegments(requests[:n])...)
 		requests = requests[n:]
 	}
 	return all
 }
 
-func betweenMarks(requests []request) []Segment {
+func splitIntoSegments(requests []request) []Segment {
 	var exact []Segment
 	for rest := requests; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(s request) bool { return s.got.answered != rest[0].got.answered })
@@ -101,7 +101,7 @@ func splitByResponse(requests []request) []Segment {
 
 // couldBeSampleOf reports whether part could be a random sample of the responses in its neighbour.
 func couldBeSampleOf(part, neighbour []request) bool {
-	inPart, inNeighbour := kinds(part), kinds(neighbour)
+	inPart, inNeighbour := distinctResponses(part), distinctResponses(neighbour)
 	for m := range inPart {
 		if !inNeighbour[m] {
 			return false
@@ -111,13 +111,13 @@ func couldBeSampleOf(part, neighbour []request) bool {
 		return true
 	}
 	// With n backends chosen at random, a given backend is absent from k requests with probability (1-1/n)^k.
-	return math.Pow(1-1/float64(len(inNeighbour)), float64(len(part))) > significance
+	return math.Pow(1-1/float64(len(inNeighbour)), float64(len(part))) > significanceLevel
 }
 
-// significance is the probability below which a stretch of requests counts as different from its neighbour.
-const significance = 0.01
+// significanceLevel is the probability below which a stretch of requests counts as different from its neighbour.
+const significanceLevel = 0.01
 
-func kinds(requests []request) map[response]bool {
+func distinctResponses(requests []request) map[response]bool {
 	all := map[response]bool{}
 	for _, s := range requests {
 		all[s.got] = true
@@ -143,5 +143,5 @@ func segmentOf(requests []request) Segment {
 	return s
 }
 
-// seconds converts a duration to seconds, rounded to 0.1 ms for the report.
+// seconds converts d to seconds, rounded to 0.1 ms for the report.
 func seconds(d time.Duration) float64 { return math.Round(d.Seconds()*1e4) / 1e4 }

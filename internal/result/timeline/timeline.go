@@ -46,7 +46,7 @@ type Segment struct {
 	Otherwise map[string]int `json:"otherwise,omitempty"`
 }
 
-// Shots returns the number of requests in the segment.
+// Shots returns the total number of requests in the segment, answered or not.
 func (s *Segment) Shots() (n int) {
 	for _, k := range s.Answered {
 		n += k
@@ -69,7 +69,7 @@ const (
 	maxSegments = 240
 )
 
-// Limits for a report that is read: they leave room for other versions of the suite.
+// Limits on a timeline that is read from a report. They are higher, because another version of the suite may have written it.
 const (
 	maxReadLanes    = 10 * maxLanes
 	maxReadMarks    = 10 * maxMarks

@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// requestsLike returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an
+// parseRequests returns a request for each letter, a millisecond apart. A lowercase letter is the Pod that answers, an
 // uppercase letter is a failure, and "|" is a mark.
-func requestsLike(text string) (requests []request) {
+func parseRequests(text string) (requests []request) {
 	mark := 0
 	for i, r := range text {
 		if r == '|' {
@@ -29,8 +29,8 @@ func requestsLike(text string) (requests []request) {
 	return requests
 }
 
-// summary formats segments compactly: "0:a4 1:a2,b2,X1".
-func summary(segments []Segment) string {
+// formatSegments formats segments compactly: "0:a4 1:a2,b2,X1".
+func formatSegments(segments []Segment) string {
 	var texts []string
 	for _, s := range segments {
 		var counts []string
@@ -63,7 +63,7 @@ func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
 		"the next mark begins with what was before":      {"aaaa|abbbbbbbb", "0:a4 1:a1 1:b8"},
 		"few requests in turn look like one after other": {"aab", "0:a2 0:b1"},
 	} {
-		if got := summary(segmentsOf(requestsLike(c.requests))); got != c.want {
+		if got := formatSegments(segmentsOf(parseRequests(c.requests))); got != c.want {
 			t.Errorf("%s: %s\ngot  %s\nwant %s", name, c.requests, got, c.want)
 		}
 	}
@@ -71,9 +71,9 @@ func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
 
 // A request that was issued before a mark, but sent after requests that follow the mark, also counts as following it.
 func TestARequestThatIsOvertakenFollowsTheLaterMark(t *testing.T) {
-	requests := requestsLike("a|aab")
+	requests := parseRequests("a|aab")
 	requests[3].mark = 0
-	if got, want := summary(segmentsOf(requests)), "0:a1 1:a2 1:b1"; got != want {
+	if got, want := formatSegments(segmentsOf(requests)), "0:a1 1:a2 1:b1"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -86,7 +86,7 @@ func TestSegmentsTellEveryRequestOnce(t *testing.T) {
 		for range random.IntN(300) {
 			text.WriteByte(kinds[random.IntN(len(kinds))])
 		}
-		requests := requestsLike(text.String())
+		requests := parseRequests(text.String())
 		rand.Shuffle(len(requests), func(i, j int) { requests[i], requests[j] = requests[j], requests[i] })
 		segments := segmentsOf(requests)
 		marks := 1 + strings.Count(text.String(), "|")
@@ -106,14 +106,13 @@ func TestSegmentsTellEveryRequestOnce(t *testing.T) {
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// answer returns the outcome of a request that the Pod answered at the given time after noon.
-func answer(pod string, after time.Duration) candidate.Outcome {
+func answeredAt(pod string, after time.Duration) candidate.Outcome {
 	o := answeredBy(pod)
 	o.Start, o.Duration = noon.Add(after), time.Millisecond
 	return o
 }
 
-func probeOf(client candidate.Client) candidate.Probe {
+func probeFrom(client candidate.Client) candidate.Probe {
 	return candidate.Probe{From: client, To: netip.MustParseAddrPort("10.96.0.7:80"), Protocol: corev1.ProtocolTCP}
 }
 
@@ -123,15 +122,15 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 	clients := 3 * maxLanes
 	for i := range clients {
 		record := r.Sending()
-		outcomes := []candidate.Outcome{answer("a", 0)}
+		outcomes := []candidate.Outcome{answeredAt("a", 0)}
 		if i == clients-1 {
-			outcomes = append(outcomes, answer("b", time.Second)) // the last client switches backends
+			outcomes = append(outcomes, answeredAt("b", time.Second)) // the last client switches backends
 		}
-		record([]candidate.Probe{probeOf(candidate.Client{Gateway: "node-1", Address: i})}, [][]candidate.Outcome{outcomes})
+		record([]candidate.Probe{probeFrom(candidate.Client{Gateway: "node-1", Address: i})}, [][]candidate.Outcome{outcomes})
 	}
 	for i := range 2 * maxMarks {
 		r.Expecting(fmt.Sprint("change ", i))
-		r.Sending()([]candidate.Probe{probeOf(candidate.Client{Gateway: "node-1"})}, [][]candidate.Outcome{{answer("a", time.Minute)}})
+		r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Gateway: "node-1"})}, [][]candidate.Outcome{{answeredAt("a", time.Minute)}})
 	}
 	timeline, requests := r.Timeline(gatewayAndAddress)
 	if err := timeline.Sound(); err != nil {
@@ -140,7 +139,7 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 	if len(timeline.Lanes) != maxLanes || timeline.LanesLeftOut != clients-maxLanes || len(timeline.Marks) != maxMarks || timeline.MarksLeftOut != 1+2*maxMarks-maxMarks {
 		t.Errorf("%d lanes and %d left out, %d marks and %d left out", len(timeline.Lanes), timeline.LanesLeftOut, len(timeline.Marks), timeline.MarksLeftOut)
 	}
-	if last := timeline.Lanes[maxLanes-1]; last.Client != fmt.Sprintf("node-1 %d", clients) || summary(last.Segments) != "0:a1 0:b1" {
+	if last := timeline.Lanes[maxLanes-1]; last.Client != fmt.Sprintf("node-1 %d", clients) || formatSegments(last.Segments) != "0:a1 0:b1" {
 		t.Errorf("the client that moves is not the last one: %+v", last)
 	}
 	if want := 1 + clients + 2*maxMarks; requests != want {
@@ -152,33 +151,33 @@ func TestATimelineStaysWithinItsBounds(t *testing.T) {
 func TestMarksStandWhereChangesBegin(t *testing.T) {
 	client := candidate.Client{Node: "node-0"}
 	send := func(r *Recorder, outcomes ...candidate.Outcome) {
-		r.Sending()([]candidate.Probe{probeOf(client)}, [][]candidate.Outcome{outcomes})
+		r.Sending()([]candidate.Probe{probeFrom(client)}, [][]candidate.Outcome{outcomes})
 	}
 	r := NewRecorder(true)
 	r.Changing() // adds no mark, because nothing was sent yet
 	r.Expecting("the Service is created")
-	send(r, answer("a", 0))
+	send(r, answeredAt("a", 0))
 	r.Ignore(netip.MustParseAddrPort("10.96.0.9:80"))
-	r.Sending()([]candidate.Probe{{From: client, To: netip.MustParseAddrPort("10.96.0.9:80")}}, [][]candidate.Outcome{{answer("marker", 0)}})
+	r.Sending()([]candidate.Probe{{From: client, To: netip.MustParseAddrPort("10.96.0.9:80")}}, [][]candidate.Outcome{{answeredAt("marker", 0)}})
 	r.Passed(time.Second, false) // a polling interval, which adds no mark
 	r.Changing()
-	send(r, answer("a", time.Second))
+	send(r, answeredAt("a", time.Second))
 	r.Changing()
-	send(r, answer("b", time.Second))
-	r.Passed(time.Hour, true) // part of what is named next
+	send(r, answeredAt("b", time.Second))
+	r.Passed(time.Hour, true) // adds no mark, because the pending change has no description yet
 	r.Expecting("a pod is replaced")
-	send(r, answer("b", time.Hour+time.Second))
+	send(r, answeredAt("b", time.Hour+time.Second))
 	r.Passed(3*time.Hour, true)
 	r.Expecting("clients come back")
-	send(r, answer("c", 4*time.Hour+time.Second))
+	send(r, answeredAt("c", 4*time.Hour+time.Second))
 	r.Changing()
-	send(r, answer("c", 4*time.Hour+2*time.Second)) // the check ends without a name for the change
+	send(r, answeredAt("c", 4*time.Hour+2*time.Second)) // the check ends without a name for the change
 	timeline, _ := r.Timeline(gatewayAndAddress)
 	want := []Mark{{0, "the Service is created"}, {1.001, "a pod is replaced"}, {4*3600 + 1.001, "3h0m0s pass; clients come back"}}
 	if !slices.Equal(timeline.Marks, want) {
 		t.Errorf("marks %v, want %v", timeline.Marks, want)
 	}
-	if len(timeline.Lanes) != 1 || summary(timeline.Lanes[0].Segments) != "0:a1 1:a1 1:b2 2:c2" {
+	if len(timeline.Lanes) != 1 || formatSegments(timeline.Lanes[0].Segments) != "0:a1 1:a1 1:b2 2:c2" {
 		t.Errorf("lanes %+v", timeline.Lanes)
 	}
 }
@@ -192,20 +191,20 @@ func TestRequestsOfARealClock(t *testing.T) {
 	began := time.Now()
 	early := answeredBy("a")
 	early.Start = began
-	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-1"})}, [][]candidate.Outcome{{early}})
+	r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Node: "node-1"})}, [][]candidate.Outcome{{early}})
 	for !time.Now().After(began) { // the mark must be later than the request
 	}
 	r.Changing()
 	late := answeredBy("b")
 	late.Start = time.Now()
 	r.Expecting("a pod is replaced")
-	record([]candidate.Probe{probeOf(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
+	record([]candidate.Probe{probeFrom(candidate.Client{Node: "node-0"})}, [][]candidate.Outcome{{early, late}})
 	wrong := answeredBy("c")
 	wrong.Start = time.Now().Add(-time.Hour)
-	r.Sending()([]candidate.Probe{probeOf(candidate.Client{Node: "node-2"})}, [][]candidate.Outcome{{wrong}})
+	r.Sending()([]candidate.Probe{probeFrom(candidate.Client{Node: "node-2"})}, [][]candidate.Outcome{{wrong}})
 	timeline, _ := r.Timeline(gatewayAndAddress)
 	for i, want := range []string{"0:a1", "0:a1 1:b1", "1:c1"} {
-		if got := summary(timeline.Lanes[i].Segments); got != want {
+		if got := formatSegments(timeline.Lanes[i].Segments); got != want {
 			t.Errorf("%s: got %s, want %s", timeline.Lanes[i].Client, got, want)
 		}
 	}
@@ -213,10 +212,10 @@ func TestRequestsOfARealClock(t *testing.T) {
 
 func TestARequestThatWasDroppedAtFirstIsToldSo(t *testing.T) {
 	r := NewRecorder(true)
-	p, o := probeOf(candidate.Client{Node: "node-0"}), []candidate.Outcome{answer("a", 0), answer("a", time.Second)}
+	p, o := probeFrom(candidate.Client{Node: "node-0"}), []candidate.Outcome{answeredAt("a", 0), answeredAt("a", time.Second)}
 	r.Sending()([]candidate.Probe{p}, [][]candidate.Outcome{o})
 	r.Lost(&p, &o[1])
-	if timeline, _ := r.Timeline(gatewayAndAddress); summary(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
+	if timeline, _ := r.Timeline(gatewayAndAddress); formatSegments(timeline.Lanes[0].Segments) != "0:a1 0:dropped1" || timeline.Marks[0].What != "the first requests are sent" {
 		t.Errorf("%+v", timeline)
 	}
 }
