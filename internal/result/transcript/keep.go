@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// maxBody is the size of the largest response body that is kept whole.
-const maxBody = 64 << 10
+// maxBodySize is the size above which a response body is abridged.
+const maxBodySize = 64 << 10
 
-// serviceSchemas matches the OpenAPI schemas of a Service and its parts.
-var serviceSchemas = regexp.MustCompile(`^io\.k8s\.api\.core\.v1\.(Service(Spec|Status|Port)?|LoadBalancer\w+|PortStatus|SessionAffinityConfig|ClientIPConfig)$`)
+// serviceSchemaPattern matches the OpenAPI schemas of a Service and its parts.
+var serviceSchemaPattern = regexp.MustCompile(`^io\.k8s\.api\.core\.v1\.(Service(Spec|Status|Port)?|LoadBalancer\w+|PortStatus|SessionAffinityConfig|ClientIPConfig)$`)
 
-// Keep returns what a transcript stores of a response. It stores the whole body only if whole is set, and never a list
-// of objects that other people own. Of the OpenAPI and discovery documents, it stores the parts about Services.
+// Keep reduces a response to what a transcript stores. It keeps the full body only if whole is set, and never for a cluster-wide list,
+// which may contain other users' objects. From OpenAPI and discovery documents, it keeps only the parts about Services.
 func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Response {
 	kept := &Response{Code: code, Warnings: header.Values("Warning")}
 	if media, _, _ := mime.ParseMediaType(header.Get("Content-Type")); media != "application/json" {
@@ -31,9 +31,9 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 	if _, list := object["items"]; list && !strings.Contains(r.Path(), "/namespaces/") {
 		whole = false
 	}
-	if schemas, ok := field(object, "components", "schemas").(map[string]any); ok {
+	if schemas, ok := nestedField(object, "components", "schemas").(map[string]any); ok {
 		for name, schema := range schemas {
-			if !serviceSchemas.MatchString(name) {
+			if !serviceSchemaPattern.MatchString(name) {
 				delete(schemas, name)
 			}
 			dropDescriptions(schema)
@@ -48,13 +48,13 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 		})
 	}
 	kept.Body = encode(object)
-	if !whole || len(kept.Body) > maxBody {
-		kept.Body, kept.Abridged = chosenValues(body), true
+	if !whole || len(kept.Body) > maxBodySize {
+		kept.Body, kept.Abridged = serverChosenFields(body), true
 	}
 	return kept
 }
 
-func field(object map[string]any, outer, inner string) any {
+func nestedField(object map[string]any, outer, inner string) any {
 	m, _ := object[outer].(map[string]any)
 	return m[inner]
 }
@@ -68,8 +68,8 @@ func dropDescriptions(schema any) {
 	}
 }
 
-// chosenValues reduces an object to the fields whose values the server may have chosen.
-func chosenValues(body []byte) string {
+// serverChosenFields reduces an object to the fields whose values the server may have chosen.
+func serverChosenFields(body []byte) string {
 	var object struct {
 		Metadata struct {
 			Name            string `json:"name,omitempty"`
@@ -94,11 +94,11 @@ func chosenValues(body []byte) string {
 }
 
 func encode(v any) string {
-	data, _ := json.Marshal(v) // it was decoded from JSON
+	data, _ := json.Marshal(v) // v was decoded from JSON, so it can be encoded
 	return string(data)
 }
 
-// Text returns the value of a condition's subject that is not in the body: Status, Warnings or MediaType.
+// Text returns the status code, the warnings or the media type of the response. subject selects which: Status, Warnings or MediaType.
 func (r *Response) Text(subject string) string {
 	switch {
 	case subject == Status:

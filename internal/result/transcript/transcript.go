@@ -27,10 +27,10 @@ type Transcript struct {
 	Steps []Step `json:"steps,omitempty"`
 }
 
-// Needs is a constraint on the cluster that a script runs on. Each value includes those before it.
+// Needs says how closely a cluster must match the original one to run a reproduction script. Each value implies the earlier ones.
 type Needs string
 
-// What a check or a script can need.
+// The values of Needs: any cluster, the same IP families, the same Service CIDRs and node port range, or those ranges with no other Services.
 const (
 	AnyCluster   Needs = ""
 	SameFamilies Needs = "families"
@@ -84,14 +84,14 @@ func (r *Request) Writes() bool {
 	return r.Method != http.MethodGet && !strings.Contains(r.Target, "dryRun=All")
 }
 
-// Response is what the API server answered.
+// Response is the API server's response to a Request.
 type Response struct {
 	Code      int      `json:"code"`
 	MediaType string   `json:"mediaType,omitempty"`
 	Warnings  []string `json:"warnings,omitempty"`
-	// Body is JSON, see Keep.
+	// Body is the JSON body, as reduced by Keep.
 	Body string `json:"body,omitempty"`
-	// Abridged is set if Body has at most the values that the server chose.
+	// Abridged is set if Body is empty or reduced to the fields that the server may have chosen, such as the cluster IP.
 	Abridged bool `json:"abridged,omitempty"`
 }
 
@@ -106,7 +106,7 @@ type Condition struct {
 	Value    string   `json:"value"`
 }
 
-// The subjects that are not in the body.
+// The values of Condition.Subject that refer to the status line or a header instead of the body.
 const (
 	Status    = "status"
 	MediaType = "media-type"
@@ -130,7 +130,7 @@ func (c Condition) Not() Condition {
 	return c
 }
 
-// Pod is an action on a pod. Only Start has the fields after Name.
+// Pod is an action on a pod. The fields after Name are set only if Action is Start.
 type Pod struct {
 	Action      Action            `json:"action"`
 	Name        string            `json:"name"`
