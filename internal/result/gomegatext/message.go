@@ -1,4 +1,4 @@
-// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Earlier baselines match its output, so the wording is frozen.
+// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Expectations files match its output, so do not reword that.
 package gomegatext
 
 import (
@@ -11,15 +11,15 @@ import (
 // description of a BeTrue assertion is taken as what was expected ("the watch goes on"), and that of a BeFalse assertion as
 // what was observed ("10.96.0.7 was handed out twice"). Messages in any other form are kept.
 func Plain(message string) string {
-	message = eventuallyPrefix.ReplaceAllString(message, "$1 (at $2):\n")
+	message = eventuallyPrefixPattern.ReplaceAllString(message, "$1 (at $2):\n")
 	message = truncationNotice.ReplaceAllString(message, "")
-	message = fieldMismatch.ReplaceAllString(message, "field $1")
+	message = fieldMismatchPattern.ReplaceAllString(message, "field $1")
 	lines := strings.Split(message, "\n")
 	for i, l := range lines {
 		description := strings.TrimSpace(strings.Join(lines[:i], "\n"))
 		switch l {
 		case "Expected":
-			observed, expectation := indented(lines[i+1:])
+			observed, expectation := splitIndentedValue(lines[i+1:])
 			if expectation == "" {
 				return message
 			}
@@ -33,30 +33,30 @@ func Plain(message string) string {
 				value, observed = differingFields(strings.TrimSpace(value), observed)
 				return Describe(description, value, observed)
 			}
-			if m := consistsOf.FindStringSubmatch(expectation); m != nil {
-				return Describe(description, compact(m[1])+" in any order", compact(observed))
+			if m := consistOfPattern.FindStringSubmatch(expectation); m != nil {
+				return Describe(description, compactDump(m[1])+" in any order", compactDump(observed))
 			}
-			return Describe(description, cmp.Or(plainExpectations[expectation], "it "+compact(expectation)), compact(observed))
+			return Describe(description, cmp.Or(plainExpectations[expectation], "it "+compactDump(expectation)), compactDump(observed))
 		case "Unexpected error:":
-			text, expectation := indented(lines[i+1:])
+			text, expectation := splitIndentedValue(lines[i+1:])
 			if expectation != "occurred" {
 				return message
 			}
-			text, _, _ = strings.Cut(text, "\n{") // the error's own fields
+			text, _, _ = strings.Cut(text, "\n{") // cut off Gomega's dump of the error's fields
 			return Describe(description, "no error", strings.TrimSpace(text))
 		}
 	}
 	return message
 }
 
-// eventuallyPrefix matches the prefix that Eventually puts before the message of its last attempt.
-var eventuallyPrefix = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
+// eventuallyPrefixPattern matches the prefix that Eventually puts before the message of its last attempt.
+var eventuallyPrefixPattern = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
 
-// fieldMismatch matches Gomega's prefix for a mismatch in a struct field.
-var fieldMismatch = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
+// fieldMismatchPattern matches Gomega's prefix for a mismatch in a struct field.
+var fieldMismatchPattern = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
 
-// consistsOf captures the expected list, without the differences that Gomega adds after it.
-var consistsOf = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|extra) elements were`)
+// consistOfPattern captures the expected list, without the differences that Gomega adds after it.
+var consistOfPattern = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|extra) elements were`)
 
 // truncationNotice is Gomega's advice to programmers after a long value.
 var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
@@ -70,8 +70,8 @@ var plainExpectations = map[string]string{
 // unsetField matches a field with a zero value in Gomega's dump of a struct.
 var unsetField = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
 
-// compact puts Gomega's dump of a value on one line, without the fields that are not set.
-func compact(dump string) string {
+// compactDump puts Gomega's dump of a value on one line, without the fields that are not set.
+func compactDump(dump string) string {
 	if !strings.Contains(dump, ",\n") {
 		return dump
 	}
@@ -89,7 +89,7 @@ func differingFields(expected, observed string) (string, string) {
 		}
 	}
 	if len(left) == 0 {
-		return compact(expected), compact(observed)
+		return compactDump(expected), compactDump(observed)
 	}
 	return strings.Join(left, ", "), strings.Join(right, ", ")
 }
@@ -99,14 +99,14 @@ var topLevelField = regexp.MustCompile(`(?m)^ {4}\w+: .*\n(?: {5}.*\n| {4}[\]}].
 
 func fieldText(field string) string {
 	name, value, _ := strings.Cut(strings.TrimSpace(field), ": ")
-	return name + ": " + strings.TrimSuffix(compact(value), ",")
+	return name + ": " + strings.TrimSuffix(compactDump(value), ",")
 }
 
 // typeAnnotation matches the type annotation that Gomega puts before a value.
 var typeAnnotation = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)
 
-// indented splits what follows a heading into the indented value and the rest, both without types.
-func indented(lines []string) (value, rest string) {
+// splitIndentedValue splits the lines after a heading such as "Expected" into the indented value and the rest, without type annotations.
+func splitIndentedValue(lines []string) (value, rest string) {
 	n := 0
 	for n < len(lines) && strings.HasPrefix(lines[n], "    ") {
 		n++
@@ -125,7 +125,7 @@ func indented(lines []string) (value, rest string) {
 	return strip(lines[:n]), strings.TrimSpace(head + " " + tail)
 }
 
-// Describe puts what was expected and observed below the description of the assertion.
+// Describe formats a failure message: the description, an "expected" line and an "observed" line.
 func Describe(description, expected, observed string) string {
 	if observed == "" {
 		observed = "nothing"
