@@ -6,16 +6,16 @@ import "github.com/service-conformance/conformance/framework/spec"
 // Check says what a check tests and when it applies.
 type Check struct {
 	Name         string            `json:"name"`
-	Stable       string            `json:"stable"` // see spec.CheckNames
+	Stable       string            `json:"stable"` // an identifier that stays the same if the check is renamed; see spec.CheckNames
 	Suite        string            `json:"suite"`
 	Requirements []spec.ID         `json:"requirements"`
 	ServiceCIDRs []string          `json:"serviceCIDRs,omitempty"`
 	Versions     []string          `json:"versions,omitempty"`
 	Needs        []spec.Capability `json:"needs,omitempty"`
-	// FixedCIDRs means that a cluster's own Service CIDR cannot stand in for ServiceCIDRs.
+	// FixedCIDRs is set if the check must run on exactly ServiceCIDRs, and cannot use the cluster's Service CIDR instead.
 	FixedCIDRs bool `json:"fixedCIDRs,omitempty"`
 	// NodePorts is the node port range that the check needs, if any.
 	NodePorts string `json:"nodePorts,omitempty"`
-	// Deepens are the requirements that other checks must decide before a run may leave this one out to save time.
+	// Deepens lists requirements that this check only tests in more depth. A run may skip the check if other checks give them all a verdict.
 	Deepens []spec.ID `json:"deepens,omitempty"`
 }
