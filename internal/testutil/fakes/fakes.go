@@ -52,7 +52,7 @@ func Main(m *testing.M, version string, prepare func() error) {
 	default:
 		Check(prepare())
 		os.Setenv("GORACE", "atexit_sleep_ms=0") // otherwise the race detector delays the exit of every fake program by a second
-		os.Exit(leaktest.Run(m, "github.com/service-conformance/conformance/internal/tier/lab/process.spawnForEver"))
+		os.Exit(leaktest.Run(m, "github.com/service-conformance/conformance/internal/tier/lab/process.runSpawnerJobs"))
 	}
 }
 
