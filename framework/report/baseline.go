@@ -12,6 +12,9 @@ import (
 // extendsBuiltIn is the only value of Expectations.Extends.
 const extendsBuiltIn = "built-in"
 
+// failedInBaseline is the default reason of a generated entry.
+const failedInBaseline = "It failed in the baseline run."
+
 // Extend appends the built-in entries to those of a file that has `extends: built-in`.
 func (e *Expectations) Extend(builtIn Expectations) {
 	if e.Extends != "" {
@@ -39,7 +42,7 @@ func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []
 
 // NarrowBaseline is like UpdateBaseline, but also replaces each entry that covers a case that passed in this run.
 func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []string, err error) {
-	if r.Revision < passedKinds {
+	if r.format().NoPasses {
 		return nil, nil, errors.New("the report is from an earlier release and does not say which cases passed; repeat the run with this one")
 	}
 	return r.updateBaseline(name, data, true)
@@ -56,11 +59,8 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 		return nil, nil, errors.New("the run did not finish, so it may lack failures; " + advice)
 	case len(unknown) > 0 && len(r.failures())+len(r.passed()) == 0:
 		return nil, nil, fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
-	case r.Revision < bugIdentity && len(data) > 0:
-		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
-	case r.Revision < bugIdentity:
-		text, err = r.textBasedBaseline()
-		return text, []string{"the report is from an earlier release, so the entries name checks; repeat the run for a shorter file"}, err
+	case r.format().NoFacts:
+		return r.legacyBaseline(data)
 	}
 	file, err := openBaseline(name, data)
 	if err == nil {
@@ -75,7 +75,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	u.findBugs()
 	u.attributeInconclusive(unknown)
 	u.rewrite()
-	if r.Revision < passedKinds && len(u.bugs) > len(file.Deviations) {
+	if r.format().NoPasses && len(u.bugs) > len(file.Deviations) {
 		u.note("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
 	}
 	text, reformatted, err := file.encode(u.entries)

@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
 	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
@@ -62,7 +63,7 @@ func (b *BaselineRun) tried(f failure, job Experiment) bool {
 		return false
 	}
 	if b.Catalogue > 0 && b.Catalogue < job.Catalogue {
-		if then := catalogueAt(b.Catalogue); then != nil && len(then.Checks[f.check.Check]) == 0 {
+		if then := catalogues.OfVersion(b.Catalogue); then != nil && len(then.Checks[f.check.Check]) == 0 {
 			return false
 		}
 	}

@@ -39,7 +39,7 @@ func (f failure) known() *Expectation { return f.check.For(f.Requirement).KnownD
 func (f failure) without(entries []*Expectation) failure {
 	f.cases = slices.Clone(f.cases)
 	for _, x := range entries {
-		d := x.deviation(bugIdentity)
+		d := x.deviation()
 		f.cases = slices.DeleteFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) })
 	}
 	return f
@@ -79,9 +79,9 @@ func casesOf(failures []failure) (all []bug.Failure) {
 	return all
 }
 
-// openBugs returns the bugs that are not known deviations. A report below revision 5 identifies no bugs.
+// openBugs returns the bugs that are not known deviations.
 func (r *Report) openBugs() []bug.Bug {
-	return r.bugsOf(slices.DeleteFunc(r.failures(), func(f failure) bool { return f.known() != nil || r.Revision < bugIdentity }))
+	return r.bugsOf(slices.DeleteFunc(r.withFacts(r.failures()), func(f failure) bool { return f.known() != nil }))
 }
 
 // bugIn returns the index of the bug that covers the check's first failed case of a requirement, or -1.
@@ -109,6 +109,6 @@ func (run Run) forResults(results []check.Result) Run {
 			entries[i] = alone
 		}
 	}
-	run.Expectations.Deviations = append(r.impliedEntries(&run), entries...)
+	run.Expectations.Deviations = append(m.impliedEntries(&run), entries...)
 	return run
 }

@@ -16,37 +16,27 @@ import (
 func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
-		records[i] = r.Checks[i].record(r.Checks[i].Deviations(), r.Revision)
-		records[i].Outcomes = r.outcomes(&r.Checks[i])
-		if r.Revision < decidedOnce {
-			r.Checks[i].amendLegacy(&records[i])
-		}
+		records[i] = r.Checks[i].record(r.Checks[i].Deviations())
 	}
-	return verdict.Decide(records, r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete, Revision3: r.Revision < typedRecord, Revision5: r.Revision < passedKinds}, catalogue)
-}
-
-// outcomes returns the outcomes of a check, with their reason codes even in an older report.
-func (r *Report) outcomes(c *CheckVerdict) []check.Outcome {
-	if r.Revision < typedRecord {
-		return c.found().RecordedBeforeReasons()
-	}
-	return c.found().Recorded()
+	claim, policy := r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete}
+	r.migrate(records, &claim, &policy, catalogue)
+	return verdict.Decide(records, claim, policy, catalogue)
 }
 
 func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
 	return slices.ContainsFunc(r.outcomes(c), func(o check.Outcome) bool { return o.Reason == reason })
 }
 
-func (c *CheckVerdict) record(deviations []*Expectation, revision int) verdict.Record {
+func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
 	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
 	for _, x := range deviations {
-		record.Deviations = append(record.Deviations, x.deviation(revision))
+		record.Deviations = append(record.Deviations, x.deviation())
 	}
 	return record
 }
 
-func (x *Expectation) deviation(revision int) verdict.Deviation {
-	return verdict.Deviation{Requirement: x.Requirement, Pattern: x.Pattern, Own: x.Own, Legacy: x.legacyRule(revision)}
+func (x *Expectation) deviation() verdict.Deviation {
+	return verdict.Deviation{Requirement: x.Requirement, Pattern: x.Pattern, Own: x.Own, Legacy: x.toLegacy().Rule(true)}
 }
 
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
@@ -135,18 +125,18 @@ func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expecta
 // conclude derives the verdicts, counts and exit code from the check results.
 func (r *Report) conclude(catalogue *spec.Catalogue) {
 	v := r.decide(catalogue)
-	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
-	r.Objections = v.Objections
-	if r.Revision >= typedRecord {
-		r.StoredExitCode = &v.ExitCode
-	}
+	r.Objections, r.StoredExitCode = v.Objections, &v.ExitCode
 	for i := range r.Checks {
-		c := &r.Checks[i]
-		c.store(v.Outcomes[i], c.Deviations())
-		if r.Revision < typedRecord {
-			c.Effect = ""
-		}
-		r.Summary.Checks.add(c.Verdict, c.KnownDeviation != nil)
+		r.Checks[i].store(v.Outcomes[i], r.Checks[i].Deviations())
+	}
+	r.storeVerdicts(v)
+}
+
+// storeVerdicts records the verdicts of the run, the requirements and the profiles. Those of the checks must be stored already.
+func (r *Report) storeVerdicts(v *verdict.Verdicts) {
+	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
+	for i := range r.Checks {
+		r.Summary.Checks.add(r.Checks[i].Verdict, r.Checks[i].KnownDeviation != nil)
 	}
 	for _, q := range v.Requirements {
 		if q.Checks > 0 {
@@ -205,7 +195,7 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 		return c
 	}
 	deviations := l.run.deviationsOf(&result)
-	records := append(slices.Clip(*l.failed), c.record(deviations, bugIdentity))
+	records := append(slices.Clip(*l.failed), c.record(deviations))
 	c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations)
 	if c.Verdict == check.NonConformant {
 		*l.failed = records

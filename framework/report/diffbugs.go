@@ -17,16 +17,16 @@ import (
 // withBugs names the bug behind each change, and adds the bugs that came or went in a requirement that fails in both reports.
 func withBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.matcher(), now.matcher()}
-	if now.Revision < passedKinds { // its cases lack the settings that distinguish them from cases that passed
+	if now.format().NoPasses { // its cases lack the settings that distinguish them from cases that passed
 		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.held, nil, nil) }
 	}
-	if min(old.Revision, now.Revision) >= bugIdentity {
+	if !old.format().NoFacts && !now.format().NoFacts {
 		d.addNewBugs()
 		d.addFixedBugs()
 	}
 	d.withdrawUntestedFixes()
-	d.name(now, now.failures())
-	d.name(old, old.failures())
+	d.name(now, now.withFacts(now.failures()))
+	d.name(old, old.withFacts(old.failures()))
 	return d.changes
 }
 
@@ -124,9 +124,6 @@ func (d *bugDiff) withdrawUntestedFixes() {
 
 // name sets the Bug of each change that has none yet, from the given failures of r.
 func (d *bugDiff) name(r *Report, failures []failure) {
-	if r.Revision < bugIdentity {
-		return
-	}
 	bugs := r.bugsOf(failures)
 	for _, f := range failures {
 		if c, k := d.changeOf(f.Requirement), slices.IndexFunc(bugs, f.shows); c != nil && k >= 0 {

@@ -13,6 +13,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
+// currentFormat is the format of expectations files that were written since checks use the model of API writes.
+const currentFormat = 2
+
 // ReadExpectations reads and validates an expectations file.
 func ReadExpectations(file string) (Expectations, error) {
 	data, err := yamlfile.ReadFile(file)

@@ -100,7 +100,7 @@ func (m *matcher) mayCover(x *Expectation, i int) bool {
 
 // coveredBy returns the outcomes of which an entry covers a case.
 func (m *matcher) coveredBy(x *Expectation) (all []failure) {
-	d := x.deviation(bugIdentity)
+	d := x.deviation()
 	for i, f := range m.outcomes {
 		if m.mayCover(x, i) && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) {
 			all = append(all, f)
@@ -178,7 +178,7 @@ func (m *matcher) breadthOf(x *Expectation) (b breadth) {
 	if !x.Own || x.legacy() || x.Intermittent || x.Check != "" {
 		return b
 	}
-	d, p, kinds := x.deviation(bugIdentity), x.Pattern, map[bug.Facts]bool{}
+	d, p, kinds := x.deviation(), x.Pattern, map[bug.Facts]bool{}
 	for _, f := range m.coveredBy(x) {
 		f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool { return !d.Covers(f.Outcome, c) })
 		b.failures = append(b.failures, f)

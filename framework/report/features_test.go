@@ -36,8 +36,8 @@ func TestFeaturesExplainFailures(t *testing.T) {
 		}, nil},
 	} {
 		r := Build(Run{Planned: len(test.results)}, test.results)
-		r.Revision = decidedOnce - 1 // only older reports have this rule
-		r = r.recomputed(false)
+		r.Revision = 2 // only older reports have this rule
+		r = r.recomputed()
 		i := slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Check == test.results[1].Check })
 		c := r.Checks[i]
 		if got := c.BlockedBy[c.Requirements[0]]; !slices.Equal(got, test.want) {

@@ -31,7 +31,7 @@ func TestIPVSModeExcusesLostRepliesOnlyForNodesWithoutEndpoints(t *testing.T) {
 		failed := &verdict.Outcome{Requirement: spec.ProxyExternalLocalFromCluster, State: verdict.Violated}
 		facts := bug.Facts{When: bug.Settings(c.when), From: c.from, To: "loadBalancerIP", Observed: bug.NoAnswer}
 		got := slices.ContainsFunc(list.Deviations, func(x Expectation) bool {
-			d := x.deviation(bugIdentity)
+			d := x.deviation()
 			return x.excludes(&cluster) == "" && d.Covers(failed, facts)
 		})
 		if got != c.excused {

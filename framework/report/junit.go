@@ -108,17 +108,12 @@ func (r *Report) junitSuites() []junitSuite {
 		must[v.ID] = v.Level == spec.Must
 	}
 	properties := r.properties()
-	isMust := func(id spec.ID) bool { return must[id] }
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		if len(suites) == 0 || suites[len(suites)-1].Name != c.Suite {
 			suites = append(suites, r.junitSuite(c.Suite, properties))
 		}
-		effect := c.Effect
-		if r.Revision < typedRecord {
-			effect = c.onMusts(isMust)
-		}
-		j := c.junit(effect)
+		j := c.junit(r.effect(c, must))
 		if r.stoppedAfterFailure() && r.hasReason(c, verdict.Interrupted) {
 			j.skipError()
 		}

@@ -157,7 +157,7 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + needsSuffix(c.Gap(id).TestedBy)
-		case c.KnownDeviation != nil && r.Revision >= decidedOnce && c.Failure != nil:
+		case c.KnownDeviation != nil && !r.format().NoSymptoms && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineOn(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)

@@ -17,11 +17,8 @@ type NotApplying struct {
 // NotApplicableOf counts the requirements of a profile that are not applicable, and that its verdict therefore does not
 // cover. It returns 0 for schema version 1, which did not distinguish them from untested requirements.
 func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
-	if r.SchemaVersion < tellsNotJudged {
-		return 0
-	}
-	for _, v := range r.Requirements {
-		if v.Verdict == check.NotApplicable && r.countsToward(profile, &v) {
+	for _, v := range r.notApplicable() {
+		if r.countsToward(profile, &v) {
 			n++
 		}
 	}
@@ -31,13 +28,14 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 // WhyNotApplicable returns why requirements of the tested profiles are not applicable, since a profile may pass on few
 // requirements. The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
+	notApplicable := r.notApplicable()
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged || r.SchemaVersion < tellsNotJudged {
+		if p.Verdict == check.NotJudged {
 			continue
 		}
 		var groups []NotApplying
-		for _, v := range r.Requirements {
-			if v.Profile != p.Profile || v.Verdict != check.NotApplicable {
+		for _, v := range notApplicable {
+			if v.Profile != p.Profile {
 				continue
 			}
 			why := r.whyNotApplicable(v.ID)

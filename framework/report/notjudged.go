@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -13,24 +12,8 @@ import (
 // Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
 // result. A report of schema version 1 does not record this, and counts as partial.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.SchemaVersion < tellsNotJudged || r.untestedMusts() > 0 || len(r.UntestedClaims()) > 0 ||
+	return r.Selection != nil && r.Selection.Partial() || r.format().NoUntested || r.untestedMusts() > 0 || len(r.UntestedClaims()) > 0 ||
 		r.Verdict == InPart
-}
-
-// Standing returns the verdict for comparing reports. A report of schema version 1 is at best conformant in part.
-func (r *Report) Standing() check.Verdict {
-	if r.Verdict == check.Conformant && r.SchemaVersion < tellsNotJudged {
-		return InPart
-	}
-	return r.Verdict
-}
-
-// NotJudgedText returns the number of applicable requirements that were not tested, or "not recorded" for schema version 1.
-func (r *Report) NotJudgedText() string {
-	if r.SchemaVersion < tellsNotJudged {
-		return "not recorded"
-	}
-	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
 // untestedMusts counts the MUST requirements that are applicable and in scope, and were not tested.
@@ -88,9 +71,7 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 // missingEvidence returns the missing requirements that limit a verdict. In a quick run, it omits those whose missing checks
 // only add depth, such as another worked example.
 func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
-	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool {
-		return r.Revision >= bugIdentity && r.Selection.Quick && !slices.Contains(r.Missing, id)
-	})
+	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
 
 // withoutResults returns the missing requirements that have no result at all.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
@@ -12,8 +11,8 @@ import (
 // RequiringComplete returns the report recomputed under --require-complete. Reports below revision 4 keep their verdict.
 func (r *Report) RequiringComplete() *Report {
 	strict := *r
-	strict.RequireComplete = r.Revision >= typedRecord
-	return strict.recomputed(false)
+	strict.RequireComplete = true
+	return strict.recomputed()
 }
 
 // ObjectionLines returns a line for each of Objections that explains why the run does not pass.
@@ -50,8 +49,7 @@ type Disturbances struct {
 func (r *Report) Disturbances() Disturbances {
 	d := Disturbances{Outages: r.Outages}
 	for i := range r.Checks {
-		c := &r.Checks[i]
-		if len(c.Attempts) > 0 || r.Revision < typedRecord && slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt }) {
+		if r.retried(&r.Checks[i]) {
 			d.Repeated++
 		}
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -43,7 +44,10 @@ var exemptionByCapability = map[spec.Capability]Exemption{
 // Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
 // of the check, the candidate, the claim and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	if x := r.beyondOneCluster(c, d); x != "" || r.Revision < typedRecord {
+	if r.format().NoReasons {
+		return r.legacyExemption(c, d)
+	}
+	if x := r.beyondOneCluster(c, d); x != "" {
 		return x
 	}
 	switch description := &r.Candidate; {
@@ -103,32 +107,42 @@ func (r *Report) decidedWithout(d *catalogues.Check) bool {
 	return len(open) == 0
 }
 
-// beyondOneCluster returns why one ordinary cluster cannot test what a result left untested, or "". The result's own reason is trusted only
-// if it asks for another Service CIDR, and the check passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
+// beyondOneCluster returns why one ordinary cluster cannot test what a result left untested, or "".
 func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
-	case r.Revision < scoped || !c.leftUntested():
+	case !c.leftUntested():
 		return ""
 	case c.endedAtKnownDeviation() && c.KnownDeviation.Universal:
 		return AfterKnownDeviation
 	case c.Verdict != check.NotJudged:
 		return ""
 	}
-	for _, need := range d.Needs {
-		if r.mayLack(need) {
-			return exemptionByCapability[need]
-		}
+	return cmp.Or(r.lackedCapability(d), r.otherControlPlane(c, d), r.otherRange(c, d))
+}
+
+func (r *Report) lackedCapability(d *catalogues.Check) Exemption {
+	if i := slices.IndexFunc(d.Needs, r.mayLack); i >= 0 {
+		return exemptionByCapability[d.Needs[i]]
 	}
-	if r.Revision >= decidedOnce {
-		// The API servers that checks start beside a cluster have no nodes.
-		if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
-			return ComponentControl
-		}
-		passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == check.Conformant }
-		if r.hasReason(c, verdict.OtherServiceCIDR) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
-			return OtherServiceCIDR
-		}
+	return ""
+}
+
+// otherControlPlane exempts a check that needs another control plane. The result's own reason is trusted only if it asks for another
+// Service CIDR, and the check passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
+func (r *Report) otherControlPlane(c *CheckVerdict, d *catalogues.Check) Exemption {
+	// The API servers that checks start beside a cluster have no nodes.
+	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
+		return ComponentControl
 	}
+	passedElsewhere := func(other CheckVerdict) bool { return other.Check == c.Check && other.Verdict == check.Conformant }
+	if r.hasReason(c, verdict.OtherServiceCIDR) && (slices.Contains(d.Needs, spec.ManageServiceCIDRs) || slices.ContainsFunc(r.Checks, passedElsewhere)) {
+		return OtherServiceCIDR
+	}
+	return ""
+}
+
+// otherRange exempts a check that is about a Service CIDR or a node port range that the cluster does not have.
+func (r *Report) otherRange(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if !r.mayLack(spec.ChosenServiceCIDR) {
 		return ""
 	}

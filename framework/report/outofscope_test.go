@@ -52,7 +52,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		"other node ports":              {check: catalogues.Check{NodePorts: "30000-30063"}, want: OtherNodePortRange},
 		"its own node ports":            {check: catalogues.Check{NodePorts: "30000-32767"}},
 	} {
-		r := &Report{Revision: scoped, Candidate: plainCluster(c.has...), Selection: &Selection{Profiles: c.claimed}}
+		r := &Report{Revision: 2, Candidate: plainCluster(c.has...), Selection: &Selection{Profiles: c.claimed}}
 		r.Candidate.Lacks = c.lacks
 		v := &CheckVerdict{Result: on(c.cidr, unjudged(spec.AllocUnique, "a"))}
 		if got := r.Exemption(v, &c.check); got != c.want {
@@ -61,7 +61,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		if got := r.Exemption(&CheckVerdict{Result: on(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
 			t.Errorf("%s: a failure is exempt: %s", name, got)
 		}
-		r.Revision = countsNotApplicable
+		r.Revision = 1
 		if r.Exemption(v, &c.check) != "" {
 			t.Errorf("%s: exempt in a report of an earlier revision", name)
 		}
@@ -93,7 +93,7 @@ func TestASlowCheckIsNoGapOnlyIfWhatItDeepensWasDecided(t *testing.T) {
 		"none of them claimed":   {deepens: []spec.ID{id}, others: with(verdict.Held), selection: Selection{Features: []string{spec.FeatureUDP}}},
 		"the open one unclaimed": {deepens: []spec.ID{id, spec.ProxyUDPForwarded}, others: with(verdict.Held), selection: Selection{Profiles: []spec.Profile{spec.ProfileCore}}, want: MoreDepth},
 	} {
-		r := &Report{Revision: typedRecord, Candidate: plainCluster(), Selection: &c.selection, Checks: c.others}
+		r := &Report{Revision: 4, Candidate: plainCluster(), Selection: &c.selection, Checks: c.others}
 		slow := &CheckVerdict{Result: check.Result{Check: "slow"}.WithOutcomes([]check.Outcome{{Requirement: id, State: verdict.LeftOut, Reason: cmp.Or(c.reason, verdict.NeedsSlow)}})}
 		if got := r.Exemption(slow, &catalogues.Check{Deepens: c.deepens}); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
@@ -103,7 +103,7 @@ func TestASlowCheckIsNoGapOnlyIfWhatItDeepensWasDecided(t *testing.T) {
 
 func TestSCTPTrafficIsOwedOnlyIfItIsClaimedByName(t *testing.T) {
 	for want, claimed := range map[Exemption][]spec.Profile{SCTPTraffic: nil, "": {spec.FeatureSCTP}} {
-		r := &Report{Revision: typedRecord, Candidate: plainCluster(), Selection: &Selection{Profiles: claimed}}
+		r := &Report{Revision: 4, Candidate: plainCluster(), Selection: &Selection{Profiles: claimed}}
 		r.Candidate.Lacks = []spec.Capability{spec.SCTP}
 		if got := r.Exemption(&CheckVerdict{Result: unjudged(spec.ProxySCTPForwarded, "a")}, &catalogues.Check{Needs: []spec.Capability{spec.SCTP}}); got != want {
 			t.Errorf("claiming %v: %q, want %q", claimed, got, want)
@@ -154,7 +154,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 				x.OutOfScope = r.Exemption(x, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
 			}
 		}
-		r = r.recomputed(false)
+		r = r.recomputed()
 		if got := profileVerdict(r, spec.ProfileDistribution); got != c.want || r.Verdict != c.want || len(r.Problems()) > 0 {
 			t.Errorf("%s: distribution is %s and the run %s, want %s; %v", name, got, r.Verdict, c.want, r.Problems())
 		}

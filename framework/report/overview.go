@@ -45,7 +45,7 @@ func (r *Report) Overview() Overview {
 	o.Subject, _ = subject(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.scope()
-	if networks := r.networks(); networks != "" && r.Revision >= scoped {
+	if networks := r.networks(); networks != "" && !r.format().NoScope {
 		o.Scope += "; " + networks
 	}
 	for _, v := range r.Requirements {
@@ -148,7 +148,7 @@ func (r *Report) scope() (full, short string, core bool) {
 	}
 	var untested []string
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged && r.Revision >= scoped && !s.Partial() {
+		if p.Verdict == check.NotJudged && !r.format().NoScope && !s.Partial() {
 			untested = append(untested, string(p.Profile))
 		}
 	}
@@ -282,7 +282,7 @@ func (r *Report) Sentence() string {
 
 // limits returns the sentences that state the scope of the verdict.
 func (r *Report) limits() (all []words.Phrase) {
-	if r.SchemaVersion < tellsNotJudged {
+	if r.format().NoUntested {
 		all = append(all, words.Say("old-schema"))
 	}
 	return append(all, words.Say("scope-is", r.Overview().Scope))

@@ -21,10 +21,6 @@ var (
 	runVerdicts   = append([]check.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
 )
 
-// lastUnreachedUnknown is the last catalogue version whose reports may call a requirement unknown, not untested, when its
-// check stopped earlier at a known deviation.
-const lastUnreachedUnknown = 9
-
 // catalogue returns the requirements that the report was written with, or this binary's if those are not known.
 func (r *Report) catalogue() *spec.Catalogue {
 	return cmp.Or(catalogues.Requirements(r.Catalogue), spec.Default())
@@ -42,8 +38,8 @@ func (r *Report) Problems() (problems []error) {
 	if r.oversized() {
 		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, or %d passed cases, the limit", maxPerCheck, bug.MaxPasses)
 	}
-	if r.Revision > passedKinds && catalogues.Version(r.Catalogue) > 0 {
-		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, passedKinds, r.SuiteVersion)
+	if r.Revision > currentRevision && catalogues.Version(r.Catalogue) > 0 {
+		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, currentRevision, r.SuiteVersion)
 	}
 	catalogue, version := r.catalogue(), catalogues.Version(r.Catalogue)
 	seen := map[[3]string]bool{}
@@ -63,8 +59,8 @@ func (r *Report) Problems() (problems []error) {
 	if version == 0 {
 		return r.invalidNames(catalogue)
 	}
-	problems = r.differences(r.recomputed(false))
-	if len(problems) > 0 && version <= lastUnreachedUnknown && len(r.differences(r.recomputed(true))) == 0 {
+	problems = r.differences(r.recomputed())
+	if len(problems) > 0 && r.followsEarliestRules() {
 		return nil
 	}
 	return problems
@@ -125,8 +121,8 @@ func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
 	return nil
 }
 
-// recomputed returns a copy of the report with everything derived again from the check results.
-func (r *Report) recomputed(unreachedUnknown bool) *Report {
+// withoutVerdicts returns a copy of the report that is ready for conclude: it has the check results, and no verdict derived from them.
+func (r *Report) withoutVerdicts() *Report {
 	fresh := *r
 	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots, fresh.TimeToConsistency = Summary{}, nil, nil, nil, nil
 	fresh.StoredExitCode, fresh.Objections = nil, nil
@@ -134,15 +130,10 @@ func (r *Report) recomputed(unreachedUnknown bool) *Report {
 	results := make([]check.Result, len(r.Checks))
 	for i := range fresh.Checks {
 		c := &fresh.Checks[i]
-		c.Result, c.BlockedBy, c.Effect, c.unreachedUnknown = *c.found(), nil, "", unreachedUnknown
+		c.Result, c.BlockedBy, c.Effect = *c.found(), nil, ""
 		results[i] = c.Result
 	}
 	fresh.TimeToConsistency = timeToConsistency(results)
-	if r.Revision < decidedOnce {
-		fresh.concludeLegacy(r.catalogue())
-	} else {
-		fresh.conclude(r.catalogue())
-	}
 	return &fresh
 }
 

@@ -47,7 +47,7 @@ func (r *Report) ProfileStandings() []ProfileVerdict {
 
 // refusedClaims returns the features that are claimed by name, and that admission control rejects.
 func (r *Report) refusedClaims() (all []spec.Profile) {
-	if r.Revision < bugIdentity || r.Candidate.Admission == nil {
+	if r.Candidate.Admission == nil || r.format().NoFacts {
 		return nil
 	}
 	for feature := range r.Candidate.Admission.Refused {
@@ -62,7 +62,7 @@ func (r *Report) refusedClaims() (all []spec.Profile) {
 // UntestedClaims returns the profiles and optional features that are claimed by name, and of which nothing essential was
 // tested. Before Revision 2 there are none.
 func (r *Report) UntestedClaims() (all []spec.Profile) {
-	if r.Revision < scoped || r.Selection == nil {
+	if r.format().NoScope || r.Selection == nil {
 		return nil
 	}
 	for _, p := range r.Profiles {

@@ -20,27 +20,8 @@ import (
 // Version 2 tells apart what does not apply and what was not judged.
 const SchemaVersion = 2
 
-// tellsNotJudged is the first version whose reports say "not applicable" only of what does not bind the candidate.
-const tellsNotJudged = 2
-
-// countsNotApplicable is the first Revision whose profiles count the requirements that are not applicable.
-const countsNotApplicable = 1
-
-// scoped is the first Revision that tells which untested requirements are out of scope, gives a verdict on the profile
-// distribution, and excuses the same failures in every certificate.
-const scoped = 2
-
-// decidedOnce is the first Revision whose verdicts come from package verdict.
-const decidedOnce = 3
-
-// typedRecord is the first Revision that stores reason codes, every attempt, the policy and the exit code.
-const typedRecord = 4
-
-// bugIdentity is the first Revision whose failed cases have facts, by which known deviations identify a bug.
-const bugIdentity = 5
-
-// passedKinds is the first Revision that has the kinds of traffic case that passed, and detailed settings.
-const passedKinds = 6
+// currentRevision is the Revision of a new report. Package legacy has the rules of the earlier ones.
+const currentRevision = 6
 
 // Report is what a run found. Its JSON form is deterministic: the same results give the same bytes but for times.
 type Report struct {
@@ -217,8 +198,6 @@ type CheckVerdict struct {
 	Effect check.Verdict `json:"effect,omitempty"`
 	// Seed is set if the result comes from an earlier run, see MergeRuns.
 	Seed int64 `json:"seed,omitempty"`
-
-	unreachedUnknown bool // see lastUnreachedUnknown
 }
 
 // Run is what Build needs to know of a run besides its results.
@@ -247,7 +226,7 @@ func Build(run Run, results []check.Result) *Report { return build(spec.Default(
 
 func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r := &Report{
-		SchemaVersion: SchemaVersion, Revision: passedKinds, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
+		SchemaVersion: SchemaVersion, Revision: currentRevision, RequireComplete: run.RequireComplete, Outages: run.Outages, SuiteVersion: run.SuiteVersion, Candidate: run.Candidate, Started: run.Started.UTC(),
 		Seconds: run.Duration.Seconds(), Seed: run.Seed, Catalogue: spec.Digest(), Submitter: run.Submitter, Selection: run.Selection, Interrupted: run.Interrupted, Ended: run.Ended, Programs: run.Programs, Residue: run.Residue, NotRun: max(0, run.Planned-len(results)),
 	}
 	r.Parts = countResults(run.Parts, len(results))

@@ -35,7 +35,7 @@ func MergeRuns(earlier, later *Report) (*Report, error) {
 	}
 	r.mergeChecks(earlier, later)
 	r.noteMissing(spec.Default(), func() map[string][]catalogues.Check { return catalogues.CurrentChecks(check.Plan(check.All()).Index()) })
-	return r.recomputed(false), nil
+	return r.recomputed(), nil
 }
 
 func (r *Report) isRerunOf(earlier *Report) bool { return r.Selection.RerunOf.Equal(earlier.Started) }

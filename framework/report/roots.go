@@ -25,8 +25,7 @@ func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 		return check.Blocked
 	}
 	on := c.found().VerdictOn(id)
-	if on == check.Unknown && c.endedAtKnownDeviation() && !c.unreachedUnknown &&
-		!slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }) {
+	if on == check.Unknown && c.endedAtKnownDeviation() && !slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }) {
 		return check.NotJudged
 	}
 	return on
@@ -56,6 +55,17 @@ func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 
 func (c *CheckVerdict) endedAtKnownDeviation() bool {
 	return c.KnownDeviation != nil && c.Result.Verdict == check.NonConformant
+}
+
+// onMusts returns the check's worst verdict on MUST requirements, ignoring known deviations, or not applicable if it has none.
+func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
+	worst := check.NotApplicable
+	for _, id := range c.Requirements {
+		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != check.NonConformant && !x.Inconclusive) {
+			worst = check.Worse(worst, on)
+		}
+	}
+	return worst
 }
 
 // Violates reports whether the check failed one of the requirements, and that failure is not blocked.

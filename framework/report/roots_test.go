@@ -117,7 +117,7 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 		if got := verdicts(r)["alloc-c"]; got != want {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
 		}
-		r.Revision = bugIdentity
+		r.Revision = 5
 		if got := r.decide(c).Outcomes[2][0].Verdict; got != verdict.Blocked {
 			t.Errorf("a report of revision 5 changed to %s", got)
 		}

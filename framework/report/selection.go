@@ -138,7 +138,7 @@ func (r *Report) judged() string { return r.decidedPhrase().String() }
 func (r *Report) decidedPhrase() words.Phrase {
 	n := r.Summary.Requirements
 	switch {
-	case r.SchemaVersion >= tellsNotJudged:
+	case !r.format().NoUntested:
 		return words.Say("judged-count-of", n.Decided(), n.Binding())
 	case r.Selection == nil:
 		return words.Say("judged-count", n.Decided())

@@ -317,7 +317,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 			if kind, seen := kinds[id]; !seen || deviationKind(x) < kind {
 				kinds[id] = deviationKind(x)
 			}
-			if r.Revision >= scoped && !x.Universal && !x.Own {
+			if !r.format().NoScope && !x.Universal && !x.Own {
 				runOnly[id] = true
 			}
 		}

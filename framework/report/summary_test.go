@@ -32,7 +32,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	r := Build(Run{Candidate: what, Expectations: known}, results)
 	restart := &r.Checks[slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Requirements[0] == spec.AllocRecordSurvivesRestart })]
 	restart.OutOfScope = r.Exemption(restart, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
-	faces := facesOf(t, r.recomputed(false))
+	faces := facesOf(t, r.recomputed())
 	const want = `verdict: conformant in part, no MUST requirement failed, but not everything was tested (exit code 0)
   band offsets       not tested
   upper band first   passed in part (1 MUST requirement is not fully tested)

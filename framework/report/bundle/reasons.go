@@ -2,10 +2,8 @@ package bundle
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/service-conformance/conformance/framework/candidate"
 	"github.com/service-conformance/conformance/framework/check"
@@ -23,83 +21,12 @@ type skippedCheck struct {
 	values []string
 }
 
-// reasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
-// is frozen: later reports have a reason code.
-var reasons = []reason{
-	newReason(skippedCheck.otherVersion, "applies to Kubernetes %s, not to %s"),
-	newReason(skippedCheck.featureUnclaimed, "feature %s is not claimed"),
-	newReason(skippedCheck.profileUnclaimed, "profile %s is not claimed"),
-	newReason(skippedCheck.featureRejected, "admission control rejects the feature %s: %s",
-		"the admission of this candidate refuses the feature %s: %s"),
-	newReason(skippedCheck.usesRejected, "it uses %s, which admission control rejects: %s",
-		"it uses %s, which the admission of this candidate refuses: %s"),
-	newReason(skippedCheck.usesUnclaimed, "it uses %s, which is not claimed or declared"),
-	newReason(skippedCheck.lacksCapability, "%s does not offer the capability %s"),
-	newReason(skippedCheck.declaredOtherwise, "it applies only if %s is declared as %q, but the implementation declares %q",
-		"it is judged where %s is declared to be %q; here it is %q"),
-	newReason(skippedCheck.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
-		"nobody makes load balancers here (load-balancers)"),
-	newReason(skippedCheck.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
-	newReason(skippedCheck.unusableCIDR,
-		"kube-apiserver requires at least %d addresses in the primary Service CIDR, so it rejects %s",
-		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
-		"kube-apiserver requires an IPv6 prefix of at least 64 bits, so it cannot allocate from %s",
-		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
-		"kube-apiserver %s allows at most 2^20 addresses in a Service CIDR, so it rejects %s",
-		"kube-apiserver %s takes no Service CIDR of more than 2^20 addresses such as %s"),
-	newReason(skippedCheck.invalidCIDRs,
-		"kube-apiserver requires two Service CIDRs to be of different IP families, so it rejects %s and %s",
-		"kube-apiserver takes two Service CIDRs only if they are of different families, not %s and %s",
-		"kube-apiserver accepts at most two Service CIDRs, not %d",
-		"kube-apiserver takes at most two Service CIDRs, not %d"),
-	newReason(skippedCheck.noBands, "the Service CIDR %s is too small to be split into bands",
-		"the range %s has no bands"),
-	newReason(observedBy("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
-		"the node-port range %d-%d has no bands"),
-	newReason(observedBy("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
-		"numbers are stated of %s, and the check of these fills it"),
-	newReason(skippedCheck.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
-	newReason(observedBy("proxy-loadbalancer-node-"),
-		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
-		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
-}
-
-type reason struct {
-	holds    func(skippedCheck) bool
-	formats  []string
-	patterns func() []*regexp.Regexp
-}
-
-func newReason(holds func(skippedCheck) bool, formats ...string) reason {
-	return reason{holds, formats, sync.OnceValue(func() (all []*regexp.Regexp) {
-		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
-		for _, format := range formats {
-			all = append(all, regexp.MustCompile("(?s)^"+verbs.Replace(regexp.QuoteMeta(format))+"$"))
-		}
-		return all
-	})}
-}
-
-// maxReason limits the length of the untrusted text that the patterns are matched against.
-const maxReason = 16 << 10
-
 // justified reports whether the reason of a result that is not applicable is true of this check and this claim.
 func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
-	if code := c.Recorded()[0].Reason; code != "" && a.Revision >= 4 {
+	if code := c.Recorded()[0].Reason; code != "" && !formatOf(a.Report).NoReasons {
 		return skippedCheck{a, c, d, nil}.holds(code)
 	}
-	if len(c.Reason) > maxReason {
-		return false
-	}
-	for _, r := range reasons {
-		for _, pattern := range r.patterns() {
-			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
-				return r.holds(skippedCheck{a, c, d, m[1:]})
-			}
-		}
-	}
-	// Schema 1 also uses "not applicable" for whatever a run could not test, so such a report is at best conformant in part.
-	return a.countUnverifiable(a.SchemaVersion == 1)
+	return a.justifiedByText(c, d)
 }
 
 // holds reports whether a reason code is true of the check and the claim, for any values that it could be about.
@@ -184,14 +111,22 @@ func (s skippedCheck) otherVersion() bool {
 	return err == nil && slices.Contains(s.check.Versions, s.values[0]) && s.values[1] == s.Candidate.Version && !admits(s.values[1])
 }
 
-func (s skippedCheck) featureUnclaimed() bool {
+func (s skippedCheck) leavesOutFeature() bool {
 	q := s.unclaimed(s.result)
-	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature) && (s.Revision < 3 || q.ID == s.result.Requirements[0])
+	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature)
+}
+
+func (s skippedCheck) leavesOutProfile() bool {
+	q := s.unclaimed(s.result)
+	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature)
+}
+
+func (s skippedCheck) featureUnclaimed() bool {
+	return s.leavesOutFeature() && !s.includes(s.result.Requirements[0])
 }
 
 func (s skippedCheck) profileUnclaimed() bool {
-	q := s.unclaimed(s.result)
-	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature) && (s.Revision < 3 || !slices.ContainsFunc(s.result.Requirements, s.includes))
+	return s.leavesOutProfile() && !slices.ContainsFunc(s.result.Requirements, s.includes)
 }
 
 func (s skippedCheck) featureRejected() bool {
@@ -221,9 +156,6 @@ func (s skippedCheck) usesUnclaimed() bool {
 
 func (s skippedCheck) lacksCapability() bool {
 	c, missing := &s.Candidate, spec.Capability(s.values[1])
-	if s.SchemaVersion == 1 {
-		return s.countUnverifiable(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
-	}
 	if s.values[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
 		return false
 	}
@@ -244,12 +176,13 @@ func (s skippedCheck) declared(d spec.Declarable, value string) bool {
 	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
 }
 
-func (s skippedCheck) declaredOtherwise() bool {
+func (s skippedCheck) declaresAnotherValue() bool {
 	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
-	if s.Revision >= 3 && spec.RequiredBy(s.scope.Profiles, d) != "" {
-		return false
-	}
-	return s.countUnverifiable(s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed) && (value != "" || s.SchemaVersion == 1))
+	return s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed)
+}
+
+func (s skippedCheck) declaredOtherwise() bool {
+	return s.countUnverifiable(spec.RequiredBy(s.scope.Profiles, spec.Declarable(s.values[0])) == "" && s.values[2] != "" && s.declaresAnotherValue())
 }
 
 func (s skippedCheck) noLoadBalancers() bool {

@@ -15,24 +15,6 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// lastSchema1 is the last catalogue version whose reports have schema 1.
-const lastSchema1 = 2
-
-// lastRevision1 is the last catalogue version whose reports can have a revision below 2.
-const lastRevision1 = 22
-
-// lastRevision2 is the last catalogue version whose reports can have a revision below 3.
-const lastRevision2 = 25
-
-// lastRevision3 is the last catalogue version whose reports can have a revision below 4.
-const lastRevision3 = 26
-
-// lastRevision4 is the last catalogue version whose reports can have a revision below 5.
-const lastRevision4 = 27
-
-// lastRevision5 is the last catalogue version whose reports can have a revision below 6.
-const lastRevision5 = 28
-
 // audit compares the check results of a report with the index of its catalogue.
 type audit struct {
 	*report.Report
@@ -67,13 +49,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		a.addFinding("cannot be verified: this binary does not know catalogue %q; use the binary that wrote the report, or repeat the run with a release", r.Catalogue)
 		return a.findings, nil
 	}
-	if version := catalogues.Version(r.Catalogue); (r.SchemaVersion == 1) != (version <= lastSchema1) {
-		a.addFinding("catalogue %d was not published with report schema %d", version, r.SchemaVersion)
-	}
-	if version := catalogues.Version(r.Catalogue); r.Revision < 2 && version > lastRevision1 || r.Revision < 3 && version > lastRevision2 || r.Revision < 4 && version > lastRevision3 ||
-		r.Revision < 5 && version > lastRevision4 || r.Revision < 6 && version > lastRevision5 {
-		a.addFinding("catalogue %d was not published with report revision %d", version, r.Revision)
-	}
+	a.findings = formatOf(r).Mismatches(catalogues.Version(r.Catalogue))
 	for _, feature := range r.Candidate.Unserved {
 		if a.scope.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
 			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
@@ -154,34 +130,19 @@ func (a *audit) published(c *report.CheckVerdict, x report.Expectation) bool {
 	if q == nil || c.Failure == nil {
 		return false
 	}
-	if x.Universal && a.Revision >= 3 { // decoding the report has matched the symptom
+	if x.Universal && formatOf(a.Report).NoSymptoms {
+		return a.legacyUniversal(c)
+	}
+	if x.Universal { // decoding the report has matched the symptom
 		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
 			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom && d.Pattern == x.Pattern
 		})
-	}
-	if x.Universal {
-		return a.Revision == 2 && c.KnownDeviation != nil && a.universal(c)
 	}
 	entry := catalogues.Deviation{Implementation: a.Candidate.Implementation, Requirement: x.Requirement, Check: x.Check, Versions: x.Versions, ProxyMode: x.ProxyMode, Symptom: x.Symptom, Pattern: x.Pattern}
 	if q.Part() == spec.DataPlanePart {
 		entry.Implementation = a.Candidate.DataPlane.Name
 	}
 	return slices.Contains(a.index.Deviations, entry) && c.CoveredBy(&x, &a.Candidate, a.Started)
-}
-
-// universal reports whether Kubernetes in its default configuration is known to fail the check in the same way. The
-// result names only one deviation, but each failure that it diagnosed needs one.
-func (a *audit) universal(c *report.CheckVerdict) bool {
-	ids := []spec.ID{c.KnownDeviation.Requirement}
-	if f := c.Failure; f.Diagnosed && (!f.SetUp || len(f.Violated) > 1) {
-		ids = append(ids, f.Violated...)
-	}
-	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
-		return !slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
-			x := report.Expectation{Requirement: d.Requirement, Check: d.Check, Versions: d.Versions, Universal: true}
-			return d.Requirement == id && d.Default() && c.CoveredBy(&x, &a.Candidate, a.Started)
-		})
-	})
 }
 
 func (a *audit) completeness() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/internal/legacy"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
@@ -179,7 +180,7 @@ func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
 		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
 		r.Revision = max(r.Revision, 2)
-		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(r)) == 0 && spec.Published(r.Catalogue).Version <= lastRevision1 {
+		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(r)) == 0 && len(legacy.Of(r.SchemaVersion, 1).Mismatches(spec.Published(r.Catalogue).Version)) == 0 {
 			t.Errorf("%s: deviations that are not universal are accepted", path)
 		}
 		for i := range r.Checks {

@@ -127,6 +127,9 @@ func CurrentChecks(declared []Check) map[string][]Check {
 
 var published sync.Map // digest to *Index
 
+// OfVersion returns the index of a published catalogue version.
+func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest, nil) }
+
 // Lookup returns the index of the catalogue with a digest, or nil if this binary does not know it. The binary's own
 // catalogue is indexed from declared, if there are any. It panics if the embedded files are broken, which
 // `make verify` rules out. Safe for concurrent use; callers must not modify the result.

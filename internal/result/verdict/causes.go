@@ -100,7 +100,7 @@ func (f *failures) explains(base spec.ID, o *Outcome) bool {
 	switch {
 	case e == nil || e.failed == 0:
 		return false
-	case f.policy.Revision3 || o.State != Violated:
+	case f.policy.IgnoreSettings || o.State != Violated:
 		return true
 	case o.Reason == Crashed:
 		return false
@@ -118,7 +118,7 @@ func (f *failures) sameResult(base spec.ID, o *Outcome) bool {
 // reaches reports whether the bug of a failed requirement can have spread to one that builds on it. Either the requirements
 // between the two failed as well, or the outcome has the same wrong result. Within one area, it is enough that they did not pass.
 func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
-	if f.policy.Revision5 || o.State != Violated || f.sameResult(base, o) {
+	if f.policy.IgnoreDistance || o.State != Violated || f.sameResult(base, o) {
 		return true
 	}
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area

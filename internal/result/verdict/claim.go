@@ -50,6 +50,7 @@ func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
 	return false
 }
 
-func (c *Claim) names(p spec.Profile) bool {
+// Names reports whether a profile or a feature is claimed by name.
+func (c *Claim) Names(p spec.Profile) bool {
 	return slices.Contains(c.Profiles, p) || slices.Contains(c.Features, string(p))
 }

@@ -19,7 +19,7 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	defined := v.decideBehaviors(&claim)
 	v.decideProfiles(&claim, catalogue, defined)
 	v.decideRun(&claim)
-	if v.Run.ExitCode() == 0 && !policy.Revision3 {
+	if v.Run.ExitCode() == 0 {
 		v.raiseObjections(records, policy)
 	}
 	v.ExitCode = v.Run.ExitCode()
@@ -181,7 +181,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	narrower := slices.ContainsFunc(v.Requirements, func(r *Requirement) bool {
 		return r.AlsoIn != "" && !claim.Includes(r.Requirement) && !slices.Contains(claim.Unserved, r.Feature)
 	})
-	if claim.names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
+	if claim.Names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
 		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
 		g.Verdict = worse(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
@@ -189,7 +189,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 }
 
 func (v *Verdicts) decideRun(claim *Claim) {
-	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.names(spec.Profile(g.Name)) && g.Verdict != Passed })
+	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.Names(spec.Profile(g.Name)) && g.Verdict != Passed })
 	v.Run = v.group("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
 	if claim.Unfinished {
 		v.Run = worse(v.Run, Unknown)

@@ -80,8 +80,7 @@ type Claim struct {
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
-	// Revision3 selects the rules of reports up to that revision. They have no objections, and any failed dependency is a cause.
-	Revision3 bool
-	// Revision5 selects the rule of reports up to revision 5: a failure blocks others however indirectly they build on it.
-	Revision5 bool
+	// IgnoreSettings lets a failure block others that did not use what is broken. IgnoreDistance lets it block them however
+	// indirectly they build on it. Only old reports set these.
+	IgnoreSettings, IgnoreDistance bool
 }

@@ -1,12 +1,10 @@
-package report
+package legacy
 
 import (
 	"cmp"
 	"regexp"
 	"slices"
 	"strings"
-
-	"sigs.k8s.io/yaml"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -15,35 +13,29 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Frozen: this file reads and writes the entries of earlier expectations files, which describe a failure by its check and its words.
-// Checks have been reworded and added since, so it derives the bug that such an entry meant.
-
-// The default reasons in generated baselines.
+// The last catalogue versions whose baselines had the symptom field, the cases field, and no format field.
 const (
-	failedInBaseline  = "It failed in the baseline run."
-	blockedInBaseline = "Another failure kept it from reaching a verdict in the baseline run."
+	lastWithSymptoms  = 26
+	lastWithCases     = 27
+	lastWithoutFormat = 28
 )
 
-// The last catalogue versions whose baselines used the symptom field and the cases field.
-const (
-	lastWithSymptoms = 26
-	lastWithCases    = 27
-)
-
-func catalogueAt(version int) *catalogues.Index {
-	return catalogues.Lookup(spec.Publications()[version-1].Digest, nil)
+// Entry holds the fields of a report.Expectation that say what it covers. An old entry describes a failure by its check and its text.
+// Checks have been reworded and added since, so this file derives the bug that such an entry meant.
+type Entry struct {
+	bug.Bug
+	Check, Symptom    string
+	Cases             *[]verdict.Signature
+	Inconclusive, Own bool
 }
 
-func (x *Expectation) textBased() bool { return x.Symptom != "" || x.Cases != nil || x.Inconclusive }
+// TextBased reports whether the entry matches the text of a failure, not its facts.
+func (x Entry) TextBased() bool { return x.Symptom != "" || x.Cases != nil || x.Inconclusive }
 
-// legacy reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
-func (x *Expectation) legacy() bool {
-	return x.textBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
-}
-
-// legacyRule returns the rule by which a text-based entry covers an outcome, or nil for any other entry.
-func (x *Expectation) legacyRule(revision int) func(*check.Outcome) bool {
-	if !x.textBased() {
+// Rule returns the rule by which a text-based entry covers an outcome, or nil for any other entry. If hasFacts is set, the entry also
+// covers the traffic cases that it described before their text was reworded.
+func (x Entry) Rule(hasFacts bool) func(*check.Outcome) bool {
+	if !x.TextBased() {
 		return nil
 	}
 	symptom, err := regexp.Compile(x.Symptom)
@@ -65,7 +57,7 @@ func (x *Expectation) legacyRule(revision int) func(*check.Outcome) bool {
 		// A check that was later rewritten as a scenario reports its failure under the requirement that it diagnoses.
 		diagnosed := o.Incidental && !o.SetUp && x.Check != "" && !strings.Contains(x.Check, "generated: ") && o.Facts(false)[0].Breaks != ""
 		failed := slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
-		return revision >= bugIdentity && (same || diagnosed) && nonEmptyAndAll(failed, x.describesTraffic)
+		return hasFacts && (same || diagnosed) && nonEmptyAndAll(failed, x.describesTraffic)
 	}
 }
 
@@ -84,7 +76,7 @@ var (
 )
 
 // describesTraffic reports whether the entry describes the traffic case, even if its wording has changed since.
-func (x *Expectation) describesTraffic(c verdict.Case) bool {
+func (x Entry) describesTraffic(c verdict.Case) bool {
 	switch cells := strings.Split(x.Symptom, `\| `); {
 	case c.Facts.From == "":
 		return false
@@ -136,44 +128,57 @@ func patternOf(s verdict.Signature) bug.Pattern {
 	return p
 }
 
-// impliedEntries extends a user's earlier entries to the checks that they could not name: those that are newer, and those that come
-// across the bug while they test something else. The bug is that of the cases which the entries match in this run.
-func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
-	m := r.matcher()
-	var matched []failure
+// Failure is an outcome that did not pass, with the result of its check.
+type Failure struct {
+	*check.Outcome
+	Result *check.Result
+	// ToGroup is the failure in the form that package bug groups.
+	ToGroup []bug.Failure
+}
+
+// Match is a user's old entry, with the failures that it covers in a run.
+type Match[X any] struct {
+	Entry
+	// Origin is the caller's form of the entry.
+	Origin  X
+	Covered []Failure
+	// Ran is set if the run has a result of the entry's check. Otherwise that check may be in another shard.
+	Ran bool
+}
+
+// Extend calls add for each check that shows the bug of an old entry, but that the entry could not name: the check is newer, or came
+// across the bug while it tested something else. The bug is that of the cases which the entries match in this run.
+func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bool, add func(origin X, b bug.Bug, check string)) {
+	var matched []Failure
+	var toGroup []bug.Failure
 	var absent []bug.Bug
-	origins, version := map[spec.ID]Expectation{}, lastWithSymptoms
-	for _, x := range run.Expectations.Deviations {
-		if !x.Own || !x.legacy() || x.Inconclusive || x.expired(run.Started) || x.excludes(&r.Candidate) != "" {
+	origins, version := map[spec.ID]X{}, lastWithSymptoms
+	for _, x := range matches {
+		origins[x.Requirement] = x.Origin
+		for _, f := range x.Covered {
+			matched, toGroup, origins[f.Requirement] = append(matched, f), append(toGroup, f.ToGroup...), x.Origin
+		}
+		if x.Cases == nil {
 			continue
 		}
-		origins[x.Requirement] = x
-		for _, f := range m.coveredBy(&x) {
-			matched, origins[f.Requirement] = append(matched, f), x
-		}
-		if x.Cases != nil {
-			version = lastWithCases
-		}
-		if !slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &r.Candidate) }) { // for example, its check is in another shard
-			for _, s := range *cmp.Or(x.Cases, &[]verdict.Signature{}) {
-				if s.Client != "" {
-					absent = append(absent, bug.Bug{Requirement: x.Requirement, Pattern: bug.Pattern{Observed: patternOf(s).Observed}})
-				}
+		version = lastWithCases
+		for _, s := range *x.Cases {
+			if !x.Ran && s.Client != "" {
+				absent = append(absent, bug.Bug{Requirement: x.Requirement, Pattern: bug.Pattern{Observed: patternOf(s).Observed}})
 			}
 		}
 	}
 	if len(matched)+len(absent) == 0 {
-		return nil
+		return
 	}
-	bugs := bug.GroupLoosely(casesOf(matched), r.passed())
-	for _, f := range r.failures() {
-		then := catalogueAt(version).Checks[f.check.Check]
-		candidates := bugs
+	bugs := bug.GroupLoosely(toGroup, passed)
+	for _, f := range failures {
+		then, cases, candidates := catalogues.OfVersion(version).Checks[f.Result.Check], f.Facts(false), bugs
 		if len(then) == 0 {
 			candidates = slices.Concat(bugs, absent)
 			// A text-based entry does not give the extent of a bug. A newer generated check may find it under settings that no earlier check had.
-			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.check.Failure != nil && f.check.Failure.Diagnosed {
-				candidates = append(candidates, bug.GroupLoosely(casesOf([]failure{f}), r.passed())...)
+			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.Result.Failure != nil && f.Result.Failure.Diagnosed {
+				candidates = append(candidates, bug.GroupLoosely(f.ToGroup, passed)...)
 				if _, ok := origins[f.Requirement]; !ok {
 					origins[f.Requirement] = origins[matched[i].Requirement]
 				}
@@ -182,96 +187,93 @@ func (r *Report) impliedEntries(run *Run) (implied []Expectation) {
 		for _, b := range candidates {
 			if len(then) == 0 { // a newer check may hit the same bug in more ways; the earlier checks still detect other bugs
 				b.When, b.From, b.To, b.Value = b.When.Essential(), "", "", ""
-				if b.When != "" && f.cases[0].From != "" {
+				if b.When != "" && cases[0].From != "" {
 					b.Also = bug.SetOf(b.Also, bug.Set(f.Requirement))
 				}
 			}
-			if f.shows(b) && (len(then) == 0 || f.Incidental || !slices.ContainsFunc(then[0].Requirements, b.Names)) {
-				x := origins[b.Requirement]
-				x.Requirement, x.Pattern, x.Check, x.Symptom, x.Cases = b.Requirement, b.Pattern, f.check.Check, "", nil
-				if !slices.Contains(implied, x) {
-					implied = append(implied, x)
-				}
+			shows := slices.ContainsFunc(cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
+			if shows && (len(then) == 0 || f.Incidental || !slices.ContainsFunc(then[0].Requirements, b.Names)) {
+				add(origins[b.Requirement], b, f.Result.Check)
 			}
 		}
 	}
-	return implied
 }
 
 // resembles reports whether other fails the requirement of f or of f's first case, or has a case that breaks the latter in
 // the same way and on the same kind of address. Each generated check reports such a case under its own requirement.
-func (f failure) resembles(other failure) bool {
-	c := f.cases[0]
-	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.cases, func(d bug.Facts) bool {
+func (f Failure) resembles(other Failure) bool {
+	c := f.Facts(false)[0]
+	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.Facts(false), func(d bug.Facts) bool {
 		return d.Breaks == c.Breaks && d.Observed == c.Observed && d.To == c.To
 	})
 }
 
-// Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.
-func (l *Live) Provisional(c *CheckVerdict) bool {
-	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.legacy() }) &&
-		(c.Failure != nil && c.Failure.Diagnosed || len(catalogueAt(lastWithSymptoms).Checks[c.Check]) == 0)
+// MayExtendTo reports whether Extend may add an entry for the result.
+func MayExtendTo(r *check.Result) bool {
+	return r.Failure != nil && r.Failure.Diagnosed || len(catalogues.OfVersion(lastWithSymptoms).Checks[r.Check]) == 0
 }
 
-// asCopyOf gives the entry the pattern of a built-in entry, if it was copied from an earlier release's version of that entry.
-func (x Expectation) asCopyOf(published *Expectation) Expectation {
-	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
-		return x
+// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. describes
+// is set if the entry matches the check and the facts of the case, and hasFormat if its file has a format field.
+func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bool) bool {
+	names := func(ids ...spec.ID) bool { return slices.ContainsFunc(ids, x.Names) }
+	switch {
+	case describes && names(c.Formerly...):
+		return true
+	case hasFormat:
+		return false
+	case len(c.Breaks) > 0: // the model of API writes finds a bug in more requests than an older file could describe
+		sameResult := !x.Typed() || x.Observed.Has(c.Facts.Observed)
+		return slices.ContainsFunc(slices.Concat(c.Breaks, c.Formerly), func(id spec.ID) bool {
+			return names(id) || sameResult && names(spec.Default().Foundations(id)...)
+		})
+	case slices.ContainsFunc(f.Result.Evidence, func(e check.Evidence) bool { return e.Name == verdict.OverlappingBands }):
+		return describes && names(spec.AllocUpperBandFirst)
+	case !describes || f.SetUp || x.Request == "":
+		return false
 	}
-	released := slices.ContainsFunc(slices.Concat(catalogueAt(lastWithSymptoms).Deviations, catalogueAt(lastWithCases).Deviations), func(d catalogues.Deviation) bool {
+	then := catalogues.OfVersion(lastWithoutFormat).Checks[f.Result.Check] // a wrong response counted against the main requirement of its check
+	return len(then) > 0 && names(then[0].Requirements[0]) && !slices.Contains(then[0].Requirements, f.Requirement)
+}
+
+// WasBuiltIn reports whether a release with text-based entries had this one among its built-in known deviations.
+func (x Entry) WasBuiltIn() bool {
+	released := slices.Concat(catalogues.OfVersion(lastWithSymptoms).Deviations, catalogues.OfVersion(lastWithCases).Deviations)
+	return slices.ContainsFunc(released, func(d catalogues.Deviation) bool {
 		return d.Requirement == x.Requirement && d.Check == x.Check && d.Symptom == cmp.Or(x.Symptom, d.Symptom)
 	})
-	if released && published.Check == "" && x.Check != "" {
-		x.Check, x.Intermittent = "", published.Intermittent
-	}
-	if released || x.Symptom == "" {
-		x.Symptom, x.Pattern = "", published.Pattern
-	}
-	return x
 }
 
-// textBasedBaseline returns a text-based baseline, for a report whose cases have no facts.
-func (r *Report) textBasedBaseline() ([]byte, error) {
-	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
-	symptoms, signatures := map[Expectation][]string{}, map[Expectation][]verdict.Signature{}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, o := range c.found().Recorded() {
-			known := c.For(o.Requirement).KnownDeviation
-			x := Expectation{Requirement: o.Requirement, Check: spec.TitledCheck(c.Check), Intermittent: true, Reason: failedInBaseline}
-			switch {
-			case known != nil && !known.Own:
-				continue
-			case o.State == verdict.Inconclusive && (known != nil || len(c.BlockedBy) > 0 || c.Failure != nil && c.Failure.Diagnosed):
-				x.Inconclusive, x.Reason, o.Cases = true, blockedInBaseline, []string{o.Evidence}
-			case o.State != verdict.Violated:
-				continue
-			case o.Incidental && !o.SetUp:
-				// The check reported one example. Once the failure is known, it reports each case, at whichever step.
-				o.Cases, o.Observations = nil, nil
-			}
-			if _, listed := symptoms[x]; !listed {
-				file.Deviations, symptoms[x] = append(file.Deviations, x), nil
-			}
-			for _, s := range o.Signatures() {
-				o.Cases = nil
-				if !slices.Contains(signatures[x], s) {
-					signatures[x] = append(signatures[x], s)
-				}
-			}
-			for _, text := range o.Cases { // from an older report, or from an inconclusive outcome
-				symptoms[x] = append(symptoms[x], symptomOf(text))
+// Baseline returns text-based entries for the outcomes of a report whose cases have no facts.
+func Baseline(failures []Failure) (entries []Entry) {
+	symptoms, signatures := map[Entry][]string{}, map[Entry][]verdict.Signature{}
+	for _, f := range failures {
+		x, o := Entry{Bug: bug.Bug{Requirement: f.Requirement}, Check: spec.TitledCheck(f.Result.Check)}, *f.Outcome
+		if o.State == verdict.Inconclusive {
+			x.Inconclusive, o.Cases = true, []string{o.Evidence}
+		} else if o.Incidental && !o.SetUp { // the check reported one example, but once the failure is known it reports each case, at any step
+			o.Cases, o.Observations = nil, nil
+		}
+		if _, listed := symptoms[x]; !listed {
+			entries, symptoms[x] = append(entries, x), nil
+		}
+		for _, s := range o.Signatures() {
+			o.Cases = nil
+			if !slices.Contains(signatures[x], s) {
+				signatures[x] = append(signatures[x], s)
 			}
 		}
+		for _, text := range o.Cases { // from an older report, or from an inconclusive outcome
+			symptoms[x] = append(symptoms[x], symptomOf(text))
+		}
 	}
-	for i, x := range file.Deviations {
-		file.Deviations[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
+	for i, x := range entries {
+		entries[i].Symptom = strings.Join(slices.Compact(slices.Sorted(slices.Values(symptoms[x]))), "|")
 		if cases := signatures[x]; len(cases) > 0 {
-			file.Deviations[i].Cases = &cases
+			entries[i].Cases = &cases
 		}
 	}
-	text, err := yaml.Marshal(file)
-	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...), err
+	return entries
 }
 
 // runSpecificWord matches the words that differ from run to run: names, addresses, counts and times.

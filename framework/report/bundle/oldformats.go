@@ -1,0 +1,134 @@
+package bundle
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/report/internal/legacy"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+)
+
+// This file has the frozen rules by which old bundles are verified. They need the types of a report, which package legacy cannot import.
+
+func formatOf(r *report.Report) legacy.Format { return legacy.Of(r.SchemaVersion, r.Revision) }
+
+// reasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
+// is frozen: later reports have a reason code.
+var reasons = []reason{
+	newReason(skippedCheck.otherVersion, "applies to Kubernetes %s, not to %s"),
+	newReason(skippedCheck.featureUnclaimedText, "feature %s is not claimed"),
+	newReason(skippedCheck.profileUnclaimedText, "profile %s is not claimed"),
+	newReason(skippedCheck.featureRejected, "admission control rejects the feature %s: %s",
+		"the admission of this candidate refuses the feature %s: %s"),
+	newReason(skippedCheck.usesRejected, "it uses %s, which admission control rejects: %s",
+		"it uses %s, which the admission of this candidate refuses: %s"),
+	newReason(skippedCheck.usesUnclaimed, "it uses %s, which is not claimed or declared"),
+	newReason(skippedCheck.lacksCapabilityText, "%s does not offer the capability %s"),
+	newReason(skippedCheck.declaredOtherwiseText, "it applies only if %s is declared as %q, but the implementation declares %q",
+		"it is judged where %s is declared to be %q; here it is %q"),
+	newReason(skippedCheck.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
+		"nobody makes load balancers here (load-balancers)"),
+	newReason(skippedCheck.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
+	newReason(skippedCheck.unusableCIDR,
+		"kube-apiserver requires at least %d addresses in the primary Service CIDR, so it rejects %s",
+		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
+		"kube-apiserver requires an IPv6 prefix of at least 64 bits, so it cannot allocate from %s",
+		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
+		"kube-apiserver %s allows at most 2^20 addresses in a Service CIDR, so it rejects %s",
+		"kube-apiserver %s takes no Service CIDR of more than 2^20 addresses such as %s"),
+	newReason(skippedCheck.invalidCIDRs,
+		"kube-apiserver requires two Service CIDRs to be of different IP families, so it rejects %s and %s",
+		"kube-apiserver takes two Service CIDRs only if they are of different families, not %s and %s",
+		"kube-apiserver accepts at most two Service CIDRs, not %d",
+		"kube-apiserver takes at most two Service CIDRs, not %d"),
+	newReason(skippedCheck.noBands, "the Service CIDR %s is too small to be split into bands",
+		"the range %s has no bands"),
+	newReason(observedBy("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
+		"the node-port range %d-%d has no bands"),
+	newReason(observedBy("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
+		"numbers are stated of %s, and the check of these fills it"),
+	newReason(skippedCheck.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
+	newReason(observedBy("proxy-loadbalancer-node-"),
+		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
+		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
+}
+
+type reason struct {
+	holds    func(skippedCheck) bool
+	patterns func() []*regexp.Regexp
+}
+
+func newReason(holds func(skippedCheck) bool, formats ...string) reason {
+	return reason{holds, sync.OnceValue(func() (all []*regexp.Regexp) {
+		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
+		for _, format := range formats {
+			all = append(all, regexp.MustCompile("(?s)^"+verbs.Replace(regexp.QuoteMeta(format))+"$"))
+		}
+		return all
+	})}
+}
+
+// maxReason limits the length of the untrusted text that the patterns are matched against.
+const maxReason = 16 << 10
+
+// justifiedByText is justified for a result that has no reason code.
+func (a *audit) justifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
+	if len(c.Reason) > maxReason {
+		return false
+	}
+	for _, r := range reasons {
+		for _, pattern := range r.patterns() {
+			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
+				return r.holds(skippedCheck{a, c, d, m[1:]})
+			}
+		}
+	}
+	// Schema 1 also uses "not applicable" for whatever a run could not test, so such a report is at best conformant in part.
+	return a.countUnverifiable(formatOf(a.Report).NoUntested)
+}
+
+// Below revision 3, any unclaimed requirement made its whole check not applicable.
+func (s skippedCheck) featureUnclaimedText() bool {
+	return s.featureUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutFeature()
+}
+
+func (s skippedCheck) profileUnclaimedText() bool {
+	return s.profileUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutProfile()
+}
+
+func (s skippedCheck) lacksCapabilityText() bool {
+	if missing := spec.Capability(s.values[1]); formatOf(s.Report).NoUntested {
+		return s.countUnverifiable(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
+	}
+	return s.lacksCapability()
+}
+
+// Below revision 3, no profile overrode a declaration. In schema 1, a missing declaration also made a check not applicable.
+func (s skippedCheck) declaredOtherwiseText() bool {
+	if f := formatOf(s.Report); f.NoSymptoms {
+		return s.countUnverifiable(s.declaresAnotherValue() && (s.values[2] != "" || f.NoUntested))
+	}
+	return s.declaredOtherwise()
+}
+
+// legacyUniversal reports whether Kubernetes in its default configuration is known to fail the check, below revision 3. The
+// result names only one deviation, but each failure that it diagnosed needs one.
+func (a *audit) legacyUniversal(c *report.CheckVerdict) bool {
+	if formatOf(a.Report).NoScope || c.KnownDeviation == nil {
+		return false
+	}
+	ids := []spec.ID{c.KnownDeviation.Requirement}
+	if f := c.Failure; f.Diagnosed && (!f.SetUp || len(f.Violated) > 1) {
+		ids = append(ids, f.Violated...)
+	}
+	return !slices.ContainsFunc(ids, func(id spec.ID) bool {
+		return !slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
+			x := report.Expectation{Requirement: d.Requirement, Check: d.Check, Versions: d.Versions, Universal: true}
+			return d.Requirement == id && d.Default() && c.CoveredBy(&x, &a.Candidate, a.Started)
+		})
+	})
+}

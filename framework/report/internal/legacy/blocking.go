@@ -1,0 +1,280 @@
+package legacy
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// This file decides which failures block others, in a report below revision 3.
+
+// requirementOnCIDR keys results by Service CIDR, because a requirement may pass on one cluster and fail on another.
+type requirementOnCIDR struct {
+	id   spec.ID
+	cidr string
+}
+
+// failureIndex indexes the failed requirements that no known deviation covers.
+type failureIndex struct {
+	*run
+	failedOn, decided map[requirementOnCIDR]bool
+	failedAnywhere    map[spec.ID]bool
+	ofFeature         map[string][]violation
+	// ownCause and rootCauses cache the results of unblockedIn and rootCausesIn.
+	ownCause   map[string]bool
+	rootCauses map[string][]spec.ID
+}
+
+// note adds the result of a check to the index.
+func (d *failureIndex) note(x *Check) {
+	if x.Failure != nil && x.Failure.Diagnosed { // it may hold only for one combination, so it explains no other failure
+		return
+	}
+	for _, id := range x.Requirements {
+		at := requirementOnCIDR{id, x.ServiceCIDR}
+		switch on := x.VerdictOn(id); {
+		case on == check.Conformant:
+			d.decided[at] = true
+		case on == check.NonConformant && !x.Known:
+			d.decided[at], d.failedOn[at], d.failedAnywhere[id] = true, true, true
+			if q := d.catalogue.Get(id); q != nil && x.Verdict == check.NonConformant {
+				d.ofFeature[q.Feature] = append(d.ofFeature[q.Feature], violation{at, x})
+			}
+		}
+	}
+}
+
+// at reports whether the requirement failed on the Service CIDR or, if no check decided it there, on any other.
+func (d *failureIndex) at(p requirementOnCIDR) bool {
+	if d.decided[p] {
+		return d.failedOn[p]
+	}
+	return d.failedAnywhere[p.id]
+}
+
+// roots returns the failed requirements that p builds on, except those that build on another of them. A requirement of a
+// lower level never blocks p, because that would hide a failed MUST from the run's verdict.
+func (d *failureIndex) roots(p requirementOnCIDR) []spec.ID {
+	weight := d.weight(p.id)
+	below := slices.DeleteFunc(slices.Clone(d.catalogue.Foundations(p.id)), func(id spec.ID) bool { return d.weight(id) < weight || !d.at(requirementOnCIDR{id, p.cidr}) })
+	roots := slices.DeleteFunc(slices.Clone(below), func(id spec.ID) bool {
+		return slices.ContainsFunc(d.catalogue.Foundations(id), func(deeper spec.ID) bool { return slices.Contains(below, deeper) })
+	})
+	slices.Sort(roots)
+	return roots
+}
+
+func (d *failureIndex) weight(id spec.ID) int {
+	if r := d.catalogue.Get(id); r != nil {
+		return 1 + slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, r.Level)
+	}
+	return 0
+}
+
+// block marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
+// Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known
+// deviation neither blocks nor is blocked, because it has its own explanation.
+func (r *run) block() {
+	d := &failureIndex{r, map[requirementOnCIDR]bool{}, map[requirementOnCIDR]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
+	for i := range r.checks {
+		d.note(&r.checks[i])
+	}
+	for i := range r.checks {
+		d.blockCheck(&r.checks[i])
+	}
+	r.resolveBlockedRoots()
+}
+
+// resolveBlockedRoots replaces each root that is itself blocked, by a feature that its checks use, with the roots that block it.
+func (r *run) resolveBlockedRoots() {
+	open, by := map[spec.ID]bool{}, map[spec.ID][]spec.ID{}
+	for i := range r.checks {
+		x := &r.checks[i]
+		for _, id := range x.Requirements {
+			if r.verdictOn(x, id) == check.NonConformant {
+				open[id] = true
+			}
+			by[id] = append(by[id], x.BlockedBy[id]...)
+		}
+	}
+	for id := range by {
+		slices.Sort(by[id])
+		by[id] = slices.Compact(by[id])
+	}
+	var roots func(spec.ID, map[spec.ID]bool) []spec.ID
+	roots = func(id spec.ID, seen map[spec.ID]bool) (all []spec.ID) {
+		if open[id] {
+			return []spec.ID{id}
+		}
+		if seen[id] { // a check that did not reach a requirement may be blocked by that same requirement
+			return nil
+		}
+		seen[id] = true
+		for _, deeper := range by[id] {
+			all = append(all, roots(deeper, seen)...)
+		}
+		return all
+	}
+	for i := range r.checks {
+		for id, blockers := range r.checks[i].BlockedBy {
+			var deepest []spec.ID
+			for _, b := range blockers {
+				deepest = append(deepest, roots(b, map[spec.ID]bool{})...)
+			}
+			slices.Sort(deepest)
+			r.checks[i].BlockedBy[id] = slices.Compact(deepest)
+		}
+	}
+}
+
+func (d *failureIndex) blockCheck(x *Check) {
+	failed := x.Verdict == check.NonConformant || x.Verdict == check.Unknown && x.Reason != check.Interrupted
+	if len(d.failedAnywhere) == 0 && !d.selfDiagnosed(x) || !failed || x.Known {
+		return
+	}
+	left := false // whether some requirement remains unblocked
+	blockedBy := map[spec.ID][]spec.ID{}
+	for _, id := range x.Requirements {
+		on := x.VerdictOn(id)
+		if on != check.NonConformant && on != check.Unknown {
+			continue
+		}
+		if by := d.blockers(x, id, on); len(by) > 0 {
+			blockedBy[id] = by
+		} else {
+			left = true
+		}
+	}
+	if len(blockedBy) > 0 {
+		x.BlockedBy, x.Blocked = blockedBy, !left
+	}
+}
+
+// selfDiagnosed reports whether the check diagnosed its own failure, which then explains its undecided requirements.
+func (d *failureIndex) selfDiagnosed(x *Check) bool {
+	return !d.NoScope && x.Failure != nil && x.Failure.Diagnosed
+}
+
+// blockers returns the failed requirements that explain why a check failed one of its own, or left it unknown.
+func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.ID {
+	at := requirementOnCIDR{id, x.ServiceCIDR}
+	by := d.roots(at)
+	switch f := x.Failure; {
+	case f == nil:
+	case on == check.Unknown: // the check ended before it reached this requirement
+		for _, v := range f.Violated {
+			deeper := d.roots(requirementOnCIDR{v, x.ServiceCIDR})
+			if d.selfDiagnosed(x) {
+				deeper = d.blockers(x, v, check.NonConformant)
+			}
+			if d.weight(v) < d.weight(id) || !d.at(requirementOnCIDR{v, x.ServiceCIDR}) && !d.selfDiagnosed(x) {
+				continue
+			}
+			by = append(by, deeper...)
+			if len(deeper) == 0 {
+				by = append(by, v)
+			}
+		}
+	case f.SetUp && id == f.Violated[0]: // the set-up relies on all that the check's own requirements build on
+		for _, own := range f.Undecided {
+			by = append(by, d.roots(requirementOnCIDR{own, x.ServiceCIDR})...)
+		}
+		by = slices.DeleteFunc(by, func(root spec.ID) bool { return root == id })
+	}
+	if len(by) == 0 {
+		return d.featureRoots(x, at)
+	}
+	slices.Sort(by)
+	return slices.Compact(by)
+}
+
+// featuresUsedByCase returns, for each kind of failed case, the optional features that it uses and that the check's requirements are not about.
+func (d *failureIndex) featuresUsedByCase(r *check.Result) (kinds [][]string) {
+	used := [][]string{r.Uses}
+	if r.Failure != nil && len(r.Failure.Uses) > 0 {
+		used = r.Failure.Uses
+	}
+	for _, kind := range used {
+		kinds = append(kinds, slices.DeleteFunc(slices.Clone(kind), func(feature string) bool { return d.testsFeature(r, feature) }))
+	}
+	return kinds
+}
+
+// testsFeature reports whether one of the requirements of the check belongs to the feature.
+func (d *failureIndex) testsFeature(r *check.Result, feature string) bool {
+	return slices.ContainsFunc(r.Requirements, func(id spec.ID) bool {
+		known := d.catalogue.Get(id)
+		return known != nil && known.Feature == feature
+	})
+}
+
+// violation is a requirement that a check failed.
+type violation struct {
+	requirementOnCIDR
+	by *Check
+}
+
+// hasOwnCause reports whether a violation has its own cause: nothing that it builds on blocks it, and some failed case uses no
+// other feature with an unblocked violation. Only such a violation can explain other failures that use its feature, so that
+// two features never explain each other.
+func (d *failureIndex) hasOwnCause(v violation) bool {
+	return d.unblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.by.Result), func(kind []string) bool {
+		return !slices.ContainsFunc(kind, d.unblockedIn)
+	})
+}
+
+// unblocked reports whether nothing that the requirement builds on explains the violation.
+func (d *failureIndex) unblocked(v violation) bool { return len(d.roots(v.requirementOnCIDR)) == 0 }
+
+// unblockedIn reports whether a feature has an unblocked violation.
+func (d *failureIndex) unblockedIn(feature string) bool {
+	if _, ok := d.ownCause[feature]; !ok {
+		d.ownCause[feature] = slices.ContainsFunc(d.ofFeature[feature], d.unblocked)
+	}
+	return d.ownCause[feature]
+}
+
+// rootCausesIn returns the requirements of a feature that have a violation with its own cause.
+func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
+	ids, ok := d.rootCauses[feature]
+	if !ok {
+		for _, v := range d.ofFeature[feature] {
+			if !slices.Contains(ids, v.id) && d.hasOwnCause(v) {
+				ids = append(ids, v.id)
+			}
+		}
+		d.rootCauses[feature] = ids
+	}
+	return ids
+}
+
+// featureRoots returns the requirements that may explain the check's failure on p through an optional feature that it uses. These are the
+// feature's requirements that failed for their own cause. It returns nil unless every kind of failed case uses such a feature.
+func (d *failureIndex) featureRoots(x *Check, p requirementOnCIDR) (roots []spec.ID) {
+	weight := d.weight(p.id)
+	for _, kind := range d.featuresUsedByCase(x.Result) {
+		explained := false
+		for _, feature := range kind {
+			for _, id := range d.rootCausesIn(feature) {
+				if d.weight(id) >= weight && d.at(requirementOnCIDR{id, p.cidr}) {
+					roots, explained = append(roots, id), true
+				}
+			}
+		}
+		if !explained {
+			return nil
+		}
+	}
+	slices.Sort(roots)
+	return slices.Compact(roots)
+}
+
+// OnlyPathsLost reports whether the requirements that block id in a check all belong to other, optional features.
+func OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID, blockers []spec.ID) bool {
+	own := catalogue.Get(id)
+	return own != nil && len(blockers) > 0 && !slices.ContainsFunc(blockers, func(root spec.ID) bool {
+		q := catalogue.Get(root)
+		return q == nil || !spec.IsOptional(q.Feature) || q.Feature == own.Feature
+	})
+}

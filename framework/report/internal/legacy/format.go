@@ -1,0 +1,92 @@
+// Package legacy holds the frozen rules of old reports and old expectations entries, and converts both to the input and the output of
+// package verdict. Stored files depend on these rules, so they must not change. Start with Of for a report, and with Entry for an
+// expectations file. docs/contributing/old-formats.md lists the rules.
+package legacy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// Format says what a report lacks, compared with today's. Every field is false for a new report.
+type Format struct {
+	NoUntested bool // schema 1: "not applicable" also stands for "not tested"
+	NoScope    bool // below revision 2: nothing is out of scope, and known deviations depend on the implementation
+	NoSymptoms bool // below revision 3: a known deviation covers any failure of its check, and Decide gives the verdicts
+	NoReasons  bool // below revision 4: there are no reason codes, attempts, effects, objections or exit code
+	NoFacts    bool // below revision 5: failed cases have no facts, so they identify no bug
+	NoPasses   bool // below revision 6: the cases that passed are not recorded
+
+	schema, revision int
+}
+
+// Of returns the format of a report with the given schema version and revision.
+func Of(schema, revision int) Format {
+	return Format{schema < 2, revision < 2, revision < 3, revision < 4, revision < 5, revision < 6, schema, revision}
+}
+
+// lastCatalogue has, for each old revision, the last catalogue version that was published with it.
+var lastCatalogue = []int{22, 22, 25, 26, 27, 28}
+
+// Mismatches returns a finding if the catalogue version was never published with the schema, and another if never with the revision.
+func (f Format) Mismatches(catalogue int) (findings []string) {
+	const lastWithSchema1 = 2
+	if (f.schema == 1) != (catalogue <= lastWithSchema1) {
+		findings = append(findings, fmt.Sprintf("catalogue %d was not published with report schema %d", catalogue, f.schema))
+	}
+	if f.revision < len(lastCatalogue) && catalogue > lastCatalogue[max(0, f.revision)] {
+		findings = append(findings, fmt.Sprintf("catalogue %d was not published with report revision %d", catalogue, f.revision))
+	}
+	return findings
+}
+
+// Check is the result of a check in an old report.
+type Check struct {
+	// Result is what the check itself found, so its verdict is never "blocked".
+	*check.Result
+	// Known is set if a known deviation covers the check, and Own if that entry is the user's.
+	Known, Own, OutOfScope bool
+	// Entries are all the known deviations that cover cases of the check.
+	Entries []Entry
+	// BlockedBy and Blocked are set by Decide. Blocked means that all the check's failed and unknown requirements are blocked.
+	BlockedBy map[spec.ID][]spec.ID
+	Blocked   bool
+}
+
+// Policy returns the policy under which verdict.Decide gives the verdicts of the format.
+func (f Format) Policy(requireComplete bool) verdict.Policy {
+	return verdict.Policy{RequireComplete: requireComplete && !f.NoReasons, IgnoreSettings: f.NoReasons, IgnoreDistance: f.NoPasses}
+}
+
+// Migrate changes the record of a check, so that verdict.Decide gives it the meaning that it had in the format.
+func (f Format) Migrate(record *verdict.Record, c Check) {
+	for i := range c.Entries {
+		record.Deviations[i].Legacy = c.Entries[i].Rule(!f.NoFacts)
+	}
+	if !f.NoReasons {
+		return
+	}
+	record.Outcomes = c.RecordedBeforeReasons()
+	for i := range record.Outcomes {
+		o := &record.Outcomes[i]
+		if o.Reason == verdict.SetupFailed { // it raised no objection
+			o.Reason = ""
+		}
+		if f.NoSymptoms && c.Known {
+			record.Deviations = append(record.Deviations, verdict.Deviation{Requirement: o.Requirement, Own: c.Own})
+		}
+		if f.NoSymptoms && o.State == verdict.Inapplicable && strings.HasPrefix(o.Evidence, "profile ") { // one unclaimed profile dropped the whole check
+			o.State = verdict.LeftOut
+		}
+	}
+}
+
+// Retried reports whether the check has the evidence that stood for an earlier attempt.
+func (f Format) Retried(r *check.Result) bool {
+	return f.NoReasons && slices.ContainsFunc(r.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt })
+}

@@ -1,0 +1,192 @@
+package legacy
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// LastUnreachedUnknown is the last catalogue version whose reports may call a requirement unknown, not untested, when its
+// check stopped earlier at a known deviation.
+const LastUnreachedUnknown = 9
+
+type run struct {
+	Format
+	verdict.Verdicts
+	checks           []Check
+	claim            verdict.Claim
+	catalogue        *spec.Catalogue
+	unreachedUnknown bool
+}
+
+// Decide takes the place of verdict.Decide below revision 3. It returns the verdicts of the requirements, the profiles and the
+// run, and marks the checks that are blocked. For unreachedUnknown, see LastUnreachedUnknown.
+func (f Format) Decide(checks []Check, claim verdict.Claim, catalogue *spec.Catalogue, unreachedUnknown bool) *verdict.Verdicts {
+	r := &run{Format: f, checks: checks, claim: claim, catalogue: catalogue, unreachedUnknown: unreachedUnknown}
+	r.block()
+	musts := r.decideRequirements()
+	r.decideProfiles()
+	r.Run = r.decideRun(musts)
+	return &r.Verdicts
+}
+
+func (r *run) verdictOn(c *Check, id spec.ID) check.Verdict {
+	switch on := c.VerdictOn(id); {
+	case len(c.BlockedBy[id]) > 0:
+		return check.Blocked
+	case on == check.Unknown && c.Known && c.Verdict == check.NonConformant && !r.unreachedUnknown &&
+		!slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }):
+		return check.NotJudged // the check stopped at a known deviation
+	default:
+		return on
+	}
+}
+
+func worse[A, B ~string](a A, b B) verdict.Verdict {
+	return verdict.Verdict(check.Worse(check.Verdict(a), check.Verdict(b)))
+}
+
+// decideRequirements returns the worst verdict of a MUST requirement, ignoring known deviations.
+func (r *run) decideRequirements() (musts verdict.Verdict) {
+	byID, passed, musts := map[spec.ID]*verdict.Requirement{}, map[spec.ID]bool{}, verdict.NotApplicable
+	for _, c := range r.checks {
+		for _, id := range c.Requirements {
+			passed[id] = passed[id] || r.verdictOn(&c, id) == check.Conformant
+			byID[id] = &verdict.Requirement{Requirement: cmp.Or(r.catalogue.Get(id), &spec.Requirement{ID: id})}
+		}
+	}
+	for _, c := range r.checks {
+		for _, id := range c.Requirements {
+			q, on := byID[id], r.verdictOn(&c, id)
+			q.Incomplete = q.Incomplete || r.NoScope || !c.OutOfScope && on == check.NotJudged
+			if !r.NoScope && passed[id] && OnlyPathsLost(r.catalogue, id, c.BlockedBy[id]) {
+				on = check.NotJudged
+			}
+			q.Checks++
+			if on == check.NotJudged {
+				q.LeftOut++
+			}
+			q.Verdict, q.Broken = worse(q.Verdict, on), q.Broken || on == check.NonConformant && !c.Known
+			if q.Level == spec.Must && (!c.Known || on != check.NonConformant) {
+				musts = worse(musts, on)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		q := byID[id]
+		q.Incomplete = q.Incomplete && q.Verdict == verdict.NotTested
+		if q.Verdict == verdict.Failed && !q.Broken {
+			q.Verdict = verdict.Excused
+		}
+		r.Requirements = append(r.Requirements, q)
+	}
+	for _, id := range r.claim.Missing {
+		if byID[id] == nil {
+			r.Requirements = append(r.Requirements, &verdict.Requirement{Requirement: r.catalogue.Get(id), Verdict: verdict.NotTested, Incomplete: true})
+		}
+	}
+	return musts
+}
+
+func (r *run) decideProfiles() {
+	members := map[spec.Profile][]*verdict.Requirement{}
+	for _, q := range r.Requirements {
+		if q.Profile != "" && q.Verdict != verdict.NotApplicable {
+			members[q.Profile] = append(members[q.Profile], q)
+		}
+	}
+	for p, all := range members {
+		v := verdict.NotTested
+		for _, q := range all {
+			if q.Level == spec.Must && q.Verdict != verdict.Excused {
+				v = worse(v, q.Verdict)
+			} else if q.Verdict != verdict.NotTested {
+				v = worse(v, verdict.Passed)
+			}
+		}
+		switch {
+		case v != verdict.Passed:
+		case !r.NoScope && slices.Contains(r.claim.Untestable, p):
+			v = verdict.NotTested
+		case slices.ContainsFunc(all, untestedMust):
+			v = verdict.InPart
+		}
+		r.Profiles = append(r.Profiles, verdict.Group{Name: string(p), Verdict: v, Members: all})
+	}
+	if !r.NoScope {
+		r.addCompositeProfile(spec.ProfileDistribution)
+	}
+	if r.NoUntested || r.revision < 1 { // profiles did not count the requirements that are not applicable
+		return
+	}
+	for i, g := range r.Profiles {
+		for _, q := range r.Requirements {
+			if p := spec.Profile(g.Name); q.Verdict == verdict.NotApplicable && (q.Profile == p || p.Parts() != nil && p.Covers(q.Requirement)) {
+				r.Profiles[i].Members = append(r.Profiles[i].Members, q)
+			}
+		}
+	}
+}
+
+func untestedMust(q *verdict.Requirement) bool { return q.Level == spec.Must && q.Incomplete }
+
+// addCompositeProfile adds the verdict of a composite profile, if it is claimed by name or all its parts have a verdict.
+func (r *run) addCompositeProfile(whole spec.Profile) {
+	sum, found, complete := verdict.Group{Name: string(whole), Verdict: verdict.NotTested}, 0, true
+	for _, g := range r.Profiles {
+		if !slices.Contains(whole.Parts(), spec.Profile(g.Name)) {
+			continue
+		}
+		found++
+		if g.Verdict == verdict.InPart {
+			g.Verdict, complete = verdict.Passed, false
+		}
+		sum.Members, sum.Verdict = append(sum.Members, g.Members...), worse(sum.Verdict, g.Verdict)
+		complete = complete && g.Verdict != verdict.NotTested
+	}
+	covered := r.claim.CoversDistribution && found == len(whole.Parts())
+	if sum.Verdict == verdict.Passed && (!complete || !covered) {
+		sum.Verdict = verdict.InPart
+	}
+	if covered || r.claim.Names(whole) {
+		r.Profiles = append(r.Profiles, sum)
+	}
+}
+
+func (r *run) decideRun(musts verdict.Verdict) verdict.Verdict {
+	v, ownDeviation := musts, false
+	if r.claim.Unfinished {
+		v = worse(v, verdict.Unknown)
+	}
+	for _, c := range r.checks {
+		if !c.Blocked && (c.Verdict == check.Conformant || c.Verdict == check.NonConformant) {
+			v = worse(v, verdict.Passed) // even if the only decided results are known deviations or below MUST level
+		}
+		ownDeviation = ownDeviation || c.Own && slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return r.verdictOn(&c, id) == check.NonConformant })
+	}
+	untested := slices.ContainsFunc(r.Requirements, func(q *verdict.Requirement) bool { return q.Checks > 0 && untestedMust(q) })
+	switch {
+	case r.claim.UnexpectedPass && v != verdict.Failed:
+		return verdict.UnexpectedPass
+	case v == verdict.Passed && ownDeviation:
+		return verdict.AsExpected
+	case v == verdict.Passed && (r.claim.Partial || !r.NoUntested && untested || !r.NoScope && r.hasUntestedClaim()):
+		return verdict.InPart
+	}
+	return v
+}
+
+// hasUntestedClaim reports whether a profile that is claimed by name, or a part of such a profile, was not tested.
+func (r *run) hasUntestedClaim() bool {
+	untested := func(part spec.Profile) bool {
+		return !slices.ContainsFunc(r.Profiles, func(g verdict.Group) bool { return g.Name == string(part) && g.Verdict != verdict.NotTested })
+	}
+	return slices.ContainsFunc(r.Profiles, func(g verdict.Group) bool {
+		return g.Verdict == verdict.NotTested && r.claim.Names(spec.Profile(g.Name))
+	}) ||
+		slices.ContainsFunc(r.claim.Profiles, func(p spec.Profile) bool { return slices.ContainsFunc(p.Parts(), untested) })
+}

@@ -1,0 +1,305 @@
+package report
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/report/internal/legacy"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/report/catalogues"
+	"github.com/service-conformance/conformance/internal/result/bug"
+	"github.com/service-conformance/conformance/internal/result/verdict"
+)
+
+// This file is the boundary to package legacy, which cannot import the types of a report. A Report keeps its stored form, because
+// callers may unmarshal and marshal it themselves, so an old one is converted where it is used.
+
+func (r *Report) format() legacy.Format { return legacy.Of(r.SchemaVersion, r.Revision) }
+
+func (c *CheckVerdict) toLegacy() legacy.Check {
+	x := c.KnownDeviation
+	old := legacy.Check{Result: c.found(), Known: x != nil, Own: x != nil && x.Own, OutOfScope: c.OutOfScope != ""}
+	for _, x := range c.Deviations() {
+		old.Entries = append(old.Entries, x.toLegacy())
+	}
+	return old
+}
+
+// migrate changes the input of verdict.Decide to what an old report meant by it.
+func (r *Report) migrate(records []verdict.Record, claim *verdict.Claim, policy *verdict.Policy, catalogue *spec.Catalogue) {
+	*policy = r.format().Policy(policy.RequireComplete)
+	if !r.format().NoFacts {
+		return
+	}
+	claim.Missing = r.missing(catalogue) // even in a quick run
+	for i := range records {
+		r.format().Migrate(&records[i], r.Checks[i].toLegacy())
+	}
+}
+
+// recomputed returns a copy of the report with everything derived again from the check results, under the rules of its own revision.
+func (r *Report) recomputed() *Report {
+	fresh := r.withoutVerdicts()
+	if r.format().NoSymptoms {
+		fresh.concludeLegacy(false)
+	} else {
+		fresh.conclude(r.catalogue())
+	}
+	if r.format().NoReasons {
+		fresh.RequireComplete, fresh.StoredExitCode = false, nil
+		for i := range fresh.Checks {
+			fresh.Checks[i].Effect = ""
+		}
+	}
+	return fresh
+}
+
+// followsEarliestRules reports whether the verdicts follow from the results under the rule of legacy.LastUnreachedUnknown.
+func (r *Report) followsEarliestRules() bool {
+	if !r.format().NoSymptoms || catalogues.Version(r.Catalogue) > legacy.LastUnreachedUnknown {
+		return false
+	}
+	fresh := r.withoutVerdicts()
+	fresh.concludeLegacy(true)
+	return len(r.differences(fresh)) == 0
+}
+
+func (r *Report) concludeLegacy(unreachedUnknown bool) {
+	checks, claim := make([]legacy.Check, len(r.Checks)), r.claim(r.catalogue())
+	for i := range checks {
+		checks[i] = r.Checks[i].toLegacy()
+	}
+	claim.Missing = r.missing(r.catalogue())
+	v := r.format().Decide(checks, claim, r.catalogue(), unreachedUnknown)
+	for i, c := range checks {
+		r.Checks[i].BlockedBy = c.BlockedBy
+		if c.Blocked {
+			r.Checks[i].Verdict = check.Blocked
+		}
+	}
+	r.storeVerdicts(v)
+}
+
+// Outdated lists the verdicts of an older report that today's rules would lower, given the same results. It accepts the
+// report's known deviations as they are, because their symptoms were not recorded.
+func (r *Report) Outdated() (lines []string) {
+	if !r.format().NoSymptoms {
+		return nil
+	}
+	today, stored := r.decide(r.catalogue()), r.ByID()
+	compare := func(what string, then check.Verdict, now verdict.Verdict) {
+		if then == check.Conformant && now != verdict.Passed || then == InPart && now.ExitCode() != ExitConformant {
+			word := qualifiedResult(check.Verdict(now)).String()
+			if what == "the run" {
+				word = label(now)
+			}
+			lines = append(lines, fmt.Sprintf("%s would be %s", what, word))
+		}
+	}
+	compare("the run", r.Standing(), today.Run)
+	for _, p := range r.ProfileStandings() {
+		if i := slices.IndexFunc(today.Profiles, func(g verdict.Group) bool { return g.Name == string(p.Profile) }); i >= 0 {
+			compare("profile "+string(p.Profile), p.Verdict, today.Profiles[i].Verdict)
+		}
+	}
+	for _, q := range today.Requirements {
+		if q.Broken {
+			compare(string(q.ID), stored[q.ID].Verdict, verdict.Failed)
+		}
+	}
+	return lines
+}
+
+// Standing returns the verdict for comparing reports. A report of schema version 1 is at best conformant in part.
+func (r *Report) Standing() check.Verdict {
+	if r.Verdict == check.Conformant && r.format().NoUntested {
+		return InPart
+	}
+	return r.Verdict
+}
+
+// NotJudgedText returns the number of applicable requirements that were not tested, or "not recorded" for schema version 1.
+func (r *Report) NotJudgedText() string {
+	if r.format().NoUntested {
+		return "not recorded"
+	}
+	return fmt.Sprint(r.Summary.Requirements.NotJudged)
+}
+
+// OnlyPathsLost reports whether a requirement is blocked in the check only by other, optional features. In a report of revision 2,
+// the check is then no evidence on the requirement, and does not weaken the results of other checks.
+func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
+	return legacy.OnlyPathsLost(catalogue, id, c.BlockedBy[id])
+}
+
+// outcomes returns the outcomes of a check, with their reason codes even in an old report.
+func (r *Report) outcomes(c *CheckVerdict) []check.Outcome {
+	if r.format().NoReasons {
+		return c.found().RecordedBeforeReasons()
+	}
+	return c.found().Recorded()
+}
+
+// effect returns the Effect of a check, even in an old report.
+func (r *Report) effect(c *CheckVerdict, must map[spec.ID]bool) check.Verdict {
+	if r.format().NoReasons {
+		return c.onMusts(func(id spec.ID) bool { return must[id] })
+	}
+	return c.Effect
+}
+
+func (r *Report) retried(c *CheckVerdict) bool {
+	return len(c.Attempts) > 0 || r.format().Retried(&c.Result)
+}
+
+// withFacts returns the failures if their cases have the facts that identify a bug, and otherwise nil.
+func (r *Report) withFacts(failures []failure) []failure {
+	if r.format().NoFacts {
+		return nil
+	}
+	return failures
+}
+
+// notApplicable returns the requirements that are known to be not applicable.
+func (r *Report) notApplicable() []RequirementVerdict {
+	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable || r.format().NoUntested })
+}
+
+// legacyExemption is Exemption for a report below revision 4.
+func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
+	switch x := r.beyondOneCluster(c, d); {
+	case r.format().NoScope:
+		return ""
+	case r.format().NoSymptoms && x != "" && x != AfterKnownDeviation:
+		return cmp.Or(r.lackedCapability(d), r.otherRange(c, d))
+	default:
+		return x
+	}
+}
+
+// blockedInBaseline is the default reason of an entry with `inconclusive: true`.
+const blockedInBaseline = "Another failure kept it from reaching a verdict in the baseline run."
+
+// legacyBaseline is updateBaseline for a report whose cases have no facts. It can only write a new file.
+func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err error) {
+	if len(data) > 0 {
+		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
+	}
+	failures := slices.DeleteFunc(r.outcomesIn(verdict.Violated, verdict.Inconclusive), func(f failure) bool {
+		if known := f.known(); known != nil {
+			return !known.Own
+		}
+		return f.State == verdict.Inconclusive && len(f.check.BlockedBy) == 0 && (f.check.Failure == nil || !f.check.Failure.Diagnosed)
+	})
+	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
+	for _, e := range legacy.Baseline(legacyFailures(failures)) {
+		x := Expectation{Requirement: e.Requirement, Check: e.Check, Symptom: e.Symptom, Cases: e.Cases, Intermittent: true, Reason: failedInBaseline}
+		if e.Inconclusive {
+			x.Inconclusive, x.Reason = true, blockedInBaseline
+		}
+		file.Deviations = append(file.Deviations, x)
+	}
+	text, err = yaml.Marshal(file)
+	return append([]byte("# Known deviations, for --expectations. Remove \"intermittent\" from an entry to be told when it passes.\n"), text...),
+		[]string{"the report is from an earlier release, so the entries name checks; repeat the run for a shorter file"}, err
+}
+
+func legacyFailures(failures []failure) (all []legacy.Failure) {
+	for _, f := range failures {
+		all = append(all, legacy.Failure{Outcome: f.Outcome, Result: &f.check.Result, ToGroup: casesOf([]failure{f})})
+	}
+	return all
+}
+
+func (x *Expectation) toLegacy() legacy.Entry {
+	return legacy.Entry{Bug: x.bug(), Check: x.Check, Symptom: x.Symptom, Cases: x.Cases, Inconclusive: x.Inconclusive, Own: x.Own}
+}
+
+func (x *Expectation) textBased() bool { return x.toLegacy().TextBased() }
+
+// legacy reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
+func (x *Expectation) legacy() bool {
+	return x.textBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
+}
+
+// migrated returns the entry in today's form, for a bug in the given check.
+func (x Expectation) migrated(b bug.Bug, check string) Expectation {
+	x.Requirement, x.Pattern, x.Check, x.Symptom, x.Cases = b.Requirement, b.Pattern, check, "", nil
+	return x
+}
+
+// impliedEntries returns entries for the checks that show the bugs of a user's old entries, but that those could not name.
+func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
+	var matches []legacy.Match[Expectation]
+	for _, x := range run.Expectations.Deviations {
+		if x.Own && x.legacy() && !x.Inconclusive && !x.expired(run.Started) && x.excludes(&m.Candidate) == "" {
+			ran := slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &m.Candidate) })
+			matches = append(matches, legacy.Match[Expectation]{Entry: x.toLegacy(), Origin: x, Covered: legacyFailures(m.coveredBy(&x)), Ran: ran})
+		}
+	}
+	if len(matches) == 0 {
+		return nil
+	}
+	legacy.Extend(matches, legacyFailures(m.failures()), m.held, func(origin Expectation, b bug.Bug, check string) {
+		if x := origin.migrated(b, check); !slices.Contains(implied, x) {
+			implied = append(implied, x)
+		}
+	})
+	return implied
+}
+
+// Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.
+func (l *Live) Provisional(c *CheckVerdict) bool {
+	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.legacy() }) && legacy.MayExtendTo(&c.Result)
+}
+
+// renamedEntries returns an entry for each failed case that a user's entry describes under a former requirement name.
+func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
+	for _, o := range result.Recorded() {
+		for _, c := range o.Observations {
+			i := slices.IndexFunc(run.Expectations.Deviations, func(x Expectation) bool { return !x.expired(run.Started) && x.coversRenamed(run, result, &o, &c) })
+			if i >= 0 {
+				renamed = append(renamed, new(run.Expectations.Deviations[i].migrated(bug.Bug{Requirement: o.Requirement, Pattern: c.Facts.Pattern()}, "")))
+			}
+		}
+	}
+	return renamed
+}
+
+func (x *Expectation) coversRenamed(run *Run, result *check.Result, o *check.Outcome, c *verdict.Case) bool {
+	if c.Met || !x.Own || x.Inconclusive || !x.bug().Reaches(o.Requirement) || x.excludes(&run.Candidate) != "" {
+		return false
+	}
+	describes := x.Matches(c.Facts) && x.appliesTo(result.Check, &run.Candidate)
+	return x.toLegacy().CoversRenamed(legacy.Failure{Outcome: o, Result: result}, c, describes, run.Expectations.Format >= currentFormat)
+}
+
+// showsUnderFormerName reports whether the entry, in any file format, covers a failure of the run under a former requirement name.
+func (m *matcher) showsUnderFormerName(x *Expectation) bool {
+	run := &Run{Candidate: m.Candidate}
+	return slices.ContainsFunc(m.outcomes, func(f failure) bool {
+		return slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
+			return x.Matches(c.Facts) && x.coversRenamed(run, &f.check.Result, f.Outcome, &c)
+		})
+	})
+}
+
+// asCopyOf gives the entry the pattern of a built-in entry, if it was copied from an earlier release's version of that entry.
+func (x Expectation) asCopyOf(published *Expectation) Expectation {
+	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
+		return x
+	}
+	released := x.toLegacy().WasBuiltIn()
+	if released && published.Check == "" && x.Check != "" {
+		x.Check, x.Intermittent = "", published.Intermittent
+	}
+	if released || x.Symptom == "" {
+		x.Symptom, x.Pattern = "", published.Pattern
+	}
+	return x
+}
