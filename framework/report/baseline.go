@@ -153,7 +153,7 @@ func (u *baselineUpdate) rewrite() {
 	for i := range u.file.Deviations {
 		x, entry := &u.file.Deviations[i], u.file.entry(i)
 		covered := u.coveredBy(x)
-		tested := len(covered) == 0 && u.ranChecksOf(x) && u.repeats(x)
+		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retested(x)
 		successors := u.successors(entry, covered, tested)
 		if x.expired(u.Started) {
 			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
@@ -206,7 +206,7 @@ func (u *baselineUpdate) rewrite() {
 			u.note("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
 		}
 		entry := newBaselineEntry(b)
-		if u.outsideRun() {
+		if u.exceedsRecordedRun() {
 			entry.markIntermittent()
 			u.note("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
 		}

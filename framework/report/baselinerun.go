@@ -16,19 +16,19 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// This file records the run of a baseline, and compares later runs with it.
+// This file records the run that a baseline was made from, and compares later runs with that run.
 
-// BaselineRun is the run that an expectations file was made from, as a job that uses the file sees it.
+// BaselineRun describes the run that an expectations file was made from, relative to a later run that uses the file.
 type BaselineRun struct {
 	Experiment
-	// Untried has the IDs of the job's checks that it did not select.
+	// Untried has the IDs of the later run's checks that the baseline's run did not select.
 	Untried []string `json:"untried,omitempty"`
 }
 
 // Digest identifies the content of a file, without its comments and layout.
 func (e *Expectations) Digest() string { return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e))) }
 
-// BaselineWarning says in what a run goes beyond that of its baseline. It is empty if it does not.
+// BaselineWarning warns that the run tests more than its baseline's run did. It returns "" if the run does not.
 func (run *Run) BaselineWarning() string {
 	b := cmp.Or(run.Selection, &Selection{}).Baseline
 	if b == nil {
@@ -42,8 +42,8 @@ func (run *Run) BaselineWarning() string {
 		}
 	}
 	add(len(b.Untried) > 0, counted(len(b.Untried), "more check"))
-	add(own.depth() > b.depth(), "larger samples")
-	add(!b.claims(own), "a wider claim")
+	add(own.sampleSize() > b.sampleSize(), "larger samples")
+	add(!b.includesClaim(own), "a wider claim")
 	add(own.ServiceCIDRs != b.ServiceCIDRs, "other Service CIDRs")
 	add(own.Seed != b.Seed, "another seed")
 	if len(more) == 0 {
@@ -52,7 +52,7 @@ func (run *Run) BaselineWarning() string {
 	return fmt.Sprintf("this run is wider than that of its baseline (%s), so old bugs can fail it: it has %s", b.Experiment, strings.Join(more, ", "))
 }
 
-// tried reports whether the baseline's run tried the cases of a failure in a job.
+// tried reports whether the baseline's run tried the cases of a failure that the later run, job, found.
 func (b *BaselineRun) tried(f failure, job Experiment) bool {
 	claim := verdict.Claim{Features: b.Features.List()}
 	for _, name := range b.Profiles.List() {
@@ -68,12 +68,12 @@ func (b *BaselineRun) tried(f failure, job Experiment) bool {
 		}
 	}
 	job.Seed = cmp.Or(f.check.Seed, job.Seed)
-	return !slices.Contains(b.Untried, spec.DefaultCheckNames().ID(f.check.Check)) && (!f.seeded() || b.draws(job)) &&
-		(!f.byChance() || len(b.Untried) == 0 && b.includes(job))
+	return !slices.Contains(b.Untried, spec.DefaultCheckNames().ID(f.check.Check)) && (!f.dependsOnSeed() || b.generatesCasesOf(job)) &&
+		(!f.foundByChance() || len(b.Untried) == 0 && b.includes(job))
 }
 
-// SinceBaseline divides the requirements that fail the run into those whose cases the baseline's run tried too, and the others. Both
-// are empty unless the expectations file records its run.
+// SinceBaseline divides the requirements that fail the run by whether the baseline's run also tried their failed cases. Both
+// lists are empty unless the expectations file records its run.
 func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 	if r.Selection == nil || r.Selection.Baseline == nil {
 		return nil, nil
@@ -87,7 +87,7 @@ func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 		return len(f.cases) == 0 || f.known() != nil || q == nil || q.Level != spec.Must
 	})
 	job := r.experiment()
-	return r.untried(failures, func(f failure) bool { return r.Selection.Baseline.tried(f, job) })
+	return r.splitRegressions(failures, func(f failure) bool { return r.Selection.Baseline.tried(f, job) })
 }
 
 func (r *Report) baselineItems() (items []summaryItem) {
@@ -102,10 +102,10 @@ func (r *Report) baselineItems() (items []summaryItem) {
 	return items
 }
 
-// nextRun returns the run that the file records after the update, or nil. It must be one that can show the bug of every entry.
+// nextRun returns the run that the file records after the update, or nil. That run must be able to show the bug of every entry.
 func (u *baselineUpdate) nextRun() *Experiment {
 	own, recorded := u.experiment(), u.file.Run
-	if !u.oneExperiment() || own.validate() != nil {
+	if !u.ranWholeSelection() || own.validate() != nil {
 		return recorded
 	}
 	if recorded == nil {
@@ -115,22 +115,24 @@ func (u *baselineUpdate) nextRun() *Experiment {
 		}
 		return &own
 	}
-	ofOwnSuites := *recorded
-	ofOwnSuites.Suites, ofOwnSuites.Catalogue = own.Suites, own.Catalogue
+	withOwnSuites := *recorded
+	withOwnSuites.Suites, withOwnSuites.Catalogue = own.Suites, own.Catalogue
 	switch {
 	case own.includes(*recorded):
 		return &own
-	case ofOwnSuites == own && !recorded.includes(own):
+	case withOwnSuites == own && !recorded.includes(own):
 		own.Suites = bug.SetOf(own.Suites, recorded.Suites)
 		return &own
 	}
 	return recorded
 }
 
-// outsideRun reports whether the run of the updated file may not show what this one found.
-func (u *baselineUpdate) outsideRun() bool { return u.run != nil && !u.run.includes(u.experiment()) }
+// exceedsRecordedRun reports whether the run that the updated file records may miss failures that this run found.
+func (u *baselineUpdate) exceedsRecordedRun() bool {
+	return u.run != nil && !u.run.includes(u.experiment())
+}
 
-// recordRun returns the text of the file with its new run.
+// recordRun returns the text of the file with its run field set to u.run.
 func (u *baselineUpdate) recordRun(text []byte) []byte {
 	if u.run == nil || u.file.Run != nil && *u.file.Run == *u.run {
 		return text

@@ -158,8 +158,7 @@ func (r *Report) leftOutOf(g *verdict.Group) (names []string) {
 			names = append(names, q.Feature)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return union(names)
 }
 
 // BehaviorSoFar describes a behavior from the results of a run in progress. It returns "" if they do not test the behavior.

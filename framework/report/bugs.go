@@ -21,6 +21,8 @@ type failure struct {
 
 func (r *Report) failures() []failure { return r.outcomesIn(verdict.Violated) }
 
+func (c *CheckVerdict) failures() []failure { return (&Report{Checks: []CheckVerdict{*c}}).failures() }
+
 func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].found().Recorded() {

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
@@ -17,17 +16,21 @@ type TimeToConsistency struct {
 	Max     float64 `json:"maxSeconds"`
 }
 
-// timeToConsistency summarizes the measurements of the proxy suite. It returns nil if there are none.
-func timeToConsistency(results []check.Result) *TimeToConsistency {
-	var seconds []float64
-	for _, r := range results {
-		if r.Suite != string(spec.Proxy) {
-			continue
-		}
-		for _, c := range r.Convergence {
-			seconds = append(seconds, c.Seconds)
+// consistencySeconds returns the times to consistency that the proxy suite measured.
+func (r *Report) consistencySeconds() (seconds []float64) {
+	for i := range r.Checks {
+		for _, c := range r.Checks[i].Convergence {
+			if r.Checks[i].Suite == string(spec.Proxy) {
+				seconds = append(seconds, c.Seconds)
+			}
 		}
 	}
+	return seconds
+}
+
+// summarizeConsistency returns nil if there are no measurements.
+func (r *Report) summarizeConsistency() *TimeToConsistency {
+	seconds := r.consistencySeconds()
 	if len(seconds) == 0 {
 		return nil
 	}

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,48 +21,26 @@ type Covered struct {
 // is enough. Reasons are numbered by frequency. Reports with the same name, such as those of several suites, share a column.
 func CoverageMarkdown(reports []Covered) string {
 	var columns []string
-	for _, r := range reports {
-		if !slices.Contains(columns, r.Name) {
-			columns = append(columns, r.Name)
-		}
+	for _, g := range groupBy(reports, func(r Covered) string { return r.Name }) {
+		columns = append(columns, g[0].Name)
 	}
-	var names []string                                   // check names, sorted below
-	cells := map[string][]coverage{}                     // by check name, with a cell for each column
-	reasons, count := map[string]int{}, map[string]int{} // the number of each reason, and how many cells have it
+	cells := map[string][]coverage{} // by check name, with a cell for each column
 	for _, r := range reports {
-		i := slices.Index(columns, r.Name)
-		for k := range r.Checks {
-			c := &r.Checks[k]
-			row, exists := cells[c.Check]
-			if !exists {
-				names = append(names, c.Check)
-				row = make([]coverage, len(columns))
-				cells[c.Check] = row
+		for _, c := range r.Checks {
+			if cells[c.Check] == nil {
+				cells[c.Check] = make([]coverage, len(columns))
 			}
-			row[i].add(c)
+			cells[c.Check][slices.Index(columns, r.Name)].add(&c)
 		}
 	}
-	slices.Sort(names)
+	names, count := slices.Sorted(maps.Keys(cells)), map[string]int{} // how many cells have each reason
 	for _, name := range names {
 		for _, cell := range cells[name] {
-			if cell.reason != "" {
-				count[cell.reason]++
-			}
+			count[cell.reason]++
 		}
 	}
-	var texts []string
-	for text := range count {
-		texts = append(texts, text)
-	}
-	slices.SortFunc(texts, func(a, b string) int {
-		if count[a] != count[b] {
-			return count[b] - count[a]
-		}
-		return strings.Compare(a, b)
-	})
-	for i, text := range texts {
-		reasons[text] = i + 1
-	}
+	delete(count, "")
+	texts := slices.SortedFunc(maps.Keys(count), func(a, b string) int { return cmp.Or(count[b]-count[a], strings.Compare(a, b)) })
 
 	var out strings.Builder
 	head, line := "| |", "|---|"
@@ -111,9 +90,9 @@ func CoverageMarkdown(reports []Covered) string {
 			case stateTested:
 				out.WriteString(" tested |")
 			case stateNotTested:
-				fmt.Fprintf(&out, " %d |", reasons[cell.reason])
+				fmt.Fprintf(&out, " %d |", slices.Index(texts, cell.reason)+1)
 			case stateNotApplicable:
-				fmt.Fprintf(&out, " (%d) |", reasons[cell.reason])
+				fmt.Fprintf(&out, " (%d) |", slices.Index(texts, cell.reason)+1)
 			default:
 				out.WriteString(" – |")
 			}

@@ -107,12 +107,11 @@ func Changes(old, now *Report) (all []Change) {
 // failsIntermittently reports whether published, intermittent deviations explain every failure of a requirement. A user's
 // own entries do not count, because a baseline marks them all as intermittent.
 func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
-	for i := range r.Checks {
-		c := r.Checks[i].For(v.ID)
-		if !slices.Contains(c.Requirements, v.ID) || c.VerdictOn(v.ID) != check.NonConformant {
+	for _, c := range r.checksOf(v.ID) {
+		if c.VerdictOn(v.ID) != check.NonConformant {
 			continue
 		}
-		if x := c.KnownDeviation; x == nil || !x.Intermittent || x.Own {
+		if x := c.For(v.ID).KnownDeviation; x == nil || !x.Intermittent || x.Own {
 			return false
 		}
 		found = true
@@ -148,17 +147,10 @@ func (v RequirementVerdict) unjudged() bool {
 
 // rank orders verdicts, the best first.
 func (v RequirementVerdict) rank() int {
-	switch {
-	case v.KnownDeviation:
+	if v.KnownDeviation {
 		return 1
-	case v.Verdict == check.Unknown:
-		return 2
-	case v.Verdict == check.Blocked:
-		return 3
-	case v.Verdict == check.NonConformant:
-		return 4
 	}
-	return 0
+	return map[check.Verdict]int{check.Unknown: 2, check.Blocked: 3, check.NonConformant: 4}[v.Verdict]
 }
 
 // Regressed reports whether a requirement got worse, or a newly decided MUST requirement failed.

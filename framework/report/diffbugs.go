@@ -73,7 +73,7 @@ func (d *bugDiff) addNewBugs() {
 	}
 	d.name(d.now.Report, newFailures)
 	found := d.now.experiment()
-	_, untried := d.now.untried(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
+	_, untried := d.now.splitRegressions(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
 	for _, id := range untried {
 		d.changeOf(id).Untried = true
 	}

@@ -25,10 +25,7 @@ func (c *CheckVerdict) checkEvidence() error {
 			}
 		}
 	}
-	if c.Failure == nil || len(c.Failure.Cases) == 0 {
-		return nil
-	}
-	if !slices.ContainsFunc(c.Failure.Cases, func(s check.CaseSeen) bool { return !s.Met }) {
+	if f := c.Failure; f != nil && len(f.Cases) > 0 && !slices.ContainsFunc(f.Cases, func(s check.CaseSeen) bool { return !s.Met }) {
 		return fmt.Errorf("it failed, but all of its cases passed")
 	}
 	return nil

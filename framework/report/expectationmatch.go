@@ -40,8 +40,7 @@ func (r *Report) matcher() *matcher {
 		for _, c := range f.cases {
 			ids = append(ids, c.Breaks, c.Evident())
 		}
-		slices.Sort(ids)
-		m.names = append(m.names, slices.Compact(ids))
+		m.names = append(m.names, union(ids))
 	}
 	m.evidence = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
@@ -155,12 +154,9 @@ func (m *matcher) accepted() (entries []Expectation) {
 // ranChecksOf reports whether a check that an entry names reached a verdict.
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
-	for i := range m.Checks {
-		if c := &m.Checks[i]; (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check) {
-			return x.excludes(&m.Candidate) == ""
-		}
-	}
-	return false
+	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {
+		return (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check)
+	})
 }
 
 // breadth measures how much more an entry matches than the failures that it covers.

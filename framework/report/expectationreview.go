@@ -58,7 +58,7 @@ func (m *matcher) passIsUnexpected(x *Expectation) bool {
 	if x.textBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
 	}
-	return m.repeats(x) && len(m.heldOn()[x.Requirement]) > 0
+	return m.retested(x) && len(m.heldOn()[x.Requirement]) > 0
 }
 
 // noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.
@@ -100,11 +100,8 @@ func (r *Report) noteExpectation(format string, args ...any) {
 func (r *Report) whyUnmatched(x *Expectation) string {
 	var names []string
 	named := false
-	for i := range r.Checks {
-		if c := &r.Checks[i]; slices.Contains(c.Requirements, x.Requirement) {
-			names = append(names, c.Check)
-			named = named || x.names(c.Requirements, c.Check, &r.Candidate)
-		}
+	for _, c := range r.checksOf(x.Requirement) {
+		names, named = append(names, c.Check), named || x.names(c.Requirements, c.Check, &r.Candidate)
 	}
 	switch excluded := x.excludes(&r.Candidate); {
 	case len(names) == 0 && (r.NotRun > 0 || r.Selection != nil && r.Selection.Partial()):

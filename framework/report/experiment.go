@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Experiment is the selection and the seed of a run, which together decide the cases that it tries. A baseline records that of its run,
-// under the names of the flags. The Go types of its lists are not a stable API.
+// Experiment is the selection and the seed of a run, which together decide the cases that it tries. A baseline records the Experiment
+// of its run, with fields named after the flags. The Go types of its lists are not a stable API.
 type Experiment struct {
 	Seed         int64   `json:"seed"`
 	Smoke        bool    `json:"smoke,omitempty"`
@@ -51,14 +51,14 @@ func (r *Report) experiment() Experiment {
 	return e
 }
 
-// oneExperiment reports whether the run tried all that its selection says. A merged report has the union of several.
-func (r *Report) oneExperiment() bool {
+// ranWholeSelection reports whether a single run finished every selected check. The selection of a merged report is the union of several.
+func (r *Report) ranWholeSelection() bool {
 	s := r.Selection
 	return s != nil && s.Shard == nil && s.MergedRuns == 0 && r.NotRun == 0 && !r.Interrupted
 }
 
-// depth orders runs by the size of their samples.
-func (e Experiment) depth() int {
+// sampleSize orders runs by the size of their samples.
+func (e Experiment) sampleSize() int {
 	switch {
 	case e.Smoke:
 		return 0
@@ -68,28 +68,28 @@ func (e Experiment) depth() int {
 	return 1
 }
 
-// draws reports whether a check that runs in both experiments draws in this one all the cases that it draws in the other.
-func (e Experiment) draws(other Experiment) bool {
-	return e.Seed == other.Seed && e.depth() >= other.depth() && e.ServiceCIDRs == other.ServiceCIDRs
+// generatesCasesOf reports whether a check that runs in both experiments generates in e every case that it generates in other.
+func (e Experiment) generatesCasesOf(other Experiment) bool {
+	return e.Seed == other.Seed && e.sampleSize() >= other.sampleSize() && e.ServiceCIDRs == other.ServiceCIDRs
 }
 
-// includes reports whether the experiment tries every case of another.
+// includes reports whether the experiment tries every case that other tries.
 func (e Experiment) includes(other Experiment) bool {
-	return e.draws(other) && (!e.Quick || other.Quick || other.Smoke) && e.claims(other) &&
+	return e.generatesCasesOf(other) && (!e.Quick || other.Quick || other.Smoke) && e.includesClaim(other) &&
 		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && hasAll(other.Skip, e.Skip)
 }
 
-// claims reports whether the claim includes that of another experiment.
-func (e Experiment) claims(other Experiment) bool {
+// includesClaim reports whether e claims every profile and feature that other claims.
+func (e Experiment) includesClaim(other Experiment) bool {
 	return selectsAll(e.Profiles, other.Profiles) && selectsAll(e.Features, other.Features)
 }
 
-// selectsAll is hasAll for lists that select everything if they are empty.
+// selectsAll reports whether list selects everything that other selects. An empty list selects everything.
 func selectsAll(list, other bug.Set) bool { return list == "" || other != "" && hasAll(list, other) }
 
 func hasAll(list, other bug.Set) bool { return bug.SetOf(list, other) == list }
 
-// String returns the flags of the run, without those of its claim.
+// String returns the flags of the run, without --profile and --feature.
 func (e Experiment) String() string {
 	var flags []string
 	for i, set := range []bool{e.Smoke, e.Quick, e.Slow} {

@@ -79,24 +79,14 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	fmt.Fprintln(w)
 }
 
-// behaviorOf returns the behavior that a requirement counts toward, or "".
-func behaviorOf(id spec.ID) string {
-	for _, b := range spec.Behaviors() {
-		if b.Includes(id) {
-			return b.Name
-		}
-	}
-	return ""
-}
-
 // FailedChecks returns the checks that failed a requirement, the easiest to reproduce first, or ErrNoDefect if there are none.
 func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if spec.Default().Get(id) == nil {
 		return nil, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id)
 	}
 	var failed, blocked []*CheckVerdict
-	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Failure != nil && c.Violates(id) {
+	for _, c := range r.checksOf(id) {
+		if c.Failure != nil && c.Violates(id) {
 			failed = append(failed, c.For(id))
 		} else if c.Failure != nil && c.found().Violates(id) {
 			blocked = append(blocked, c.For(id))

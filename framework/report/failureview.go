@@ -130,8 +130,8 @@ func (v *failureView) sameAs(other *failureView) bool {
 		return true
 	case !v.bug.Typed() || v.Check.Suite == "proxy" || other.Check.Suite == "proxy" || v.bug.Apart(other.bug.Pattern):
 		return false
-	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && behaviorOf(a.ID) != "":
-		return behaviorOf(a.ID) == behaviorOf(b.ID)
+	case v.Check.Suite == "allocation" && v.bug.Request+other.bug.Request == "" && spec.BehaviorOf(a.ID) != "":
+		return spec.BehaviorOf(a.ID) == spec.BehaviorOf(b.ID)
 	}
 	return a.ID == b.ID || (v.bug.Observed == other.bug.Observed || v.bug.Request+other.bug.Request == "") &&
 		slices.ContainsFunc(a.Sources, func(source string) bool {
@@ -288,7 +288,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 func triggers(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
-	case behaviorOf(id) == "affinity-timeouts":
+	case spec.BehaviorOf(id) == "affinity-timeouts":
 		premise = "sessionAffinity: ClientIP"
 	case strings.HasPrefix(string(id), "proxy-internal-local-"):
 		premise = "internalTrafficPolicy: Local"

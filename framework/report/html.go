@@ -2,7 +2,8 @@ package report
 
 import (
 	"bytes"
-	"embed"
+	"cmp"
+	_ "embed" // for the files of the page
 	"fmt"
 	"html/template"
 	"slices"
@@ -15,28 +16,22 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-//go:embed page/report.html page/page.css page/report.js
-var pageFiles embed.FS
+var (
+	//go:embed page/report.html
+	pageHTML string
+	//go:embed page/page.css
+	pageCSS string
+	//go:embed page/report.js
+	pageJS string
+)
 
 // page returns the template of report.html. Its CSS and JavaScript are inlined, so the page makes no requests.
 var page = sync.OnceValues(func() (*template.Template, error) {
-	css, err := pageFiles.ReadFile("page/page.css")
-	if err != nil {
-		return nil, err
-	}
-	js, err := pageFiles.ReadFile("page/report.js")
-	if err != nil {
-		return nil, err
-	}
-	text, err := pageFiles.ReadFile("page/report.html")
-	if err != nil {
-		return nil, err
-	}
 	script, err := words.Script(words.Verdicts, words.Shared, words.Page)
 	if err != nil {
 		return nil, err
 	}
-	filled, err := words.Fill(string(text))
+	filled, err := words.Fill(pageHTML)
 	if err != nil {
 		return nil, err
 	}
@@ -44,8 +39,8 @@ var page = sync.OnceValues(func() (*template.Template, error) {
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
 		"said":  Said,
-		"css":   func() template.CSS { return template.CSS(css) },                    //nolint:gosec // a file of this package
-		"js":    func() template.JS { return template.JS(script) + template.JS(js) }, //nolint:gosec // files of the program
+		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // a file of this package
+		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // files of the program
 		"time":  shortTime,
 		"class": ClassOf,
 		"fill":  func(class string) string { return fallbackColours[class] },
@@ -175,13 +170,6 @@ func (r *Report) HTML() ([]byte, error) {
 	if len(v.CIDRs) > expandedCIDRs {
 		v.CIDRs, v.MoreCIDRs = v.CIDRs[:expandedCIDRs], v.CIDRs[expandedCIDRs:]
 	}
-	checksByRequirement := map[spec.ID][]*CheckVerdict{}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		for _, id := range c.Requirements {
-			checksByRequirement[id] = append(checksByRequirement[id], c)
-		}
-	}
 	for _, verdict := range r.Results() {
 		q := requirementView{RequirementVerdict: verdict, Suite: "unknown", Feature: "unknown"}
 		q.Class, q.Words = classOf(verdict.Verdict, verdict.KnownDeviation)
@@ -191,7 +179,7 @@ func (r *Report) HTML() ([]byte, error) {
 			q.MoreBugs = max(0, len(q.Bugs)-maxShownBugs)
 			q.Bugs = q.Bugs[:len(q.Bugs)-q.MoreBugs]
 		}
-		for _, c := range checksByRequirement[verdict.ID] {
+		for _, c := range r.checksOf(verdict.ID) {
 			q.Checks = append(q.Checks, r.checkView(c, verdict.ID))
 		}
 		slices.SortStableFunc(q.Checks, func(a, b checkView) int { return severity(b.Class) - severity(a.Class) })
@@ -200,10 +188,7 @@ func (r *Report) HTML() ([]byte, error) {
 	}
 	slices.SortStableFunc(v.Requirements, func(a, b requirementView) int { return severity(b.Class) - severity(a.Class) })
 	drawTimelines(v.Requirements)
-	for _, names := range []*[]string{&v.Suites, &v.Features, &v.Verdicts} {
-		slices.Sort(*names)
-		*names = slices.Compact(*names)
-	}
+	v.Suites, v.Features, v.Verdicts = union(v.Suites), union(v.Features), union(v.Verdicts)
 	var out bytes.Buffer
 	if err := t.Execute(&out, v); err != nil {
 		return nil, err
@@ -247,30 +232,18 @@ func (c *CheckVerdict) primaryRequirement() spec.ID {
 		}
 		return 2*severity(classes[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
 	}
-	home := c.Requirements[0]
-	for _, id := range c.Requirements[1:] {
-		if rank(id) > rank(home) {
-			home = id
-		}
-	}
-	return home
+	return slices.MaxFunc(c.Requirements, func(a, b spec.ID) int { return rank(a) - rank(b) })
 }
 
 // timesOf formats times to consistency on one line. Repeats of the same change are shown once, with their maximum.
 func timesOf(all []check.Convergence) string {
 	var texts []string
-	times := map[string][]float64{}
-	for _, c := range all {
-		if times[c.What] == nil {
-			texts = append(texts, c.What)
+	for _, g := range groupBy(all, func(c check.Convergence) string { return c.What }) {
+		text := g[0].What + ": " + shortTime(slices.MaxFunc(g, func(a, b check.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
+		if len(g) > 1 {
+			text += fmt.Sprintf(" at most, %d times", len(g))
 		}
-		times[c.What] = append(times[c.What], c.Seconds)
-	}
-	for i, what := range texts {
-		texts[i] += ": " + shortTime(slices.Max(times[what]))
-		if n := len(times[what]); n > 1 {
-			texts[i] += fmt.Sprintf(" at most, %d times", n)
-		}
+		texts = append(texts, text)
 	}
 	return strings.Join(texts, "; ")
 }
@@ -320,7 +293,4 @@ func Said(id spec.ID) template.HTML {
 }
 
 // Style returns the style sheet of report.html, for use in other pages.
-func Style() (string, error) {
-	css, err := pageFiles.ReadFile("page/page.css")
-	return string(css), err
-}
+func Style() (string, error) { return pageCSS, nil }

@@ -39,7 +39,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 		if q.Unchecked != "" && results[q.ID].ID == "" {
 			continue
 		}
-		group := cmp.Or(behaviorOf(q.ID), "other-"+string(q.Area))
+		group := cmp.Or(spec.BehaviorOf(q.ID), "other-"+string(q.Area))
 		if !slices.Contains(groups, group) {
 			groups = append(groups, group)
 		}
@@ -67,10 +67,8 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	switch v.Verdict {
 	case check.Conformant:
 		var j junitCase
-		for i := range r.Checks {
-			if c := &r.Checks[i]; slices.Contains(c.Requirements, v.ID) {
-				j.Output, j.Flaky = j.Output+c.retryText(), append(j.Flaky, c.flakyFailures()...)
-			}
+		for _, c := range r.checksOf(v.ID) {
+			j.Output, j.Flaky = j.Output+c.retryText(), append(j.Flaky, c.flakyFailures()...)
 		}
 		return j
 	case "":
@@ -105,12 +103,9 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 
 // onlyInterrupted reports whether the end of the run interrupted every check that left a requirement undecided.
 func (r *Report) onlyInterrupted(id spec.ID) bool {
-	for i := range r.Checks {
-		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
+		return c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted)
+	})
 }
 
 // runCase returns the test case for problems of the run itself, such as an interruption. explained is set if the

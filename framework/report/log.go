@@ -112,36 +112,20 @@ const maxListedReasons = 10
 // WriteReasons writes why checks are inconclusive, with the number of checks, the most frequent reason first. Those that a
 // failure blocks are listed with it.
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
-	var groups []reasonCount
-	index := map[string]int{}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		reason := c.alsoUnknown(c.Requirements...)
-		if reason == "" && c.Verdict != check.Unknown {
-			continue
-		}
-		reason = cmp.Or(reason, c.Reason)
-		if k, ok := index[kindOf(reason)]; ok {
-			groups[k].checks++
-		} else {
-			index[kindOf(reason)] = len(groups)
-			groups = append(groups, reasonCount{reason, 1})
+	var reasons []string
+	for _, c := range r.Checks {
+		if reason := c.alsoUnknown(c.Requirements...); reason != "" || c.Verdict == check.Unknown {
+			reasons = append(reasons, cmp.Or(reason, c.Reason))
 		}
 	}
-	slices.SortStableFunc(groups, func(a, b reasonCount) int { return b.checks - a.checks })
+	groups := largestFirst(groupBy(reasons, kindOf))
 	for i, g := range groups {
 		if i == maxListedReasons {
 			fmt.Fprintf(w, "%sinconclusive%s  for %s: see the reports\n", p.Yellow, p.Reset, counted(len(groups)-i, "more reason"))
 			break
 		}
-		fmt.Fprintf(w, "%sinconclusive%s  %s: %s\n", p.Yellow, p.Reset, counted(g.checks, "check"), oneLine(g.reason))
+		fmt.Fprintf(w, "%sinconclusive%s  %s: %s\n", p.Yellow, p.Reset, counted(len(g), "check"), oneLine(g[0]))
 	}
-}
-
-// reasonCount counts the checks that share a reason.
-type reasonCount struct {
-	reason string
-	checks int
 }
 
 // counted formats a count with its noun: "1 check", "2 checks".

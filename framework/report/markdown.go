@@ -141,11 +141,8 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		verdict = check.Blocked
 	}
 	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
-	for i := range r.Checks {
-		c := r.Checks[i].For(id)
-		if !slices.Contains(c.Requirements, id) {
-			continue
-		}
+	for _, c := range r.checksOf(id) {
+		c = c.For(id)
 		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
 			return oneLine(why)
 		}

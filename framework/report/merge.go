@@ -41,8 +41,8 @@ func Merge(run Run, parts []Part) *Report {
 		run.Planned, run.Outages = run.Planned+p.Report.NotRun, run.Outages+p.Report.Outages
 		run.Interrupted = run.Interrupted || p.Report.Interrupted
 		run.Ended = append(run.Ended, p.Report.Ended...)
-		run.Programs = together(run.Programs, p.Report.Programs)
-		run.Residue = leftTogether(run.Residue, p.Report.Residue)
+		run.Programs = mergePrograms(run.Programs, p.Report.Programs)
+		run.Residue = mergeResidue(run.Residue, p.Report.Residue)
 		for _, c := range p.Report.Checks {
 			r := *c.found()
 			name := [2]string{r.Suite, r.Check}
@@ -88,8 +88,8 @@ func worseResult(a, b check.Result) check.Result {
 	return a.WithOutcomes(outcomes)
 }
 
-// leftTogether combines the objects that two parts left behind. It returns nil if neither part looked for any.
-func leftTogether(a, b *candidate.Residue) *candidate.Residue {
+// mergeResidue combines the objects that two parts left behind. It returns nil if neither part looked for any.
+func mergeResidue(a, b *candidate.Residue) *candidate.Residue {
 	if a == nil || b == nil {
 		return cmp.Or(a, b)
 	}
@@ -159,8 +159,8 @@ func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, r
 	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)
 }
 
-// together adds the process counts and CPU times of more to all, by program name.
-func together(all, more []Program) []Program {
+// mergePrograms adds the process counts and CPU times of more to all, by program name.
+func mergePrograms(all, more []Program) []Program {
 	for _, m := range more {
 		i := slices.IndexFunc(all, func(p Program) bool { return p.Program == m.Program })
 		if i < 0 {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // consistencyBuckets are the upper bounds of the histogram of times to consistency, in seconds.
@@ -105,19 +104,13 @@ func (m *metricsWriter) counts(name, help string, c Counts) {
 func (m *metricsWriter) consistency(r *Report) {
 	const name = "conformance_time_to_consistency_seconds"
 	var sum float64
-	var n int
-	under := make([]int, len(consistencyBuckets))
-	for i := range r.Checks {
-		if r.Checks[i].Suite != string(spec.Proxy) {
-			continue
-		}
-		for _, c := range r.Checks[i].Convergence {
-			n++
-			sum += c.Seconds
-			for b, bound := range consistencyBuckets {
-				if c.Seconds <= bound {
-					under[b]++
-				}
+	times := r.consistencySeconds()
+	n, under := len(times), make([]int, len(consistencyBuckets))
+	for _, seconds := range times {
+		sum += seconds
+		for b, bound := range consistencyBuckets {
+			if seconds <= bound {
+				under[b]++
 			}
 		}
 	}

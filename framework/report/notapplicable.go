@@ -1,8 +1,6 @@
 package report
 
 import (
-	"slices"
-
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 )
@@ -30,32 +28,23 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	notApplicable := r.notApplicable()
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged {
-			continue
-		}
-		var groups []NotApplying
+		var ids []spec.ID
 		for _, v := range notApplicable {
-			if v.Profile != p.Profile {
-				continue
+			if v.Profile == p.Profile && p.Verdict != check.NotJudged {
+				ids = append(ids, v.ID)
 			}
-			why := r.whyNotApplicable(v.ID)
-			at := slices.IndexFunc(groups, func(x NotApplying) bool { return x.Why == why })
-			if at < 0 {
-				at = len(groups)
-				groups = append(groups, NotApplying{Profile: p.Profile, Why: why})
-			}
-			groups[at].IDs = append(groups[at].IDs, v.ID)
 		}
-		slices.SortStableFunc(groups, func(a, b NotApplying) int { return len(b.IDs) - len(a.IDs) })
-		all = append(all, groups...)
+		for _, ids := range largestFirst(groupBy(ids, r.whyNotApplicable)) {
+			all = append(all, NotApplying{p.Profile, r.whyNotApplicable(ids[0]), ids})
+		}
 	}
 	return all
 }
 
 // whyNotApplicable returns the reason of the requirement's first check that is not applicable.
 func (r *Report) whyNotApplicable(id spec.ID) string {
-	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Verdict == check.NotApplicable && slices.Contains(c.Requirements, id) {
+	for _, c := range r.checksOf(id) {
+		if c.Verdict == check.NotApplicable {
 			return c.Reason
 		}
 	}

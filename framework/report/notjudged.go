@@ -12,18 +12,10 @@ import (
 // Partial reports whether something applicable was left out or could not be tested, so that "conformant" would overstate the
 // result. A report of schema version 1 does not record this, and counts as partial.
 func (r *Report) Partial() bool {
-	return r.Selection != nil && r.Selection.Partial() || r.format().NoUntested || r.untestedMusts() > 0 || len(r.UntestedClaims()) > 0 ||
-		r.Verdict == InPart
-}
-
-// untestedMusts counts the MUST requirements that are applicable and in scope, and were not tested.
-func (r *Report) untestedMusts() (n int) {
-	for _, v := range r.Requirements {
-		if v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope {
-			n++
-		}
-	}
-	return n
+	return r.Selection != nil && r.Selection.Partial() || r.format().NoUntested || r.Verdict == InPart || len(r.UntestedClaims()) > 0 ||
+		slices.ContainsFunc(r.Requirements, func(v RequirementVerdict) bool {
+			return v.Level == spec.Must && v.Verdict == check.NotJudged && !v.OutOfScope
+		})
 }
 
 // noteMissing fills in Missing by comparing the results with the checks of the claimed suites.
@@ -42,8 +34,7 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 			r.Missing = append(r.Missing, d[0].Requirements...)
 		}
 	}
-	slices.Sort(r.Missing)
-	r.Missing = slices.DeleteFunc(slices.Compact(r.Missing), func(id spec.ID) bool {
+	r.Missing = slices.DeleteFunc(union(r.Missing), func(id spec.ID) bool {
 		q := catalogue.Get(id)
 		return q == nil || !claim.Includes(q) || !s.Quick && slices.Contains(s.Unasked, id)
 	})
@@ -56,7 +47,7 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 	}
 	ids := slices.Concat(r.Selection.Unasked, r.Missing)
 	if r.Selection.Quick { // in a quick run, the two lists overlap
-		ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+		ids = union(ids)
 	}
 	return slices.DeleteFunc(ids, func(id spec.ID) bool {
 		q := catalogue.Get(id)
@@ -74,10 +65,15 @@ func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
 	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
 
-// withoutResults returns the missing requirements that have no result at all.
-func (r *Report) withoutResults(catalogue *spec.Catalogue) []spec.ID {
+// withoutResults returns a verdict of "not tested" for each missing requirement that has no result at all.
+func (r *Report) withoutResults() (all []RequirementVerdict) {
 	listed := r.ByID()
-	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return listed[id].ID != "" })
+	for _, id := range r.missing(r.catalogue()) {
+		if q := r.catalogue().Get(id); listed[id].ID == "" {
+			all = append(all, RequirementVerdict{ID: id, Level: q.Level, Profile: q.Profile, Verdict: check.NotJudged})
+		}
+	}
+	return all
 }
 
 // Unjudged is an applicable requirement that was not tested. Why is the reason, and By is what a run needs to test it.
@@ -96,11 +92,7 @@ func (r *Report) NotJudged() (all []Unjudged) {
 			continue
 		}
 		u := Unjudged{ID: v.ID, OutOfScope: v.OutOfScope}
-		for i := range r.Checks {
-			c := &r.Checks[i]
-			if !slices.Contains(c.Requirements, v.ID) {
-				continue
-			}
+		for _, c := range r.checksOf(v.ID) {
 			if c.endedAtKnownDeviation() {
 				u.Why, u.By = "its check stopped earlier at a known deviation: "+c.Check, ""
 			}
@@ -133,15 +125,13 @@ type Unjudging struct {
 
 // WhyNotJudged returns the reasons why requirements were not tested, the most frequent first.
 func (r *Report) WhyNotJudged() (all []Unjudging) {
-	for _, u := range r.NotJudged() {
-		at := slices.IndexFunc(all, func(x Unjudging) bool { return x.Why == u.Why && x.By == u.By })
-		if at < 0 {
-			at = len(all)
-			all = append(all, Unjudging{Why: u.Why, By: u.By})
+	for _, g := range largestFirst(groupBy(r.NotJudged(), func(u Unjudged) [2]string { return [2]string{u.Why, u.By} })) {
+		x := Unjudging{Why: g[0].Why, By: g[0].By}
+		for _, u := range g {
+			x.IDs = append(x.IDs, u.ID)
 		}
-		all[at].IDs = append(all[at].IDs, u.ID)
+		all = append(all, x)
 	}
-	slices.SortStableFunc(all, func(a, b Unjudging) int { return len(b.IDs) - len(a.IDs) })
 	return all
 }
 

@@ -1,11 +1,9 @@
 package report
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/service-conformance/conformance/internal/result/verdict"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // RequiringComplete returns the report recomputed under --require-complete. Reports below revision 4 keep their verdict.
@@ -17,12 +15,8 @@ func (r *Report) RequiringComplete() *Report {
 
 // ObjectionLines returns a line for each of Objections that explains why the run does not pass.
 func (r *Report) ObjectionLines() (lines []string) {
-	const named = 3
 	for _, o := range r.Objections {
-		ids := plaintext.List(o.Requirements[:min(len(o.Requirements), named)])
-		if len(o.Requirements) > named {
-			ids += fmt.Sprintf(" and %d more", len(o.Requirements)-named)
-		}
+		ids := namesOf(o.Requirements)
 		line := "--require-complete: selected MUST requirements were not tested: " + ids
 		if o.Reason == verdict.SetupFailed {
 			line = "the run's set-up failed, so it could not test " + ids
@@ -56,7 +50,7 @@ func (r *Report) Disturbances() Disturbances {
 	for _, part := range r.Parts[min(1, len(r.Parts)):] {
 		d.Resumed += part.Results
 	}
-	if n := len(slices.Compact(slices.Sorted(slices.Values(r.ShardClusters)))); n > 1 {
+	if n := len(union(r.ShardClusters)); n > 1 {
 		d.Clusters = n
 	}
 	return d

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"sigs.k8s.io/yaml"
 
@@ -32,7 +33,7 @@ func (c *CheckVerdict) toLegacy() legacy.Check {
 
 // migrate changes the input of verdict.Decide to what an old report meant by it.
 func (r *Report) migrate(records []verdict.Record, claim *verdict.Claim, policy *verdict.Policy, catalogue *spec.Catalogue) {
-	*policy = r.format().Policy(policy.RequireComplete)
+	r.format().MigratePolicy(policy)
 	if !r.format().NoFacts {
 		return
 	}
@@ -153,8 +154,9 @@ func (r *Report) effect(c *CheckVerdict, must map[spec.ID]bool) check.Verdict {
 	return c.Effect
 }
 
+// retried reports whether the check had an earlier attempt, which an old report records only as evidence.
 func (r *Report) retried(c *CheckVerdict) bool {
-	return len(c.Attempts) > 0 || r.format().Retried(&c.Result)
+	return len(c.Attempts) > 0 || r.format().NoReasons && slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt })
 }
 
 // withFacts returns the failures if their cases have the facts that identify a bug, and otherwise nil.
@@ -168,6 +170,20 @@ func (r *Report) withFacts(failures []failure) []failure {
 // notApplicable returns the requirements that are known to be not applicable.
 func (r *Report) notApplicable() []RequirementVerdict {
 	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable || r.format().NoUntested })
+}
+
+// untypedSentence describes a failure without structured cases, as in older reports. Traffic failures still have their cases as text.
+func (v *failureView) untypedSentence() string {
+	text := v.message
+	if f := v.Check.Failure; f.Message == v.message {
+		for _, c := range f.Cases {
+			if !c.Met {
+				text = fmt.Sprintf("%s to %s: expected %s, observed %s", c.Clients, strings.Join(c.To, ", "), c.Expected, c.Observed)
+				break
+			}
+		}
+	}
+	return visible(cut(strings.Join(strings.Fields(text), " "), 2*failureWidth))
 }
 
 // legacyExemption is Exemption for a report below revision 4.
@@ -241,9 +257,6 @@ func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 			ran := slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &m.Candidate) })
 			matches = append(matches, legacy.Match[Expectation]{Entry: x.toLegacy(), Origin: x, Covered: legacyFailures(m.coveredBy(&x)), Ran: ran})
 		}
-	}
-	if len(matches) == 0 {
-		return nil
 	}
 	legacy.Extend(matches, legacyFailures(m.failures()), m.held, func(origin Expectation, b bug.Bug, check string) {
 		if x := origin.migrated(b, check); !slices.Contains(implied, x) {

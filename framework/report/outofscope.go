@@ -91,23 +91,17 @@ func (r *Report) decidedWithout(d *catalogues.Check) bool {
 		claim := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}
 		open = slices.DeleteFunc(open, func(id spec.ID) bool { q := r.catalogue().Get(id); return q != nil && !claim.Includes(q) })
 	}
-	if len(open) == 0 {
-		return false
+	undecided := func(id spec.ID) bool {
+		return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
+			return slices.ContainsFunc(c.found().Recorded(), func(o check.Outcome) bool {
+				return o.Requirement == id && (o.State == verdict.Held || o.State == verdict.Violated)
+			})
+		})
 	}
-	for i := range r.Checks {
-		if !slices.ContainsFunc(r.Checks[i].Requirements, func(id spec.ID) bool { return slices.Contains(open, id) }) {
-			continue
-		}
-		for _, o := range r.Checks[i].found().Recorded() {
-			if o.State == verdict.Held || o.State == verdict.Violated {
-				open = slices.DeleteFunc(open, func(id spec.ID) bool { return id == o.Requirement })
-			}
-		}
-	}
-	return len(open) == 0
+	return len(open) > 0 && !slices.ContainsFunc(open, undecided)
 }
 
-// beyondOneCluster returns why one ordinary cluster cannot test what a result left untested, or "".
+// beyondOneCluster returns why one ordinary cluster cannot test the requirements that a result left untested, or "".
 func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
 	case !c.leftUntested():

@@ -48,14 +48,9 @@ func (r *Report) Overview() Overview {
 	if networks := r.networks(); networks != "" && !r.format().NoScope {
 		o.Scope += "; " + networks
 	}
-	for _, v := range r.Requirements {
+	for _, v := range slices.Concat(r.Requirements, r.withoutResults()) {
 		if v.Level == spec.Must {
 			o.Musts.add(v.Verdict, v.KnownDeviation)
-		}
-	}
-	for _, id := range r.withoutResults(r.catalogue()) {
-		if r.catalogue().Get(id).Level == spec.Must {
-			o.Musts.NotJudged++
 		}
 	}
 	return o
@@ -167,8 +162,7 @@ func (r *Report) scope() (full, short string, core bool) {
 	}
 	var names []string
 	for _, p := range r.Profiles {
-		name := string(p.Profile)
-		switch {
+		switch name := string(p.Profile); {
 		case slices.Contains(untested, name):
 		case partial[p.Profile]:
 			names = append(names, "part of "+name)
@@ -249,8 +243,7 @@ func familiesOf(cidrs []string) (families []string) {
 	for _, cidr := range cidrs {
 		families = append(families, map[bool]string{false: "IPv4", true: "IPv6"}[strings.Contains(cidr, ":")])
 	}
-	slices.Sort(families)
-	return slices.Compact(families)
+	return union(families)
 }
 
 // label returns the display text of a run's verdict. Machine-readable formats keep the stored value.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/framework/words"
 )
 
@@ -35,14 +34,9 @@ func (r *Report) histogram() *histogram {
 		return nil
 	}
 	counts := make([]int, len(barBounds)+1)
-	for i := range r.Checks {
-		if r.Checks[i].Suite != string(spec.Proxy) {
-			continue
-		}
-		for _, c := range r.Checks[i].Convergence {
-			at, _ := slices.BinarySearch(barBounds, c.Seconds)
-			counts[at]++
-		}
+	for _, seconds := range r.consistencySeconds() {
+		at, _ := slices.BinarySearch(barBounds, seconds)
+		counts[at]++
 	}
 	t := r.TimeToConsistency
 	h := &histogram{TimeToConsistency: t, Summary: words.Say("times-summary", t.Changes, shortTime(t.P50), shortTime(t.P99), shortTime(t.Max))}

@@ -124,16 +124,14 @@ func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
 // withoutVerdicts returns a copy of the report that is ready for conclude: it has the check results, and no verdict derived from them.
 func (r *Report) withoutVerdicts() *Report {
 	fresh := *r
-	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots, fresh.TimeToConsistency = Summary{}, nil, nil, nil, nil
+	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots = Summary{}, nil, nil, nil
 	fresh.StoredExitCode, fresh.Objections = nil, nil
 	fresh.Checks = slices.Clone(r.Checks)
-	results := make([]check.Result, len(r.Checks))
 	for i := range fresh.Checks {
 		c := &fresh.Checks[i]
 		c.Result, c.BlockedBy, c.Effect = *c.found(), nil, ""
-		results[i] = c.Result
 	}
-	fresh.TimeToConsistency = timeToConsistency(results)
+	fresh.TimeToConsistency = r.summarizeConsistency()
 	return &fresh
 }
 

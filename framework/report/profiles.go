@@ -55,8 +55,7 @@ func (r *Report) refusedClaims() (all []spec.Profile) {
 			all = append(all, spec.Profile(feature))
 		}
 	}
-	slices.Sort(all)
-	return all
+	return union(all)
 }
 
 // UntestedClaims returns the profiles and optional features that are claimed by name, and of which nothing essential was

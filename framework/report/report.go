@@ -248,7 +248,7 @@ func build(catalogue *spec.Catalogue, run Run, results []check.Result) *Report {
 	r.exemptChecks(definitions)
 	r.noteMissing(catalogue, definitions)
 	r.conclude(catalogue)
-	r.TimeToConsistency = timeToConsistency(results)
+	r.TimeToConsistency = r.summarizeConsistency()
 	return r
 }
 

@@ -21,10 +21,10 @@ func (r *Report) Results() []RequirementVerdict {
 			continue
 		}
 		v.Verdict = check.Unknown
-		for k := range r.Checks {
-			if c := &r.Checks[k]; len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == check.NonConformant {
-				v.Verdict = check.NonConformant
-			}
+		if slices.ContainsFunc(r.Checks, func(c CheckVerdict) bool {
+			return len(c.BlockedBy[v.ID]) > 0 && c.ResultOn(v.ID) == check.NonConformant
+		}) {
+			v.Verdict = check.NonConformant
 		}
 	}
 	return all
@@ -33,6 +33,25 @@ func (r *Report) Results() []RequirementVerdict {
 // ResultsByID is Results by requirement.
 func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
 	return (&Report{Requirements: r.Results()}).ByID()
+}
+
+// idsWith returns the requirements that have the stored verdict v.
+func (r *Report) idsWith(v check.Verdict) (ids []spec.ID) {
+	for _, q := range r.Requirements {
+		if q.Verdict == v {
+			ids = append(ids, q.ID)
+		}
+	}
+	return ids
+}
+
+func (r *Report) checksOf(id spec.ID) (all []*CheckVerdict) {
+	for i := range r.Checks {
+		if slices.Contains(r.Checks[i].Requirements, id) {
+			all = append(all, &r.Checks[i])
+		}
+	}
+	return all
 }
 
 // ResultOn is like VerdictOn, but returns the check's own verdict instead of blocked.
@@ -46,7 +65,7 @@ func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
 // ResultCounts counts Results, with the claimed requirements that the run did not select or start as not tested.
 func (r *Report) ResultCounts() Counts {
 	n := r.countResults(func(RequirementVerdict) bool { return true })
-	n.NotJudged += len(r.withoutResults(r.catalogue()))
+	n.NotJudged += len(r.withoutResults())
 	return n
 }
 

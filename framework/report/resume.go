@@ -3,7 +3,6 @@ package report
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -60,8 +59,7 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 		{"claim or selection of checks", then, now}, {"seed", r.Seed, run.Seed}, {"submitter", r.Submitter, run.Submitter},
 		{"declaration", fmt.Sprint(was.Declarations), fmt.Sprint(is.Declarations)},
 	} {
-		a, _ := json.Marshal(same.then) // values from a report always encode
-		if b, _ := json.Marshal(same.now); !bytes.Equal(a, b) {
+		if !bytes.Equal(asJSON(same.then), asJSON(same.now)) {
 			return nil, fmt.Errorf("it had another %s", same.what)
 		}
 	}

@@ -26,7 +26,7 @@ func MergeRuns(earlier, later *Report) (*Report, error) {
 	r.Candidate.Faults = union(earlier.Candidate.Faults, later.Candidate.Faults)
 	r.Seconds, r.Outages = earlier.Seconds+later.Seconds, earlier.Outages+later.Outages
 	r.RequireComplete = earlier.RequireComplete || later.RequireComplete
-	r.Programs, r.Residue = together(slices.Clone(earlier.Programs), later.Programs), leftTogether(earlier.Residue, later.Residue)
+	r.Programs, r.Residue = mergePrograms(slices.Clone(earlier.Programs), later.Programs), mergeResidue(earlier.Residue, later.Residue)
 	r.ExpectationNotes, r.UnexpectedPasses = slices.Clone(later.ExpectationNotes), slices.Clone(later.UnexpectedPasses)
 	for _, x := range earlier.UnexpectedPasses {
 		if !slices.ContainsFunc(later.UnexpectedPasses, func(y Expectation) bool { return x.Requirement == y.Requirement }) {
@@ -61,7 +61,7 @@ func checkMergeable(earlier, later *Report) error {
 		"submitter", "candidate.implementation", "candidate.version", "candidate.tier",
 		"selection.profiles", "selection.features", "selection.claimedSuites", "selection.serviceCIDRs",
 	}
-	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // a run without traffic does not know the proxy
+	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // a run without a data plane has not identified the proxy
 		same = append(same, "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations")
 	}
 	settings := func(r *Report) map[string]json.RawMessage {
@@ -89,7 +89,7 @@ func mergeSelections(earlier, later *Report) *Selection {
 		return &s
 	}
 	widen := func(a, b []string) []string {
-		if len(a) == 0 || len(b) == 0 { // empty selects everything
+		if len(a) == 0 || len(b) == 0 { // an empty list selects everything
 			return nil
 		}
 		return union(a, b)
@@ -100,8 +100,9 @@ func mergeSelections(earlier, later *Report) *Selection {
 	return &s
 }
 
-func union[T cmp.Ordered](a, b []T) []T {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+// union returns the distinct elements of the lists, sorted.
+func union[T cmp.Ordered](lists ...[]T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 func intersection[T comparable](a, b []T) []T {
@@ -118,14 +119,15 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 	m, first := later.matcher(), earlier.matcher()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
-		// On kind, a check that runs once has the CIDR of whichever cluster it got, or none if there was only one.
+		// On kind, a check that runs once has the Service CIDR of whichever cluster ran it, or none if there was only one cluster.
 		once := results[old.Check] == 2 && later.NotRun == 0
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
 		why := "the later run did not decide it on the same Service CIDR"
 		if i < 0 {
 			r.Checks = append(r.Checks, m.withoutCleared(old, first))
 		} else {
-			if why = m.whyStands(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier)); why == "" {
+			why = m.whyNotReplaced(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier))
+			if why == "" {
 				r.Checks[i].inheritAttempts(&old)
 				continue
 			}
@@ -138,19 +140,16 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 	sortChecks(r.Checks)
 }
 
-// whyStands says why a result of this run does not replace one of an earlier experiment. It is "" if it does. A merge decides an exit
-// code, so it asks for the same seed even where the cases seem not to depend on it.
-func (m *matcher) whyStands(old, c *CheckVerdict, found Experiment, rerun bool) string {
+// whyNotReplaced explains why the later result c does not replace the earlier result old. It returns "" if c replaces old. A merge decides
+// an exit code, so clearing a failure requires the same seed, even if its cases do not seem to depend on the seed.
+func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
 	case old.Failure != nil && old.Seed != m.Seed:
 		return fmt.Sprintf("it failed with --seed %d", old.Seed)
 	case old.Failure != nil:
-		for _, o := range old.found().Recorded() {
-			if o.State != verdict.Violated {
-				continue
-			}
-			if why := m.whyNotTried(c, failure{Outcome: &o, check: old, cases: o.Facts(false)}, found); why != "" {
+		for _, f := range old.failures() {
+			if why := m.whyNotTried(c, f, found); why != "" {
 				return why
 			}
 		}
@@ -160,8 +159,8 @@ func (m *matcher) whyStands(old, c *CheckVerdict, found Experiment, rerun bool) 
 	return ""
 }
 
-// withoutCleared returns the result of a check that this run did not repeat. It passes if it ran to its end, and other checks have
-// cleared all that it came across.
+// withoutCleared returns the earlier result of a check that this run did not repeat. The result loses its failures if the check ran
+// to its end, all its failures were incidental, and the checks of those requirements have since passed.
 func (m *matcher) withoutCleared(old CheckVerdict, first *matcher) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
@@ -170,7 +169,7 @@ func (m *matcher) withoutCleared(old CheckVerdict, first *matcher) CheckVerdict 
 	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
 	for _, o := range old.found().Recorded() {
 		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
-		case o.State == verdict.Violated && m.ownChecksClear(f, first):
+		case o.State == verdict.Violated && m.clearedByOwnChecks(f, first):
 			c.Requirements = slices.DeleteFunc(c.Requirements, func(id spec.ID) bool { return id == o.Requirement })
 		case o.State == verdict.Violated, o.State == verdict.NotReached:
 			return old
@@ -183,7 +182,7 @@ func (m *matcher) withoutCleared(old CheckVerdict, first *matcher) CheckVerdict 
 	return c
 }
 
-// inheritAttempts records the history of the result that this one replaces.
+// inheritAttempts records the replaced result old, and its own earlier attempts, as attempts of c.
 func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 	attempts := old.Attempts
 	switch {

@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Root is a failed requirement that builds on no other failed requirement. It is the likely cause of the failures that it blocks.
@@ -104,8 +105,7 @@ func (r *Report) findRoots() {
 		if v.Verdict != check.Blocked {
 			continue
 		}
-		slices.Sort(by[v.ID])
-		v.BlockedBy = slices.Compact(by[v.ID])
+		v.BlockedBy = union(by[v.ID])
 		for _, root := range v.BlockedBy {
 			blocks[root]++
 		}
@@ -148,10 +148,5 @@ func blockedText(c *CheckVerdict) string {
 	for _, roots := range c.BlockedBy {
 		by = append(by, roots...)
 	}
-	slices.Sort(by)
-	names := ""
-	for _, id := range slices.Compact(by) {
-		names += ", " + string(id)
-	}
-	return "probably because of " + strings.TrimPrefix(names, ", ")
+	return "probably because of " + plaintext.List(union(by))
 }

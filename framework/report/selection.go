@@ -112,11 +112,8 @@ const (
 func (r *Report) ownExcuses() int {
 	ids := map[spec.ID]bool{}
 	for _, c := range r.Checks {
-		if c.KnownDeviation == nil || !c.KnownDeviation.Own {
-			continue
-		}
 		for _, id := range c.Requirements {
-			if c.VerdictOn(id) == check.NonConformant {
+			if c.KnownDeviation != nil && c.KnownDeviation.Own && c.VerdictOn(id) == check.NonConformant {
 				ids[id] = true
 			}
 		}
@@ -133,17 +130,15 @@ func (r *Report) list() string {
 }
 
 // judged states how many requirements were decided, out of how many.
-func (r *Report) judged() string { return r.decidedPhrase().String() }
-
-func (r *Report) decidedPhrase() words.Phrase {
+func (r *Report) judged() string {
 	n := r.Summary.Requirements
 	switch {
 	case !r.format().NoUntested:
-		return words.Say("judged-count-of", n.Decided(), n.Binding())
+		return words.Say("judged-count-of", n.Decided(), n.Binding()).String()
 	case r.Selection == nil:
-		return words.Say("judged-count", n.Decided())
+		return words.Say("judged-count", n.Decided()).String()
 	}
-	return words.Say("judged-count-of", n.Decided(), r.Selection.Claimed)
+	return words.Say("judged-count-of", n.Decided(), r.Selection.Claimed).String()
 }
 
 func (s *Selection) shortRun() words.Phrase {

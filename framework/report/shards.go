@@ -174,9 +174,7 @@ func (s ShardReport) common() map[string]json.RawMessage {
 
 // differing returns the first name whose values differ in the two maps, and both values. It returns empty strings if there is none.
 func differing(a, b map[string]json.RawMessage) (name, x, y string) {
-	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range union(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b))) {
 		if x, y := a[name], b[name]; !bytes.Equal(x, y) {
 			return name, diffExcerpt(x, y), diffExcerpt(y, x)
 		}

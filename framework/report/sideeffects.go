@@ -12,7 +12,7 @@ import (
 )
 
 // failsOwnBehavior reports whether a requirement fails its behavior. It does not if its failures are probably side effects of a bug in
-// another behavior, which leaves its own inconclusive. This affects neither the exit code nor a profile.
+// another behavior, in which case its own behavior is inconclusive. This affects neither the exit code nor a profile.
 func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
 	case !q.Broken:
@@ -27,8 +27,8 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
-		row := spec.BehaviorOf(base.ID)
-		return base.Broken && base.Level == spec.Must && row != "" && row != spec.BehaviorOf(q.ID) && slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
+		behavior := spec.BehaviorOf(base.ID)
+		return base.Broken && base.Level == spec.Must && behavior != "" && behavior != spec.BehaviorOf(q.ID) && slices.Contains(r.catalogue().Foundations(q.ID), base.ID)
 	})
 }
 
@@ -36,11 +36,11 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 // another behavior is evidence against that one.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
-		switch row := spec.BehaviorOf(f.Requirement); {
-		case row == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(row, c) }):
+		switch behavior := spec.BehaviorOf(f.Requirement); {
+		case behavior == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(behavior, c) }):
 		case f.Requirement == id:
 			return false
-		case row != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
+		case behavior != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
 			elsewhere = true
 		}
 	}
@@ -49,9 +49,9 @@ func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 
 // isEvidenceAgainst reports whether a wrong result can show that a behavior is broken. A valid request that is rejected as invalid, for example,
 // shows neither a conflict nor the order of the bands.
-func isEvidenceAgainst(row string, c bug.Facts) bool {
+func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 	invalid := c.Observed == bug.Status(http.StatusUnprocessableEntity)
-	switch row {
+	switch behavior {
 	case spec.BehaviorOf(spec.AllocUnique):
 		return !invalid && c.Observed != bug.Missing
 	case spec.BehaviorOf(spec.AllocUpperBandFirst):

@@ -43,13 +43,7 @@ func (i summaryItem) String() string {
 	return visible(i.Text.String() + ": " + namesOf(i.IDs))
 }
 
-func namesOf(ids []spec.ID) string {
-	names := make([]string, len(ids))
-	for k, id := range ids {
-		names[k] = string(id)
-	}
-	return shortList(names, summaryIDs)
-}
+func namesOf(ids []spec.ID) string { return shortList(ids, summaryIDs) }
 
 // verbatim wraps text from a report in a phrase that is not translated.
 func verbatim(text string) words.Phrase {
@@ -138,19 +132,15 @@ func withLevel(id spec.ID) words.Phrase {
 
 // blockedItems groups the requirements that a failure leaves inconclusive by that failure.
 func (r *Report) blockedItems() (items []summaryItem) {
-	var g grouping
-	for _, v := range r.Results() {
-		if v.Verdict == check.Unknown && len(v.BlockedBy) > 0 {
-			g.add(namesOf(v.BlockedBy), v.ID)
-		}
-	}
-	for _, cause := range g.largestFirst() {
-		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g.ids[cause])), words.Say("because-of", cause))})
+	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != check.Unknown || len(v.BlockedBy) == 0 })
+	cause := func(v RequirementVerdict) string { return namesOf(v.BlockedBy) }
+	for _, g := range largestFirst(groupBy(blocked, cause)) {
+		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g)), words.Say("because-of", cause(g[0])))})
 	}
 	return atMost(summaryItems, items)
 }
 
-// inconclusiveItems says what went wrong with the run, and then groups the undecided requirements by reason.
+// inconclusiveItems describes what went wrong with the run, and then groups the undecided requirements by reason.
 func (r *Report) inconclusiveItems() []summaryItem {
 	var ended, undecided []summaryItem
 	for _, e := range r.Ended {
@@ -167,24 +157,15 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	if n := r.CutOff(); n > 0 {
 		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
-	var g grouping
-	reasons := map[string]string{}
-	for _, v := range r.Requirements {
-		if v.Verdict == check.Unknown {
-			why := r.whyInconclusive(v.ID)
-			reasons[kindOf(why)] = cmp.Or(reasons[kindOf(why)], why)
-			g.add(kindOf(why), v.ID)
-		}
-	}
-	for _, kind := range g.largestFirst() {
-		undecided = append(undecided, summaryItem{Text: words.Say("labelled", namesOf(g.ids[kind]), verbatim(reasons[kind])), Anchor: string(g.ids[kind][0])})
+	for _, ids := range largestFirst(groupBy(r.idsWith(check.Unknown), func(id spec.ID) string { return kindOf(r.whyInconclusive(id)) })) {
+		undecided = append(undecided, summaryItem{Text: words.Say("labelled", namesOf(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
 	}
 	return slices.Concat(ended, atMost(summaryItems, undecided), r.blockedItems())
 }
 
 func (r *Report) whyInconclusive(id spec.ID) string {
-	for i := range r.Checks {
-		if c := &r.Checks[i]; slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.Unknown {
+	for _, c := range r.checksOf(id) {
+		if c.VerdictOn(id) == check.Unknown {
 			if c.Failure != nil {
 				return cmp.Or(c.alsoUnknown(id), "the check stopped at an earlier failure")
 			}
@@ -199,14 +180,9 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 	if r.mustCounts().Decided() > 0 {
 		return nil
 	}
-	var g grouping
-	for _, v := range r.Requirements {
-		if v.Verdict == check.NotApplicable {
-			g.add(cmp.Or(r.whyNotApplicable(v.ID), "not claimed"), v.ID)
-		}
-	}
-	for _, why := range g.largestFirst() {
-		items = append(items, summaryItem{Text: words.Say("labelled", namesOf(g.ids[why]), verbatim(why))})
+	why := func(id spec.ID) string { return cmp.Or(r.whyNotApplicable(id), "not claimed") }
+	for _, ids := range largestFirst(groupBy(r.idsWith(check.NotApplicable), why)) {
+		items = append(items, summaryItem{Text: words.Say("labelled", namesOf(ids), verbatim(why(ids[0])))})
 	}
 	return atMost(summaryItems, items)
 }
@@ -339,9 +315,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 	if len(all) > 1 {
 		all = []words.Phrase{words.Say("labelled", words.Say("n-with-musts", len(kinds), musts), listOf(all))}
 	}
-	if len(all) > 0 {
-		items = append(items, summaryItem{Text: all[0]})
-	}
+	items = itemsOf(all...)
 	if len(runOnly) > 0 {
 		items = append(items, summaryItem{Text: words.Say("not-in-certificates", r.Candidate.ProxyMode), IDs: slices.Sorted(maps.Keys(runOnly))})
 	}
@@ -356,22 +330,20 @@ func listOf(all []words.Phrase) words.Phrase {
 	return words.Say("list", all[0], listOf(all[1:]))
 }
 
-type grouping struct {
-	headings []string
-	ids      map[string][]spec.ID
+// groupBy groups the items by key, in the order in which the keys first appear.
+func groupBy[T any, K comparable](items []T, key func(T) K) (groups [][]T) {
+	index := map[K]int{}
+	for _, item := range items {
+		k := key(item)
+		if _, ok := index[k]; !ok {
+			index[k], groups = len(groups), append(groups, nil)
+		}
+		groups[index[k]] = append(groups[index[k]], item)
+	}
+	return groups
 }
 
-func (g *grouping) add(heading string, id spec.ID) {
-	if g.ids == nil {
-		g.ids = map[string][]spec.ID{}
-	}
-	if g.ids[heading] == nil {
-		g.headings = append(g.headings, heading)
-	}
-	g.ids[heading] = append(g.ids[heading], id)
-}
-
-func (g *grouping) largestFirst() []string {
-	slices.SortStableFunc(g.headings, func(a, b string) int { return len(g.ids[b]) - len(g.ids[a]) })
-	return g.headings
+func largestFirst[T any](groups [][]T) [][]T {
+	slices.SortStableFunc(groups, func(a, b []T) int { return len(b) - len(a) })
+	return groups
 }

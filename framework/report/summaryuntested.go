@@ -27,7 +27,7 @@ type untested struct {
 
 // untestedItems groups what is in scope and was not tested by what the user can do about it.
 func (r *Report) untestedItems() (items []summaryItem) {
-	if n := len(r.withoutResults(r.catalogue())); n > 0 {
+	if n := len(r.withoutResults()); n > 0 {
 		why := words.Say("not-selected")
 		if r.Interrupted || r.NotRun > 0 {
 			why = words.Say("not-started")
@@ -115,23 +115,14 @@ func (r *Report) untested() (all []*untested) {
 // partialOutcomes returns, for each MUST that passed on incomplete evidence, an outcome that says what is missing.
 func (r *Report) partialOutcomes() (all []check.Outcome) {
 	left, exact := r.ByID(), map[spec.ID]bool{}
-	for i := range r.Checks {
-		for _, o := range r.Checks[i].Recorded() {
-			exact[o.Requirement] = exact[o.Requirement] || o.State == verdict.Held
-		}
+	for _, o := range r.outcomesIn(verdict.Held) {
+		exact[o.Requirement] = true
 	}
-	for _, state := range []verdict.State{verdict.Bounded, verdict.LeftOut} {
-		for i := range r.Checks {
-			for _, o := range r.Checks[i].Recorded() {
-				if v := left[o.Requirement]; o.State != state || !v.InPart || v.Level != spec.Must || r.Checks[i].OutOfScope != "" {
-					continue
-				}
-				if state == verdict.Bounded && exact[o.Requirement] {
-					continue // another check has shown more than the sample
-				}
-				delete(left, o.Requirement)
-				all = append(all, o)
-			}
+	for _, o := range slices.Concat(r.outcomesIn(verdict.Bounded), r.outcomesIn(verdict.LeftOut)) {
+		superseded := o.State == verdict.Bounded && exact[o.Requirement] // another check has shown more than the sample
+		if v := left[o.Requirement]; v.InPart && v.Level == spec.Must && o.check.OutOfScope == "" && !superseded {
+			delete(left, o.Requirement)
+			all = append(all, *o.Outcome)
 		}
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/words"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Palette colours words on a terminal; the zero Palette leaves them plain.
@@ -19,8 +20,8 @@ var Colours = Palette{Red: "\x1b[31m", Yellow: "\x1b[33m", Green: "\x1b[32m", Di
 const listedResidue = 5
 
 // shortList joins the first of the names, and says how many more there are.
-func shortList(names []string, most int) string {
-	text := strings.Join(names[:min(len(names), most)], ", ")
+func shortList[S ~string](names []S, most int) string {
+	text := plaintext.List(names[:min(len(names), most)])
 	if n := len(names) - most; n > 0 {
 		text += fmt.Sprintf(" and %d more", n)
 	}

@@ -164,14 +164,12 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 		out.Profiles[at].Core.add(v)
 	}
-	for _, id := range r.withoutResults(catalogue) {
-		q := catalogue.Get(id)
-		at := slices.IndexFunc(out.Profiles, func(p profileEntry) bool { return p.Name == string(q.Profile) })
-		v := RequirementVerdict{ID: id, Level: q.Level, Verdict: check.NotJudged}
+	for _, v := range r.withoutResults() {
+		at := slices.IndexFunc(out.Profiles, func(p profileEntry) bool { return p.Name == string(v.Profile) })
 		switch {
-		case spec.IsOptional(string(q.Profile)):
+		case spec.IsOptional(string(v.Profile)):
 			features.add(&v)
-			verdicts[q.Profile] = check.NotJudged
+			verdicts[v.Profile] = check.NotJudged
 		case at >= 0:
 			out.Profiles[at].Core.add(&v)
 		}
@@ -217,12 +215,9 @@ func (r *Report) YAML() ([]byte, error) {
 	out.Profiles[0].Extended = features
 	named := map[spec.ID]bool{}
 	for i := range r.Checks {
-		x := r.Checks[i].KnownDeviation
-		if x == nil || named[x.Requirement] {
-			continue
+		if x := r.Checks[i].KnownDeviation; x != nil && !named[x.Requirement] {
+			named[x.Requirement], out.KnownDeviations = true, append(out.KnownDeviations, deviationEntry{x.Requirement, x.Reason, x.Source})
 		}
-		named[x.Requirement] = true
-		out.KnownDeviations = append(out.KnownDeviations, deviationEntry{x.Requirement, x.Reason, x.Source})
 	}
 	return yaml.Marshal(out)
 }

@@ -57,24 +57,16 @@ type Declared struct {
 }
 
 // Differs reports whether the reports that tested the requirement disagree.
-func (r Row) Differs() bool { return differ(r.Verdicts, NotClaimed, "not judged", "not applicable") }
+func (r Row) Differs() bool {
+	return len(distinct(r.Verdicts, NotClaimed, "not judged", "not applicable")) > 1
+}
 
 // Differs reports whether the implementations declare different values.
-func (d Declared) Differs() bool { return differ(d.Values, "") }
+func (d Declared) Differs() bool { return len(distinct(d.Values, "")) > 1 }
 
-// differ reports whether there are at least two distinct values, apart from those in ignored.
-func differ(values []string, ignored ...string) bool {
-	first := ""
-	for _, v := range values {
-		if slices.Contains(ignored, v) {
-			continue
-		}
-		if first != "" && v != first {
-			return true
-		}
-		first = v
-	}
-	return false
+// distinct returns the distinct values that are not in ignored, sorted.
+func distinct(values []string, ignored ...string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(values))), func(v string) bool { return slices.Contains(ignored, v) })
 }
 
 // Compare builds the matrix of the entries.
@@ -143,7 +135,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 			continue
 		}
 		fmt.Fprintf(w, "\n%s\n", plaintext.Line(string(d.Name)+": "+d.About))
-		for _, value := range d.values() {
+		for _, value := range distinct(d.Values, "") {
 			fmt.Fprintf(w, "    %s\n", plaintext.Line(value+": "+strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
@@ -169,7 +161,7 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		if !all && !d.Differs() {
 			continue
 		}
-		for _, value := range d.values() {
+		for _, value := range distinct(d.Values, "") {
 			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", report.MarkdownText(string(d.Name)), d.About, report.MarkdownText(value), report.MarkdownText(strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
@@ -191,16 +183,6 @@ func (m *Matrix) shownLine(shown int) string {
 		return fmt.Sprintf("all %d requirements", shown)
 	}
 	return fmt.Sprintf("%d of %d requirements differ between the reports", shown, len(m.Requirements))
-}
-
-func (d Declared) values() (all []string) {
-	for _, v := range d.Values {
-		if v != "" && !slices.Contains(all, v) {
-			all = append(all, v)
-		}
-	}
-	slices.Sort(all)
-	return all
 }
 
 func (d Declared) reportsDeclaring(value string, reports []string) (names []string) {

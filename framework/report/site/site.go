@@ -36,8 +36,14 @@ const earlierPage = "earlier.html"
 // markerFile is a file that only this package writes. It identifies a directory as a site, which may be replaced.
 const markerFile = "site.js"
 
-//go:embed page/*
-var pageFiles embed.FS
+var (
+	//go:embed page/*.html
+	pageFiles embed.FS
+	//go:embed page/site.css
+	siteCSS string
+	//go:embed page/site.js
+	siteJS string
+)
 
 // Is reports whether a directory is a website that Make built.
 func Is(dir string) bool {
@@ -59,20 +65,12 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := pageFiles.ReadFile("page/site.css")
-	if err != nil {
-		return nil, err
-	}
 	script, err := words.Script(words.Verdicts, words.Shared, words.Site)
 	if err != nil {
 		return nil, err
 	}
-	js, err := pageFiles.ReadFile("page/site.js")
-	if err != nil {
-		return nil, err
-	}
-	s.files[markerFile] = append(script, js...)
-	s.files["site.css"] = append([]byte(style), own...)
+	s.files[markerFile] = append(script, siteJS...)
+	s.files["site.css"] = []byte(style + siteCSS)
 	for i := range all {
 		e := &all[i]
 		if s.files[reportPage(e)], err = e.Report.HTML(); err != nil {

@@ -147,7 +147,7 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 		}
 	}
 	return slices.DeleteFunc(causes, func(id spec.ID) bool {
-		return o.State == Violated && id == o.Requirement || f.level(id) < f.level(o.Requirement)
+		return o.State == Violated && id == o.Requirement || Level(f.catalogue, id) < Level(f.catalogue, o.Requirement)
 	})
 }
 
@@ -155,15 +155,16 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 func (f *failures) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.on[requirementOnCIDR{base, cidr}]
-		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || f.level(base) < f.level(id)
+		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })
 	})
 }
 
-func (f *failures) level(id spec.ID) int {
-	if q := f.catalogue.Get(id); q != nil {
+// Level ranks a requirement by its level. MUST is the highest.
+func Level(catalogue *spec.Catalogue, id spec.ID) int {
+	if q := catalogue.Get(id); q != nil {
 		return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
 	}
 	return -1

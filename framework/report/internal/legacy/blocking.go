@@ -5,6 +5,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
 // This file decides which failures block others, in a report below revision 3.
@@ -58,19 +59,12 @@ func (d *failureIndex) at(p requirementOnCIDR) bool {
 func (d *failureIndex) roots(p requirementOnCIDR) []spec.ID {
 	weight := d.weight(p.id)
 	below := slices.DeleteFunc(slices.Clone(d.catalogue.Foundations(p.id)), func(id spec.ID) bool { return d.weight(id) < weight || !d.at(requirementOnCIDR{id, p.cidr}) })
-	roots := slices.DeleteFunc(slices.Clone(below), func(id spec.ID) bool {
+	return slices.DeleteFunc(slices.Clone(below), func(id spec.ID) bool {
 		return slices.ContainsFunc(d.catalogue.Foundations(id), func(deeper spec.ID) bool { return slices.Contains(below, deeper) })
 	})
-	slices.Sort(roots)
-	return roots
 }
 
-func (d *failureIndex) weight(id spec.ID) int {
-	if r := d.catalogue.Get(id); r != nil {
-		return 1 + slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, r.Level)
-	}
-	return 0
-}
+func (d *failureIndex) weight(id spec.ID) int { return verdict.Level(d.catalogue, id) }
 
 // block marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
 // Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known
@@ -92,15 +86,8 @@ func (r *run) resolveBlockedRoots() {
 	for i := range r.checks {
 		x := &r.checks[i]
 		for _, id := range x.Requirements {
-			if r.verdictOn(x, id) == check.NonConformant {
-				open[id] = true
-			}
-			by[id] = append(by[id], x.BlockedBy[id]...)
+			open[id], by[id] = open[id] || r.verdictOn(x, id) == check.NonConformant, sorted(append(by[id], x.BlockedBy[id]...))
 		}
-	}
-	for id := range by {
-		slices.Sort(by[id])
-		by[id] = slices.Compact(by[id])
 	}
 	var roots func(spec.ID, map[spec.ID]bool) []spec.ID
 	roots = func(id spec.ID, seen map[spec.ID]bool) (all []spec.ID) {
@@ -122,8 +109,7 @@ func (r *run) resolveBlockedRoots() {
 			for _, b := range blockers {
 				deepest = append(deepest, roots(b, map[spec.ID]bool{})...)
 			}
-			slices.Sort(deepest)
-			r.checks[i].BlockedBy[id] = slices.Compact(deepest)
+			r.checks[i].BlockedBy[id] = sorted(deepest)
 		}
 	}
 }
@@ -185,9 +171,10 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 	if len(by) == 0 {
 		return d.featureRoots(x, at)
 	}
-	slices.Sort(by)
-	return slices.Compact(by)
+	return sorted(by)
 }
+
+func sorted(ids []spec.ID) []spec.ID { return slices.Compact(slices.Sorted(slices.Values(ids))) }
 
 // featuresUsedByCase returns, for each kind of failed case, the optional features that it uses and that the check's requirements are not about.
 func (d *failureIndex) featuresUsedByCase(r *check.Result) (kinds [][]string) {
@@ -266,8 +253,7 @@ func (d *failureIndex) featureRoots(x *Check, p requirementOnCIDR) (roots []spec
 			return nil
 		}
 	}
-	slices.Sort(roots)
-	return slices.Compact(roots)
+	return sorted(roots)
 }
 
 // OnlyPathsLost reports whether the requirements that block id in a check all belong to other, optional features.

@@ -5,7 +5,6 @@ package legacy
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
@@ -58,9 +57,9 @@ type Check struct {
 	Blocked   bool
 }
 
-// Policy returns the policy under which verdict.Decide gives the verdicts of the format.
-func (f Format) Policy(requireComplete bool) verdict.Policy {
-	return verdict.Policy{RequireComplete: requireComplete && !f.NoReasons, IgnoreSettings: f.NoReasons, IgnoreDistance: f.NoPasses}
+// MigratePolicy changes a policy, so that verdict.Decide gives the verdicts of the format.
+func (f Format) MigratePolicy(p *verdict.Policy) {
+	p.RequireComplete, p.IgnoreSettings, p.IgnoreDistance = p.RequireComplete && !f.NoReasons, f.NoReasons, f.NoPasses
 }
 
 // Migrate changes the record of a check, so that verdict.Decide gives it the meaning that it had in the format.
@@ -84,9 +83,4 @@ func (f Format) Migrate(record *verdict.Record, c Check) {
 			o.State = verdict.LeftOut
 		}
 	}
-}
-
-// Retried reports whether the check has the evidence that stood for an earlier attempt.
-func (f Format) Retried(r *check.Result) bool {
-	return f.NoReasons && slices.ContainsFunc(r.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt })
 }
