@@ -40,8 +40,7 @@ func (r *Report) matcher() *matcher {
 		for _, c := range f.cases {
 			ids = append(ids, c.Breaks, c.Evident())
 		}
-		slices.Sort(ids)
-		m.names = append(m.names, slices.Compact(ids))
+		m.names = append(m.names, union(ids))
 	}
 	m.evidence = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
@@ -100,7 +99,7 @@ func (m *matcher) mayCover(x *Expectation, i int) bool {
 
 // coveredBy returns the outcomes of which an entry covers a case.
 func (m *matcher) coveredBy(x *Expectation) (all []failure) {
-	d := x.deviation(bugIdentity)
+	d := x.deviation()
 	for i, f := range m.outcomes {
 		if m.mayCover(x, i) && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) {
 			all = append(all, f)
@@ -155,12 +154,9 @@ func (m *matcher) accepted() (entries []Expectation) {
 // ranChecksOf reports whether a check that an entry names reached a verdict.
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
-	for i := range m.Checks {
-		if c := &m.Checks[i]; (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check) {
-			return x.excludes(&m.Candidate) == ""
-		}
-	}
-	return false
+	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {
+		return (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check)
+	})
 }
 
 // breadth measures how much more an entry matches than the failures that it covers.
@@ -178,7 +174,7 @@ func (m *matcher) breadthOf(x *Expectation) (b breadth) {
 	if !x.Own || x.legacy() || x.Intermittent || x.Check != "" {
 		return b
 	}
-	d, p, kinds := x.deviation(bugIdentity), x.Pattern, map[bug.Facts]bool{}
+	d, p, kinds := x.deviation(), x.Pattern, map[bug.Facts]bool{}
 	for _, f := range m.coveredBy(x) {
 		f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool { return !d.Covers(f.Outcome, c) })
 		b.failures = append(b.failures, f)

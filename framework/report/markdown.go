@@ -141,11 +141,8 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		verdict = check.Blocked
 	}
 	unexcused := slices.ContainsFunc(r.Roots, func(root Root) bool { return root.Requirement == id })
-	for i := range r.Checks {
-		c := r.Checks[i].For(id)
-		if !slices.Contains(c.Requirements, id) {
-			continue
-		}
+	for _, c := range r.checksOf(id) {
+		c = c.For(id)
 		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
 			return oneLine(why)
 		}
@@ -157,7 +154,7 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + needsSuffix(c.Gap(id).TestedBy)
-		case c.KnownDeviation != nil && r.Revision >= decidedOnce && c.Failure != nil:
+		case c.KnownDeviation != nil && !r.format().NoSymptoms && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineOn(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)

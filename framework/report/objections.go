@@ -1,29 +1,22 @@
 package report
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/result/verdict"
-	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // RequiringComplete returns the report recomputed under --require-complete. Reports below revision 4 keep their verdict.
 func (r *Report) RequiringComplete() *Report {
 	strict := *r
-	strict.RequireComplete = r.Revision >= typedRecord
-	return strict.recomputed(false)
+	strict.RequireComplete = true
+	return strict.recomputed()
 }
 
 // ObjectionLines returns a line for each of Objections that explains why the run does not pass.
 func (r *Report) ObjectionLines() (lines []string) {
-	const named = 3
 	for _, o := range r.Objections {
-		ids := plaintext.List(o.Requirements[:min(len(o.Requirements), named)])
-		if len(o.Requirements) > named {
-			ids += fmt.Sprintf(" and %d more", len(o.Requirements)-named)
-		}
+		ids := namesOf(o.Requirements)
 		line := "--require-complete: selected MUST requirements were not tested: " + ids
 		if o.Reason == verdict.SetupFailed {
 			line = "the run's set-up failed, so it could not test " + ids
@@ -50,15 +43,14 @@ type Disturbances struct {
 func (r *Report) Disturbances() Disturbances {
 	d := Disturbances{Outages: r.Outages}
 	for i := range r.Checks {
-		c := &r.Checks[i]
-		if len(c.Attempts) > 0 || r.Revision < typedRecord && slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt }) {
+		if r.retried(&r.Checks[i]) {
 			d.Repeated++
 		}
 	}
 	for _, part := range r.Parts[min(1, len(r.Parts)):] {
 		d.Resumed += part.Results
 	}
-	if n := len(slices.Compact(slices.Sorted(slices.Values(r.ShardClusters)))); n > 1 {
+	if n := len(union(r.ShardClusters)); n > 1 {
 		d.Clusters = n
 	}
 	return d

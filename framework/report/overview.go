@@ -45,17 +45,12 @@ func (r *Report) Overview() Overview {
 	o.Subject, _ = subject(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.scope()
-	if networks := r.networks(); networks != "" && r.Revision >= scoped {
+	if networks := r.networks(); networks != "" && !r.format().NoScope {
 		o.Scope += "; " + networks
 	}
-	for _, v := range r.Requirements {
+	for _, v := range slices.Concat(r.Requirements, r.withoutResults()) {
 		if v.Level == spec.Must {
 			o.Musts.add(v.Verdict, v.KnownDeviation)
-		}
-	}
-	for _, id := range r.withoutResults(r.catalogue()) {
-		if r.catalogue().Get(id).Level == spec.Must {
-			o.Musts.NotJudged++
 		}
 	}
 	return o
@@ -148,7 +143,7 @@ func (r *Report) scope() (full, short string, core bool) {
 	}
 	var untested []string
 	for _, p := range r.Profiles {
-		if p.Verdict == check.NotJudged && r.Revision >= scoped && !s.Partial() {
+		if p.Verdict == check.NotJudged && !r.format().NoScope && !s.Partial() {
 			untested = append(untested, string(p.Profile))
 		}
 	}
@@ -167,8 +162,7 @@ func (r *Report) scope() (full, short string, core bool) {
 	}
 	var names []string
 	for _, p := range r.Profiles {
-		name := string(p.Profile)
-		switch {
+		switch name := string(p.Profile); {
 		case slices.Contains(untested, name):
 		case partial[p.Profile]:
 			names = append(names, "part of "+name)
@@ -249,8 +243,7 @@ func familiesOf(cidrs []string) (families []string) {
 	for _, cidr := range cidrs {
 		families = append(families, map[bool]string{false: "IPv4", true: "IPv6"}[strings.Contains(cidr, ":")])
 	}
-	slices.Sort(families)
-	return slices.Compact(families)
+	return union(families)
 }
 
 // label returns the display text of a run's verdict. Machine-readable formats keep the stored value.
@@ -282,7 +275,7 @@ func (r *Report) Sentence() string {
 
 // limits returns the sentences that state the scope of the verdict.
 func (r *Report) limits() (all []words.Phrase) {
-	if r.SchemaVersion < tellsNotJudged {
+	if r.format().NoUntested {
 		all = append(all, words.Say("old-schema"))
 	}
 	return append(all, words.Say("scope-is", r.Overview().Scope))

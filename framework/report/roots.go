@@ -9,6 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/result/verdict"
+	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
 // Root is a failed requirement that builds on no other failed requirement. It is the likely cause of the failures that it blocks.
@@ -25,8 +26,7 @@ func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 		return check.Blocked
 	}
 	on := c.found().VerdictOn(id)
-	if on == check.Unknown && c.endedAtKnownDeviation() && !c.unreachedUnknown &&
-		!slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }) {
+	if on == check.Unknown && c.endedAtKnownDeviation() && !slices.ContainsFunc(c.Outcomes, func(o check.Outcome) bool { return o.State == verdict.Inconclusive }) {
 		return check.NotJudged
 	}
 	return on
@@ -56,6 +56,17 @@ func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 
 func (c *CheckVerdict) endedAtKnownDeviation() bool {
 	return c.KnownDeviation != nil && c.Result.Verdict == check.NonConformant
+}
+
+// onMusts returns the check's worst verdict on MUST requirements, ignoring known deviations, or not applicable if it has none.
+func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
+	worst := check.NotApplicable
+	for _, id := range c.Requirements {
+		if on, x := c.VerdictOn(id), c.For(id).KnownDeviation; isMust(id) && (x == nil || on != check.NonConformant && !x.Inconclusive) {
+			worst = check.Worse(worst, on)
+		}
+	}
+	return worst
 }
 
 // Violates reports whether the check failed one of the requirements, and that failure is not blocked.
@@ -94,8 +105,7 @@ func (r *Report) findRoots() {
 		if v.Verdict != check.Blocked {
 			continue
 		}
-		slices.Sort(by[v.ID])
-		v.BlockedBy = slices.Compact(by[v.ID])
+		v.BlockedBy = union(by[v.ID])
 		for _, root := range v.BlockedBy {
 			blocks[root]++
 		}
@@ -138,10 +148,5 @@ func blockedText(c *CheckVerdict) string {
 	for _, roots := range c.BlockedBy {
 		by = append(by, roots...)
 	}
-	slices.Sort(by)
-	names := ""
-	for _, id := range slices.Compact(by) {
-		names += ", " + string(id)
-	}
-	return "probably because of " + strings.TrimPrefix(names, ", ")
+	return "probably because of " + plaintext.List(union(by))
 }

@@ -100,7 +100,7 @@ func (f *failures) explains(base spec.ID, o *Outcome) bool {
 	switch {
 	case e == nil || e.failed == 0:
 		return false
-	case f.policy.Revision3 || o.State != Violated:
+	case f.policy.IgnoreSettings || o.State != Violated:
 		return true
 	case o.Reason == Crashed:
 		return false
@@ -118,7 +118,7 @@ func (f *failures) sameResult(base spec.ID, o *Outcome) bool {
 // reaches reports whether the bug of a failed requirement can have spread to one that builds on it. Either the requirements
 // between the two failed as well, or the outcome has the same wrong result. Within one area, it is enough that they did not pass.
 func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
-	if f.policy.Revision5 || o.State != Violated || f.sameResult(base, o) {
+	if f.policy.IgnoreDistance || o.State != Violated || f.sameResult(base, o) {
 		return true
 	}
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area
@@ -147,7 +147,7 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 		}
 	}
 	return slices.DeleteFunc(causes, func(id spec.ID) bool {
-		return o.State == Violated && id == o.Requirement || f.level(id) < f.level(o.Requirement)
+		return o.State == Violated && id == o.Requirement || Level(f.catalogue, id) < Level(f.catalogue, o.Requirement)
 	})
 }
 
@@ -155,15 +155,16 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 func (f *failures) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.on[requirementOnCIDR{base, cidr}]
-		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || f.level(base) < f.level(id)
+		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })
 	})
 }
 
-func (f *failures) level(id spec.ID) int {
-	if q := f.catalogue.Get(id); q != nil {
+// Level ranks a requirement by its level. MUST is the highest.
+func Level(catalogue *spec.Catalogue, id spec.ID) int {
+	if q := catalogue.Get(id); q != nil {
 		return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
 	}
 	return -1
