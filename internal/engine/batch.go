@@ -79,9 +79,9 @@ func (m *member) change(index int) string {
 	return ""
 }
 
-func (st *Stage) member(s scenario.Scenario, control bool) *member {
-	st.slots++
-	return &member{Scenario: s, placement: st.env.Place(st.slots, s), control: control, previous: map[scenario.Probe]int{}, pins: map[scenario.Probe]pin{}}
+func (tb *testbed) member(s scenario.Scenario, control bool) *member {
+	tb.slots++
+	return &member{Scenario: s, placement: tb.env.Place(tb.slots, s), control: control, previous: map[scenario.Probe]int{}, pins: map[scenario.Probe]pin{}}
 }
 
 // portAttempts is how often a scenario runs if other Services keep taking the node ports that it is about to request.
@@ -100,7 +100,7 @@ func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 			}
 		}
 	}
-	st.unfinished += len(scenarios)
+	st.tally.unfinished += len(scenarios)
 	return findings
 }
 
@@ -119,9 +119,7 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
 		batch = append(batch, st.member(coverage.PlainIn(st.families, true), true))
 	}
-	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation {
-		return st.awaitAndTime(ctx, what, trials)
-	})
+	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.awaitAndTime(ctx, what, trials) })
 	return batch
 }
 
@@ -160,9 +158,9 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 				accepted, lostPort := st.apply(ctx, m.placement, index, counts && !st.derived && !state.Epilogue && !state.Contends())
 				m.rejected, m.lostPort = !accepted, lostPort
 				if m.rejected && counts {
-					st.skipped += max(1, len(state.Probes))
+					st.tally.skipped += max(1, len(state.Probes))
 				} else if counts {
-					st.handOvers += histories.HandOvers(m.Scenario, index)
+					st.tally.handOvers += histories.HandOvers(m.Scenario, index)
 				}
 			}
 		}
@@ -192,8 +190,10 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 				}
 			}
 		}
+		if counts && !st.derived { // a diagnosis has a progress line of its own
+			st.tally.advance(len(slices.DeleteFunc(slices.Clone(active), func(m *member) bool { return m.control })))
+		}
 		if counts {
-			st.advance(len(slices.DeleteFunc(slices.Clone(active), func(m *member) bool { return m.control })))
 			if index == 0 {
 				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}

@@ -12,11 +12,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 	"github.com/service-conformance/conformance/internal/model/scenario"
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file describes a failed scenario for the report.
+// This file describes probes and failed scenarios for the report.
 
 var destinationKinds = map[scenario.To]string{
 	scenario.ToClusterIP: verdict.ToClusterIP, scenario.ToNodePort: verdict.ToNodePort, scenario.ToExternal: verdict.ToExternalIP,
@@ -43,16 +44,37 @@ func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Cas
 	return c
 }
 
+// circumstances returns the settings of a trial, up to the state at index, that cannot be read from its Service and endpoints.
+func (t *trial) circumstances(index int) (s bug.Settings) {
+	s.Flag("timedSession", t.session != nil)
+	for _, state := range t.States[:index+1] {
+		s.Flag("services", slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.ID != t.probe.Service }))
+		s.Flag("prefixName", slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.PrefixName }))
+		s.Flag("slicesDeletedFirst", state.SlicesFirst)
+		s.Flag("idle", state.IdleSeconds > 0)
+		s.Flag("proxyRestarted", state.Node.Restart)
+		s.Flag("nodeRemoved", state.Node.Absent)
+		s.Flag("nodeZoneChanged", state.Node.Moved)
+		s.Flag("nodeAddressAdded", state.Node.SecondAddress)
+		if v := state.Service(t.probe.Service); v != nil {
+			s.Flag("inheritedAddress", v.Inherits != nil)
+			s.Flag("fixedPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Number != 0 }))
+			s.Flag("fixedTargetPort", slices.ContainsFunc(v.Ports, func(p scenario.Port) bool { return p.Target != 0 }))
+		}
+	}
+	return s
+}
+
 // contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If the
 // scenario was not shrunk, it notes what all findings of its requirement have in common.
-func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
-	context := st.rehearse(f.placement, f.scenario)
+func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
+	context := tb.rehearse(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
 	all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement })
 	if f.passing == nil && len(all) > 1 {
-		shared := st.traits(f)
+		shared := tb.traits(f)
 		for i := range all {
-			own := st.traits(&all[i])
+			own := tb.traits(&all[i])
 			shared = slices.DeleteFunc(shared, func(trait string) bool { return !slices.Contains(own, trait) })
 		}
 		if len(shared) > 0 {
@@ -64,7 +86,7 @@ func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
-		needs := recap.Lacking(context, st.rehearse(f.placement, variant))
+		needs := recap.Lacking(context, tb.rehearse(f.placement, variant))
 		if last := len(f.scenario.States) - 1; last > 0 && reflect.DeepEqual(variant.States, f.scenario.States[last:]) {
 			needs = []string{"the earlier steps"}
 		} else if len(variant.States) != last+1 {
@@ -80,11 +102,11 @@ func (st *Stage) contextOf(f *finding, all []finding) *verdict.Context {
 }
 
 // servicesOf returns a line for each Service of a batch in the state at index, with the settings that set it apart.
-func (st *Stage) servicesOf(batch []*member, index int) (lines []string) {
+func (tb *testbed) servicesOf(batch []*member, index int) (lines []string) {
 	var services []verdict.Service
 	for _, m := range batch {
 		if !m.control && index < len(m.States) && len(m.States[index].Probes) > 0 {
-			services = append(services, st.rehearse(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
+			services = append(services, tb.rehearse(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
 		}
 	}
 	for _, s := range services {
@@ -97,17 +119,17 @@ func (st *Stage) servicesOf(batch []*member, index int) (lines []string) {
 }
 
 // traits returns the kind of traffic of a finding, and the settings of its Service.
-func (st *Stage) traits(f *finding) []string {
+func (tb *testbed) traits(f *finding) []string {
 	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
-	if services := st.rehearse(f.placement, f.scenario).Services; len(services) > 0 {
+	if services := tb.rehearse(f.placement, f.scenario).Services; len(services) > 0 {
 		traits = append(traits, services[0].Settings...)
 	}
 	return traits
 }
 
-func (st *Stage) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
-	log := recap.Log{Nodes: st.env.NodesAfter(s)}
-	for _, pod := range st.env.Backends {
+func (tb *testbed) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
+	log := recap.Log{Nodes: tb.env.NodesAfter(s)}
+	for _, pod := range tb.env.Backends {
 		log.Started(pod)
 	}
 	p.Rehearse(s, func(object metav1.Object, removed bool) {

@@ -16,8 +16,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// A diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It decides no verdict: each probe
+// diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It decides no verdict: each probe
 // keeps its own facts, under a requirement of at least its level, and the report compares those with the known deviations.
+type diagnosis struct {
+	*Stage
+	deadline time.Time         // for all shrinking, or zero if there is none
+	triggers []verdict.Trigger // of the failures that have been shrunk
+}
 
 // cause is a failure that is reported, with the probes that it probably explains.
 type cause struct {
@@ -110,17 +115,25 @@ func merge(causes []*cause) (merged []*cause) {
 func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.Finding) {
 	ginkgo.GinkgoHelper()
 	check.Record("failed probes", "%d", len(all))
-	var deadline time.Time
-	canShrink := st.canSync(ctx, all) && st.env.AwaitIngress == nil // each attempt would provision a load balancer
+	st.others = nil
+	d, canSync := &diagnosis{Stage: st}, st.plainServicesWork(ctx, all)
 	st.derived, st.timesSessions = true, false
-	if canShrink {
-		deadline = st.now().Add(shrinkAll)
-		all = st.withoutForcedBackends(ctx, all, deadline)
+	for i := range all {
+		if f := &all[i]; f.control && canSync { // only dual-stack Services fail, so shrinking uses the primary family
+			st.families = "4"
+			if f.requirement == spec.ProxyClusterIPReachable {
+				f.requirement = spec.ProxyDualStackAddresses
+			}
+		}
+	}
+	if canSync && st.env.AwaitIngress == nil { // otherwise each attempt would provision a load balancer
+		d.deadline = st.now().Add(shrinkAll)
+		all = d.withoutForcedBackends(ctx, all)
 	}
 	slices.SortStableFunc(all, func(a, b finding) int {
 		return cmp.Or(b.level()-a.level(), a.phase()-b.phase(), st.indirectness(&a)-st.indirectness(&b))
 	})
-	for _, c := range merge(group(all, st.ofHistories, func(f finding) (finding, bool) { return st.examine(ctx, f, deadline) })) {
+	for _, c := range merge(group(all, st.ofHistories, func(f finding) (finding, bool) { return d.examine(ctx, f) })) {
 		c.seen.Similar = c.probes
 		r := check.Finding{
 			Requirement: c.requirement, Message: c.table, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.seen},
@@ -135,42 +148,30 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	return reported
 }
 
-// canSync reports whether plain Services work, because shrinking waits for them. If only dual-stack ones fail, their
-// findings get the dual-stack requirement, and shrinking uses the primary family.
-func (st *Stage) canSync(ctx context.Context, all []finding) bool {
+// plainServicesWork reports whether plain Services of the primary IP family work, because shrinking waits for them.
+func (st *Stage) plainServicesWork(ctx context.Context, all []finding) bool {
 	ginkgo.GinkgoHelper()
-	inPrimary := func(f finding) bool { return f.control && lastProbe(f.scenario).Family != 6 }
-	if slices.ContainsFunc(all, inPrimary) && (st.families == "4" || !st.sync(ctx, "4") || st.sync(ctx, st.families)) {
-		return false
-	}
-	for i := range all {
-		if f := &all[i]; f.control {
-			st.families = "4"
-			if f.requirement == spec.ProxyClusterIPReachable {
-				f.requirement = spec.ProxyDualStackAddresses
-			}
-		}
-	}
-	return true
+	failedInPrimary := slices.ContainsFunc(all, func(f finding) bool { return f.control && lastProbe(f.scenario).Family != 6 })
+	return !failedInPrimary || st.families != "4" && st.sync(ctx, "4") && !st.sync(ctx, st.families)
 }
 
 // examine shrinks a finding, unless the deadline is zero, and chooses its requirement. It returns false if none covers the probe.
-func (st *Stage) examine(ctx context.Context, observed finding, deadline time.Time) (finding, bool) {
+func (d *diagnosis) examine(ctx context.Context, observed finding) (finding, bool) {
 	ginkgo.GinkgoHelper()
 	f := observed
 	timed := f.requirement == spec.ProxyAffinityTimeout || f.requirement == spec.ProxyAffinityTimeoutDefault // each attempt would wait for dozens of timeouts
-	if !deadline.IsZero() && !timed && !f.control && !f.known() && st.repeated(&f) == "" {
-		f = st.shrink(ctx, f, st.shrinkUntil(deadline))
+	if !d.deadline.IsZero() && !timed && !f.control && !f.known() && d.repeated(&f) == "" {
+		f = d.shrink(ctx, f, d.shrinkUntil())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	if id := st.repeated(&observed); id != "" && !reduced && f.repeats == "" { // its wait may have been shortened, so it must not fail another requirement
+	if id := d.repeated(&observed); id != "" && !reduced && f.repeats == "" { // its wait may have been shortened, so it must not fail another requirement
 		f = observed
 		f.repeats = id
 		f.note("the scenario was not reduced, because this requirement has already failed")
 	}
-	f, counts := st.named(f)
+	f, counts := d.named(f)
 	if counts && reduced && !f.known() {
-		st.shareTrigger(&f)
+		d.shareTrigger(&f)
 	}
 	return f, counts
 }

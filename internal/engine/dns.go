@@ -16,25 +16,25 @@ import (
 )
 
 // Resolve takes scenarios of equal length through their states, and asserts the DNS records that the oracle expects in each state.
-func (st *Stage) Resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
+func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	if len(scenarios) == 0 {
 		check.LeaveUnjudged(check.ByImplementation, "the Services need the endpoint controllers")
 	}
 	if len(scenarios) > 1 || slices.ContainsFunc(scenarios[0].States, func(state scenario.State) bool { return state.Services[0].Selector != "" }) {
-		st.startBackends(ctx, scenarios)
+		tb.startBackends(ctx, scenarios)
 	}
 	var placements []*scenario.Placement
 	for slot, s := range scenarios {
-		placements = append(placements, st.env.Place(slot, s))
+		placements = append(placements, tb.env.Place(slot, s))
 	}
 	what := "the Service is created"
 	for i := range scenarios[0].States {
 		var lookups []check.Lookup
 		for k, placement := range placements {
-			st.apply(ctx, placement, i, true)
+			tb.apply(ctx, placement, i, true)
 			if len(scenarios[k].States[0].Slices) > 0 && !scenarios[k].States[0].Services[0].Mirrored {
-				st.net.CopySlicesToEndpoints(ctx, placement.Stored()[0])
+				tb.net.CopySlicesToEndpoints(ctx, placement.Stored()[0])
 			}
 			for q, records := range oracle.Answers(scenarios[k].States[:i+1]) {
 				if question, ok := placement.Question(q); ok {
@@ -43,7 +43,7 @@ func (st *Stage) Resolve(ctx context.Context, field string, scenarios ...scenari
 			}
 		}
 		if len(lookups) > 0 {
-			st.net.ExpectRecordsWithin(ctx, what, kit.MissBound, lookups...)
+			tb.net.ExpectRecordsWithin(ctx, what, kit.MissBound, lookups...)
 		}
 		what = field + " is updated"
 	}

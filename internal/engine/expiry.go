@@ -118,11 +118,11 @@ func (st *Stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out
 }
 
 // mistimed turns the observation of a trial into the failure of its session.
-func (st *Stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
+func (tb *testbed) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 	c, idle := &o.Case, s.Idle.Round(100*time.Millisecond)
 	c.Met, c.Waited, c.Observed.Results = false, 0, nil
 	if s.Stuck {
-		c.Facts = st.net.FactsOf(t.Case, bug.AffinityKept)
+		c.Facts = tb.net.FactsOf(t.Case, bug.AffinityKept)
 		o.Failure = fmt.Sprintf("the client (%s) made %d connections to %s/%s, and none that moved to another pod after being idle for %s with an affinity timeout of %.0fs",
 			t.From, s.Rounds, t.To, t.Protocol, idle, s.Timeout.Seconds())
 		c.Expected.Text = fmt.Sprintf("another backend at least once, after the client was idle for %s", idle)
@@ -132,17 +132,17 @@ func (st *Stage) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
 		}
 		return
 	}
-	c.Facts = st.net.FactsOf(t.Case, bug.AffinityLost)
+	c.Facts = tb.net.FactsOf(t.Case, bug.AffinityLost)
 	o.Failure = fmt.Sprintf("the client (%s) of %s/%s lost its pod within %s, with an affinity timeout of %.0fs", t.From, t.To, t.Protocol, idle, s.Timeout.Seconds())
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
 // withoutForcedBackends replaces findings that a session did not expire, if the clients get the same backend even without
 // affinity. It stops at the first Service where they do not, because the timeout requirement has then failed anyway.
-func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadline time.Time) []finding {
+func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
-	for i := slices.IndexFunc(all, kept); i >= 0 && st.now().Before(deadline); i = slices.IndexFunc(all, kept) {
+	for i := slices.IndexFunc(all, kept); i >= 0 && d.now().Before(d.deadline); i = slices.IndexFunc(all, kept) {
 		stuck, plain := all[i], scenario.Clone(all[i].scenario)
 		for _, state := range plain.States {
 			for k := range state.Services {
@@ -153,14 +153,14 @@ func (st *Stage) withoutForcedBackends(ctx context.Context, all []finding, deadl
 				state.Probes[k].Brief = false
 			}
 		}
-		found := st.test(ctx, []scenario.Scenario{plain}, true)
+		found := d.test(ctx, []scenario.Scenario{plain}, true)
 		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
 			break
 		}
 		if found[0].level() < stuck.level() { // a failed SHOULD would let the run pass
 			break
 		}
-		if skipped := st.skipped; len(st.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 || st.skipped > skipped { // the proxy may pin clients to a backend on every Service
+		if skipped := d.tally.skipped; len(d.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 || d.tally.skipped > skipped { // the proxy may pin clients to a backend on every Service
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {

@@ -18,7 +18,7 @@ import (
 // finding is a failed probe, with its scenario cut down to end in that one probe.
 type finding struct {
 	scenario scenario.Scenario
-	// requirement is the requirement that the probe broke when it was observed, until Stage.named replaces it.
+	// requirement is the requirement that the probe broke when it was observed, until diagnosis.named replaces it.
 	requirement spec.ID
 	table       string
 	control     bool
@@ -57,8 +57,8 @@ func (st *Stage) namer() *naming.Check {
 }
 
 // named returns f with the requirement to report, or false if it counts against none.
-func (st *Stage) named(f finding) (finding, bool) {
-	id := st.namer().Name(naming.Failure{
+func (d *diagnosis) named(f finding) (finding, bool) {
+	id := d.namer().Name(naming.Failure{
 		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.control, Repeats: f.repeats,
 	})
 	f.requirement = cmp.Or(id, f.requirement)

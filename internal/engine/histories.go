@@ -22,27 +22,27 @@ import (
 const missedRace = 0.01
 
 // World returns the generator of histories for this implementation and cluster.
-func (st *Stage) World() *histories.World {
-	return &histories.World{Lifecycle: st.Lifecycle(), Supports: st.supports, Machines: st.net.Has(spec.PodObjects)} // no kubelet minds there
+func (sc *scope) World() *histories.World {
+	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // no kubelet minds there
 }
 
 // AddNode makes a node of the check's own the one that scenarios change.
-func (st *Stage) AddNode(ctx context.Context) {
+func (tb *testbed) AddNode(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	shared := st.net.Nodes()
+	shared := tb.net.Nodes()
 	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
-	st.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], st.net.AddNode(ctx, candidate.ProxyConfiguration{})}
-	st.withoutZones = st.withoutZones || shared[other].Zone == shared[0].Zone
-	check.Must(st.env.ControlNode(ctx, st.net.OwnNodes(), st.net.Has(spec.PodObjects)))
+	tb.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], tb.net.AddNode(ctx, candidate.ProxyConfiguration{})}
+	tb.withoutZones = tb.withoutZones || shared[other].Zone == shared[0].Zone
+	check.Must(tb.env.ControlNode(ctx, tb.net.OwnNodes(), tb.net.Has(spec.PodObjects)))
 }
 
 // needRequestsHonored ends the check if the first Service with a loadBalancerIP gets no address. No document promises that it does.
-func (st *Stage) needRequestsHonored(ctx context.Context) {
-	await, honored := st.env.AwaitIngress, false
-	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+func (tb *testbed) needRequestsHonored(ctx context.Context) {
+	await, honored := tb.env.AwaitIngress, false
+	tb.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
 		if svc.Spec.LoadBalancerIP != "" && !honored {
-			honored = st.net.Poll(ctx, st.bound, func() bool {
-				now := st.net.Get(ctx, svc.Name)
+			honored = tb.net.Poll(ctx, tb.bound, func() bool {
+				now := tb.net.Get(ctx, svc.Name)
 				return now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0
 			})
 			if !honored {
@@ -54,9 +54,9 @@ func (st *Stage) needRequestsHonored(ctx context.Context) {
 }
 
 // useSingleAddressPool ends the check if two Services get different addresses from the pool, which is then not exhausted.
-func (st *Stage) useSingleAddressPool() {
-	await, only := st.env.AwaitIngress, netip.Addr{}
-	st.env.SingleAddressPool, st.env.AwaitIngress = st.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
+func (tb *testbed) useSingleAddressPool() {
+	await, only := tb.env.AwaitIngress, netip.Addr{}
+	tb.env.SingleAddressPool, tb.env.AwaitIngress = tb.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
 		svc = await(svc)
 		got := kit.IngressIPs(svc)[0]
 		if only = cmp.Or(only, got); got != only {
@@ -85,12 +85,11 @@ func (st *Stage) Explore(ctx context.Context) {
 		st.freeNodePort = nodePortPicker(st.net)
 		if count == 0 {
 			st.start(ctx, scenarios)
+			st.watch(ctx)
 		}
 		scenarios = slices.DeleteFunc(scenarios, st.lacksBackend)
 		count += len(scenarios)
-		for _, s := range scenarios {
-			st.statesPlanned += len(s.States)
-		}
+		st.tally.plan(scenarios)
 		for _, batch := range st.batches(scenarios) {
 			findings = append(findings, st.test(ctx, batch, true)...)
 		}
@@ -101,9 +100,9 @@ func (st *Stage) Explore(ctx context.Context) {
 }
 
 // lacksBackend reports whether a scenario uses a pod that the stage has not started.
-func (st *Stage) lacksBackend(s scenario.Scenario) bool {
-	for number := range st.env.BackendsOf([]scenario.Scenario{s}, st.net.HostPort) {
-		if st.env.Backends[number].Name == "" {
+func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
+	for number := range tb.env.BackendsOf([]scenario.Scenario{s}, tb.net.HostPort) {
+		if tb.env.Backends[number].Name == "" {
 			return true
 		}
 	}
@@ -133,5 +132,5 @@ func (st *Stage) RunRaces(ctx context.Context) {
 	st.races = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-		st.handOvers, 100*check.ShareMissed(st.handOvers, missedRace), 100*missedRace)
+		st.tally.handOvers, 100*check.ShareMissed(st.tally.handOvers, missedRace), 100*missedRace)
 }

@@ -41,46 +41,46 @@ func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 }
 
 // repeated returns the requirement that a finding fails again, or "".
-func (st *Stage) repeated(f *finding) spec.ID {
+func (d *diagnosis) repeated(f *finding) spec.ID {
 	if f.control {
 		return ""
 	}
-	return st.alreadyFailed().repeatedBy(lastProbe(f.scenario), f.requirement)
+	return d.alreadyFailed().repeatedBy(lastProbe(f.scenario), f.requirement)
 }
 
 // shareTrigger publishes the trigger of a fully shrunk finding, so that later findings, also of other checks, can be compared with it.
-func (st *Stage) shareTrigger(f *finding) {
-	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && st.comparable() {
+func (d *diagnosis) shareTrigger(f *finding) {
+	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && d.comparable() {
 		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
-		st.triggers = append(st.triggers, t)
+		d.triggers = append(d.triggers, t)
 		check.SharedTriggers(t)
 	}
 }
 
 // comparable reports whether the scenario alone determines the result, so that triggers from other checks apply.
-func (st *Stage) comparable() bool { return !st.ofHistories && st.aroundWrites == nil }
+func (m *mode) comparable() bool { return !m.ofHistories && m.aroundWrites == nil }
 
 // withoutTriggers tests a finding without each known trigger that it has. If it then passes, it repeats that failure.
 // If it still fails, it has another cause, and the result is a finding that lacks the trigger.
-func (st *Stage) withoutTriggers(ctx context.Context, f finding) finding {
+func (d *diagnosis) withoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
-	if !st.comparable() || f.byChance { // a single pass would prove nothing
+	if !d.comparable() || f.byChance { // a single pass would prove nothing
 		return f
 	}
-	failed := st.alreadyFailed()
-	for i, t := range slices.Concat(st.triggers, check.SharedTriggers()) {
+	failed := d.alreadyFailed()
+	for i, t := range slices.Concat(d.triggers, check.SharedTriggers()) {
 		// A failed MUST may be listed under a trigger of another level only if that is a MUST that has certainly failed.
-		level, certain := spec.Default().Get(t.Requirement).Level, i < len(st.triggers) || slices.Contains(failed, t.Requirement)
+		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
 		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue
 		}
-		variants := scenario.WithoutTrigger(f.scenario, t.Traits, st.admit)
-		if len(variants) == 0 || len(variants) > st.width() {
+		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.admit)
+		if len(variants) == 0 || len(variants) > d.width() {
 			continue
 		}
-		skipped := st.skipped
-		rest := st.test(ctx, variants, true)
-		if len(rest) == 0 && st.skipped == skipped {
+		skipped := d.tally.skipped
+		rest := d.test(ctx, variants, true)
+		if len(rest) == 0 && d.tally.skipped == skipped {
 			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
 			f.repeats = t.Requirement
 			f.note("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")

@@ -31,21 +31,21 @@ var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id
 const ProvisionedWidth = 2
 
 // Provision makes the stage wait for the implementation to provision load balancers, instead of writing their status itself.
-func (st *Stage) Provision(ctx context.Context) {
+func (sc *scope) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	kit.NeedBalancers(st.net)
-	st.bound, st.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
-	st.env.LoadBalancerClass, st.env.LoadBalancerAnnotations = st.net.LoadBalancerSettings()
+	kit.NeedBalancers(sc.net)
+	sc.bound, sc.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
+	sc.env.LoadBalancerClass, sc.env.LoadBalancerAnnotations = sc.net.LoadBalancerSettings()
 	var ports sync.Map
-	st.env.LoadBalancerPort = func(number int32) int32 {
+	sc.env.LoadBalancerPort = func(number int32) int32 {
 		port, known := ports.Load(number)
 		if !known {
-			port, _ = ports.LoadOrStore(number, int32(st.net.HostPort()))
+			port, _ = ports.LoadOrStore(number, int32(sc.net.HostPort()))
 		}
 		return port.(int32)
 	}
-	st.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
-		kit.ThroughBalancer(kit.BalancerOf(ctx, st.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // ends the check as not tested if there is only a hostname
+	sc.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
+		kit.ThroughBalancer(kit.BalancerOf(ctx, sc.net, svc, func(now *corev1.Service) { svc = now }), check.Want{}) // ends the check as not tested if there is only a hostname
 		return svc
 	}
 }
@@ -95,8 +95,8 @@ func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finis
 // and that were cut down or left out. updated is the requirement of the field that the scenarios update, if there is one.
 func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
 	ginkgo.GinkgoHelper()
+	st.tally.plan(scenarios)
 	for _, s := range scenarios {
-		st.statesPlanned += len(s.States)
 		for _, feature := range featuresOf(s) {
 			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
 				st.families = "46"
@@ -109,12 +109,13 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 		batches := st.batches(scenarios)
 		st.net.NeedAddresses(ctx, len(batches[0]))
 		st.start(ctx, scenarios)
-		st.advance(0)
+		st.watch(ctx)
+		st.tally.advance(0)
 		for _, batch := range batches {
 			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
 		}
 	}
-	st.advance(st.statesPlanned - st.statesDone) // count the states that failures have cut off
+	st.tally.advance(st.tally.statesPlanned - st.tally.statesDone) // count the states that failures have cut off
 	st.conclude(ctx, scenarios, planned, reduced, findings)
 }
 
@@ -122,20 +123,19 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, findings []finding) {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
-	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.held, st.later, st.skipped)
+	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.tally.held, st.tally.later, st.tally.skipped)
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
-	complete := st.held > 0 && st.unfinished == 0
+	complete := st.tally.held > 0 && st.tally.unfinished == 0
 	disturbed := st.others.findings(ctx)
 	if len(findings) > 0 {
-		st.others = nil
 		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)
 	}
-	if st.unfinished > 0 {
-		check.TooSlow("%d of %d scenarios did not finish: in each of %d attempts, another Service took a node port that they were about to request", st.unfinished, len(scenarios), portAttempts)
+	if st.tally.unfinished > 0 {
+		check.TooSlow("%d of %d scenarios did not finish: in each of %d attempts, another Service took a node port that they were about to request", st.tally.unfinished, len(scenarios), portAttempts)
 	}
 	if complete {
 		return
@@ -157,29 +157,17 @@ func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, pl
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 }
 
-// advance reports that some more states have been tested.
-func (st *Stage) advance(states int) {
-	if !st.derived {
-		st.statesDone += states
-		check.Progress(st.statesDone, st.statesPlanned, "scenario steps")
-	}
-}
-
 // onlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
 func onlyExternalClients(scenarios []scenario.Scenario) bool {
-	for _, s := range scenarios {
-		for _, state := range s.States {
-			if slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() }) {
-				return false
-			}
-		}
+	probesInside := func(state scenario.State) bool {
+		return slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() })
 	}
-	return len(scenarios) > 0
+	return len(scenarios) > 0 && !slices.ContainsFunc(scenarios, func(s scenario.Scenario) bool { return slices.ContainsFunc(s.States, probesInside) })
 }
 
 // Planner returns the planner of a rule for this implementation and cluster.
-func (st *Stage) Planner(rule *coverage.Rule) *coverage.Planner {
-	return &coverage.Planner{Lifecycle: st.Lifecycle(), Rule: rule, Supported: st.SupportsAll}
+func (sc *scope) Planner(rule *coverage.Rule) *coverage.Planner {
+	return &coverage.Planner{Lifecycle: sc.Lifecycle(), Rule: rule, Supported: sc.SupportsAll}
 }
 
 // RunPlan creates the Services of a rule together, so that they share each wait.

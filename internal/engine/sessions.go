@@ -30,7 +30,7 @@ func (t *trial) startsSession() bool {
 
 // connectFirst makes the first connection of each client to a new Service. It uses one address and port for each client, because
 // concurrent connections may each begin a session. Nodes are left out, because an implementation need not serve them.
-func (st *Stage) connectFirst(ctx context.Context, trials []trial) {
+func (tb *testbed) connectFirst(ctx context.Context, trials []trial) {
 	ginkgo.GinkgoHelper()
 	var first []*trial
 	var probes []candidate.Probe
@@ -45,8 +45,8 @@ func (st *Stage) connectFirst(ctx context.Context, trials []trial) {
 	if len(probes) == 0 {
 		return
 	}
-	for i, outcomes := range st.net.Send(ctx, probes...) {
-		if backend := st.backendOf(&outcomes[0]); backend >= 0 {
+	for i, outcomes := range tb.net.Send(ctx, probes...) {
+		if backend := tb.backendOf(&outcomes[0]); backend >= 0 {
 			first[i].pins[first[i].probe.Path()] = pin{backend, first[i].index}
 		}
 	}
@@ -96,21 +96,21 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 }
 
 // describeMove turns the observation of a trial into the failure of its session.
-func (st *Stage) describeMove(t *trial, was pin, is int, o *check.Observation) {
-	from, to := st.env.Backends[was.backend].Name, st.env.Backends[is].Name
+func (tb *testbed) describeMove(t *trial, was pin, is int, o *check.Observation) {
+	from, to := tb.env.Backends[was.backend].Name, tb.env.Backends[is].Name
 	observed, since := bug.WrongEndpoint, "before the change"
 	if was.state == t.index {
 		observed, since = bug.AffinityLost, "on its first connection"
 	}
 	c := &o.Case
-	c.Met, c.Waited, c.Facts = false, 0, st.net.FactsOf(t.Case, observed)
+	c.Met, c.Waited, c.Facts = false, 0, tb.net.FactsOf(t.Case, observed)
 	c.Expected.Text = fmt.Sprintf("still answered by %s, as %s", from, since)
 	o.Failure = fmt.Sprintf("the client (%s) of %s/%s moved to %s from %s, which it had %s", t.From, t.To, t.Protocol, to, from, since)
 }
 
 // dependsOnSession reports whether a failed trial might have passed if its client had been given another backend.
-func (st *Stage) dependsOnSession(t *trial, o *check.Observation) bool {
+func (tb *testbed) dependsOnSession(t *trial, o *check.Observation) bool {
 	was, pinned := t.pins[t.probe.Path()]
 	return t.moved != "" || pinned && was.state < t.index && !t.expected.Backends.Has(was.backend) &&
-		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return st.backendOf(&o) != was.backend })
+		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return tb.backendOf(&o) != was.backend })
 }

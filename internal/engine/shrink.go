@@ -31,13 +31,13 @@ func budgetSpent() bool {
 	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= reducedPerRun
 }
 
-// shrinkUntil returns the deadline for one finding, given the deadline for all. With a virtual clock there is none for
-// each finding: nothing waits there, and the result should not depend on the load.
-func (st *Stage) shrinkUntil(deadline time.Time) time.Time {
-	if own := st.now().Add(check.Bounded(st.net.Patiently(shrinkEach))); own.Before(deadline) && !st.net.Simulated() {
+// shrinkUntil returns the deadline for one finding. With a virtual clock, that is the deadline for all
+// findings: nothing waits there, and the result should not depend on the load.
+func (d *diagnosis) shrinkUntil() time.Time {
+	if own := d.now().Add(check.Bounded(d.net.Patiently(shrinkEach))); own.Before(d.deadline) && !d.net.Simulated() {
 		return own
 	}
-	return deadline
+	return d.deadline
 }
 
 // passesToRuleOut is how often a shrunk scenario must pass on its own before its settings are ruled out as the cause.
@@ -46,33 +46,33 @@ const passesToRuleOut = 6
 
 // shrink reduces the scenario of a finding while it still fails. It probes without controls, so it keeps the level of
 // the requirement. If a smaller scenario breaks a requirement of a higher level, a full test has to confirm that.
-func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) finding {
+func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
-	f = st.withoutTriggers(ctx, f)
+	f = d.withoutTriggers(ctx, f)
 	if f.repeats != "" {
 		return f
 	}
 	minimal, found := true, f
 	copies := 1 // how many copies of each scenario run side by side
-	if st.races {
+	if d.races {
 		copies = coverage.GroupSize
 	} else if f.byChance {
-		copies = st.width()
+		copies = d.width()
 	}
 	var higher *finding
 	var passing []scenario.Scenario // those that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		minimal = higher == nil && st.now().Before(deadline) && st.repeated(&found) == "" && !budgetSpent()
+		minimal = higher == nil && d.now().Before(deadline) && d.repeated(&found) == "" && !budgetSpent()
 		if !minimal {
 			return nil
 		}
-		batch := st.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
+		batch := d.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need a second sync
-				minimal = minimal && st.sync(ctx, st.families)
+				minimal = minimal && d.sync(ctx, d.families)
 				if found.byChance {
-					st.connectFirst(ctx, trials)
+					d.connectFirst(ctx, trials)
 				}
-				observations = st.net.Glance(ctx, what, casesOf(trials)...)
+				observations = d.net.Glance(ctx, what, casesOf(trials)...)
 				if !slices.ContainsFunc(observations, hasFailed) {
 					break
 				}
@@ -106,19 +106,19 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 		return results
 	}
 	admit := func(current, smaller scenario.Scenario) bool { // a session depends on the endpoints of every state
-		return st.admit(current, smaller) && (!found.byChance || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
+		return d.admit(current, smaller) && (!found.byChance || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
-	_, f = scenario.Shrink(f.scenario, f, max(1, st.width()/copies), admit, try)
+	_, f = scenario.Shrink(f.scenario, f, max(1, d.width()/copies), admit, try)
 	f.passing = passing
 	if higher != nil {
-		started := st.now()
-		if confirmed := st.test(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
-			return st.shrink(ctx, confirmed[0], deadline.Add(st.now().Sub(started)))
+		started := d.now()
+		if confirmed := d.test(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
+			return d.shrink(ctx, confirmed[0], deadline.Add(d.now().Sub(started)))
 		}
 	}
 	// The remaining settings explain the failure only if the scenario also fails on its own.
-	deadline, minimal = st.now().Add(shrinkEach), minimal && !st.takesMinutes(f.scenario)
-	for passes := 1; minimal && higher == nil && st.sync(ctx, st.families); passes++ { // the sync settles the last deletions
+	deadline, minimal = d.now().Add(shrinkEach), minimal && !d.takesMinutes(f.scenario)
+	for passes := 1; minimal && higher == nil && d.sync(ctx, d.families); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
@@ -138,14 +138,14 @@ func (st *Stage) shrink(ctx context.Context, f finding, deadline time.Time) find
 
 // attempt runs scenarios, side by side if they have the same idle times and node events. For each scenario, it returns
 // a copy that failed in the last state, or else the first copy.
-func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
+func (d *diagnosis) attempt(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
 	var members []*member
 	var batches [][]*member
 	for i := range len(all) * copies {
-		m := st.member(all[i/copies], false)
+		m := d.member(all[i/copies], false)
 		k := slices.IndexFunc(batches, func(batch []*member) bool {
-			return batch[0].Idles() == m.Idles() && (st.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
+			return batch[0].Idles() == m.Idles() && (d.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
 		})
 		members = append(members, m)
 		if k < 0 {
@@ -154,7 +154,7 @@ func (st *Stage) attempt(ctx context.Context, all []scenario.Scenario, copies in
 		batches[k] = append(batches[k], m)
 	}
 	for _, batch := range batches {
-		st.play(ctx, batch, false, observe)
+		d.play(ctx, batch, false, observe)
 	}
 	for same := range slices.Chunk(members, copies) {
 		tried = append(tried, same[max(0, slices.IndexFunc(same, (*member).failedLast))])
@@ -168,23 +168,23 @@ func (m *member) failedLast() bool {
 
 // admit reports whether a smaller scenario is worth trying. Removing a field can itself be a special case, such as an
 // unset condition or a port name that no longer matches, and would find another failure.
-func (st *Stage) admit(current, smaller scenario.Scenario) bool {
+func (d *diagnosis) admit(current, smaller scenario.Scenario) bool {
 	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
 		last := len(s.States) - 1
-		return st.cluster.Expect(s, last, s.States[last].Probes[0])
+		return d.cluster.Expect(s, last, s.States[last].Probes[0])
 	}
 	before, _ := expect(current)
 	after, specified := expect(smaller)
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
 		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current) ||
 		slices.Contains(after.Requirements(), spec.ProxyEndpointPortNameMatched) && !slices.Contains(before.Requirements(), spec.ProxyEndpointPortNameMatched)
-	if lastProbe(smaller).To == scenario.ToNodePort && !st.supports(spec.ProxyNodePortReachable) || st.races && !histories.Shorter(smaller, current) {
+	if lastProbe(smaller).To == scenario.ToNodePort && !d.supports(spec.ProxyNodePortReachable) || d.races && !histories.Shorter(smaller, current) {
 		return false
 	}
-	return specified && !special && !st.takesMinutes(smaller) && st.supports(after.Requirements()...)
+	return specified && !special && !d.takesMinutes(smaller) && d.supports(after.Requirements()...)
 }
 
-func (st *Stage) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !st.net.Simulated() }
+func (tb *testbed) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !tb.net.Simulated() }
 
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
 // no simplification.

@@ -85,7 +85,7 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 			}
 			if !st.canSend(p, &out) {
 				if counts {
-					st.skipped++
+					st.tally.skipped++
 				}
 				continue
 			}
@@ -151,34 +151,34 @@ func (st *Stage) record(ctx context.Context, t *trial, o check.Observation, inde
 	switch {
 	case !counts || t.control:
 	case o.Outcomes == nil:
-		st.skipped++
+		st.tally.skipped++
 	case t.States[index].Epilogue:
-		st.later++
+		st.tally.later++
 	case index == len(t.States)-1 || t.States[index+1].Epilogue:
-		st.held++
+		st.tally.held++
 	}
 }
 
 // backendOf returns the number of the backend that answered, or -1.
-func (st *Stage) backendOf(o *candidate.Outcome) int {
-	backend, _ := st.env.Answerer(o)
+func (tb *testbed) backendOf(o *candidate.Outcome) int {
+	backend, _ := tb.env.Answerer(o)
 	return backend
 }
 
-func (st *Stage) violationFunc(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
+func (tb *testbed) violationFunc(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
-		return !slices.Contains(kit.NodeAddresses(st.net), o.Source.Addr().Unmap())
+		return !slices.Contains(kit.NodeAddresses(tb.net), o.Source.Addr().Unmap())
 	}
 	if out.KeepsSource && !probe.From.Balanced { // the address of a load balancer's client cannot be looked up
-		own := st.env.AddressOf(probe.From, family)
+		own := tb.env.AddressOf(probe.From, family)
 		kept = func(o *candidate.Outcome) bool { return o.Source.Addr().Unmap() == own }
 	}
 	return func(outcomes []candidate.Outcome, complete bool) spec.ID {
 		answers := make([]oracle.Answer, len(outcomes))
 		for i := range outcomes {
 			o := &outcomes[i]
-			answers[i].Backend, answers[i].Port = st.env.Answerer(o)
+			answers[i].Backend, answers[i].Port = tb.env.Answerer(o)
 			answers[i].SourceKept, answers[i].Mishap = out.KeepsSource && kept(o), o.Mishap != ""
 			if o.HTTP != nil {
 				answers[i].Status = o.HTTP.Code
@@ -191,10 +191,10 @@ func (st *Stage) violationFunc(out *oracle.Outcome, probe *candidate.Probe, fami
 const fromClient = ", seen from the client's address"
 
 // describe returns the text of an expected outcome, and the number of requests that it takes to test it.
-func (st *Stage) describe(out *oracle.Outcome) (text string, requests int) {
+func (tb *testbed) describe(out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
-	for b, pod := range st.env.Backends {
+	for b, pod := range tb.env.Backends {
 		if out.Backends.Has(b) {
 			pods, names = append(pods, pod), append(names, pod.Name)
 		}
@@ -213,7 +213,7 @@ func (st *Stage) describe(out *oracle.Outcome) (text string, requests int) {
 	}
 	port := out.Port
 	if out.Backends>>scenario.Backends != 0 {
-		port = st.env.HostPort
+		port = tb.env.HostPort
 	}
 	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {

@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// scope decides which requirements and probes the testbed and the claim allow a check to test.
+type scope struct {
+	*testbed
+	// subject, if set, lets scenarios rely on the core profile although it is not claimed. Failures of that profile count against subject.
+	subject   spec.ID
+	supported map[spec.ID]bool
+	// restriction is the last cluster restriction that caused a case to be left out.
+	restriction candidate.Restriction
+}
+
+// aboutLocality are the requirements that need at least two nodes to be tested.
+var aboutLocality = []spec.ID{
+	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops,
+	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
+}
+
+// supports reports whether scenarios can rely on the requirements.
+func (sc *scope) supports(ids ...spec.ID) bool {
+	for _, id := range ids {
+		if id == coverage.HostBackends {
+			if !sc.net.Has(spec.TwoNodes) || sc.restricted(candidate.NoHostNetwork) {
+				return false
+			}
+			continue
+		}
+		if _, known := sc.supported[id]; !known {
+			ok := sc.net.CanTest(id) || sc.subject != "" && sc.net.CanRelyOn(id)
+			switch spec.Default().Get(id).Feature {
+			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
+				ok = ok && len(sc.env.Externals) > 0
+			case spec.FeatureSourceRanges: // the ranges list the address of the external client
+				ok = ok && sc.net.Has(spec.ExternalClient)
+			case spec.FeatureDualStack:
+				ok = ok && sc.net.CIDROf(sc.net.OtherFamily()).IsValid()
+			case spec.FeatureTrafficDistribution:
+				ok = ok && (!sc.withoutZones || id == spec.ProxyTrafficDistributionLocalFirst)
+			}
+			sc.supported[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(aboutLocality, id))
+		}
+		if !sc.supported[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// restricted is check.Restricted, and remembers the restriction as the reason in case nothing is left to test.
+func (sc *scope) restricted(r candidate.Restriction) bool {
+	if !check.Restricted(r) {
+		return false
+	}
+	sc.restriction = r
+	return true
+}
+
+// SupportsAll reports whether scenarios can rely on the requirements.
+func (sc *scope) SupportsAll(ids []spec.ID) bool { return sc.supports(ids...) }
+
+// hasClient reports whether the environment has this kind of external client.
+func (sc *scope) hasClient(from scenario.From) bool {
+	return len(sc.env.Externals) > 0 && (sc.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && sc.net.Has(spec.ExternalClient))
+}
+
+// canSend reports whether the environment and the claim allow a probe with this expected outcome to be tested.
+func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
+	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !sc.net.Has(spec.RoutedClient) {
+		return false
+	}
+	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.restricted(candidate.OverwrittenStatus) || p.From == scenario.FromHost && sc.restricted(candidate.NoHostNetwork) {
+		return false
+	}
+	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasClient(p.From))
+}
+
+// Lifecycle returns the builder of scenario epilogues, such as deletion. On a cluster in use, no Service requests a released address.
+func (sc *scope) Lifecycle() *coverage.Lifecycle {
+	sc.describeCluster()
+	return &coverage.Lifecycle{Cluster: &sc.cluster, Inherit: !sc.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {
+		return sc.canSend(p, out) && (p.From != scenario.FromHost || sc.net.Declared(spec.HostAccess) == "served")
+	}}
+}

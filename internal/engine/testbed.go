@@ -1,0 +1,144 @@
+package engine
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/framework/check"
+	"github.com/service-conformance/conformance/framework/spec"
+	"github.com/service-conformance/conformance/internal/model/scenario"
+	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
+	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
+)
+
+// testbed is the pods, nodes, addresses and ports on which scenarios run.
+type testbed struct {
+	net     *check.Network
+	env     scenario.Environment
+	cluster oracle.Cluster
+	bound   time.Duration // how long a change may take
+	// withoutZones leaves out topology hints.
+	withoutZones bool
+	slots        int // placement slots used so far
+	freeNodePort func(context.Context) int32
+	// sourcePorts are the source ports of probes with SamePort, by client and destination. They are consecutive.
+	sourcePorts     map[candidate.Probe]int
+	firstSourcePort int
+}
+
+// UseTwoNodes puts the backends of the third node on the second.
+func (tb *testbed) UseTwoNodes() { tb.env.Nodes[2] = tb.env.Nodes[1] }
+
+func (tb *testbed) describeCluster() {
+	tb.cluster = oracle.Cluster{TwoNodes: tb.env.Nodes[1].Name == tb.env.Nodes[2].Name, NodelessEndpoints: tb.net.Declared(spec.NodelessEndpoints), UDPFlows: tb.net.Declared(spec.UDPFlows)}
+	for i, node := range tb.env.Nodes {
+		tb.cluster.Zones[i] = node.Zone
+	}
+}
+
+// width is the number of scenarios that run side by side.
+func (tb *testbed) width() int {
+	if tb.env.AwaitIngress != nil {
+		return ProvisionedWidth
+	}
+	if len(tb.env.Externals) == 0 {
+		return coverage.GroupSize
+	}
+	return min(coverage.GroupSize, tb.env.Capacity())
+}
+
+// start starts the backends and client pods that the scenarios need.
+func (tb *testbed) start(ctx context.Context, scenarios []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	tb.describeCluster()
+	tb.startBackends(ctx, scenarios)
+	for i, node := range tb.env.Nodes {
+		tb.env.ClientPods[i] = tb.net.ClientPod(ctx, node.Name)
+	}
+	tb.env.AwaitGone = func(name string) {
+		tb.net.Poll(ctx, tb.bound, func() bool { return tb.net.Get(ctx, name).Code == http.StatusNotFound })
+	}
+	type source struct {
+		client candidate.Client
+		family corev1.IPFamily
+	}
+	addresses := map[source]netip.Addr{}
+	tb.env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
+		if s := (source{client, family}); !addresses[s].IsValid() {
+			node := max(0, slices.IndexFunc(tb.env.Nodes[:], func(n candidate.Node) bool { return n.Name == client.Gateway }))
+			addresses[s] = tb.net.SourceIP(ctx, client, tb.env.Backends[node], family)
+		}
+		return addresses[source{client, family}]
+	}
+	tb.env.FreeNodePort = func() int32 { return tb.freeNodePort(ctx) }
+}
+
+// startBackends starts the backends that the scenarios use. They come from the shared pool unless they need a second port.
+func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scenario) {
+	ginkgo.GinkgoHelper()
+	wanted, pods := tb.env.BackendsOf(scenarios, tb.net.HostPort), make([]candidate.Pod, scenario.AllPods)
+	numbers := slices.Sorted(maps.Keys(wanted))
+	check.Concurrently(len(numbers), func(i int) { pods[numbers[i]] = tb.net.Start(ctx, wanted[numbers[i]]) })
+	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // the goroutine has failed the check
+		check.Abort("a backend did not start")
+	}
+	tb.env.Backends = pods
+}
+
+// apply writes the state at index, and reports whether the API server accepted it. lostPort means that another Service took a
+// node port between its choice and the request. If required is set, any other rejection ends the check as unknown.
+func (tb *testbed) apply(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostPort bool) {
+	ginkgo.GinkgoHelper()
+	rejected, err := p.Apply(ctx, index)
+	check.Must(err)
+	for id, err := range rejected {
+		if p.LostNodePort(id, tb.net.NodePortsInUse(ctx)) {
+			lostPort = true
+		} else if required {
+			check.Abort("a setup request of the check was rejected: %v", err)
+		}
+	}
+	return len(rejected) == 0, lostPort
+}
+
+// Fixed source ports lie below kit.FirstChosenPort. They start at a random offset, because client pods outlive the check.
+const firstGeneratedPort, generatedPorts = 15000, 10000
+
+// sourcePort returns the same port for the same client and destination, and different ports otherwise.
+func (tb *testbed) sourcePort(p *candidate.Probe) int {
+	if tb.sourcePorts == nil {
+		tb.sourcePorts, tb.firstSourcePort = map[candidate.Probe]int{}, tb.net.Rand().IntN(generatedPorts)
+	}
+	key := candidate.Probe{From: p.From, To: p.To}
+	if tb.sourcePorts[key] == 0 {
+		tb.sourcePorts[key] = firstGeneratedPort + (tb.firstSourcePort+len(tb.sourcePorts))%generatedPorts
+	}
+	return tb.sourcePorts[key]
+}
+
+// nodePortPicker returns a function that picks a different free port of the dynamic band on each call.
+func nodePortPicker(net *check.Network) func(context.Context) int32 {
+	// Other checks request ports of the static band, and count on them staying free.
+	taken := map[int32]bool{}
+	return func(ctx context.Context) int32 {
+		first, last := net.NodePorts()
+		first += check.NodePortBand(first, last)
+		used := net.NodePortsInUse(ctx)
+		for _, offset := range net.Rand().Perm(last - first + 1) {
+			if port := int32(first + offset); !used[port] && !taken[port] {
+				taken[port] = true
+				return port
+			}
+		}
+		check.Abort("no node port in %d-%d is free", first, last)
+		return 0
+	}
+}
