@@ -193,7 +193,7 @@ func (m *invariants) restates(v *Violation) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return slices.ContainsFunc(failed, func(id spec.ID) bool {
-		return bug.Level(id) >= bug.Level(v.requirement()) && (slices.Contains(v.Breaks, id) || v.requests[len(v.requests)-1] == j.mismatch.entry)
+		return bug.Same(id, v.requirement(), slices.Contains(v.Breaks, id) || v.requests[len(v.requests)-1] == j.mismatch.entry)
 	})
 }
 

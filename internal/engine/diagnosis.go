@@ -49,7 +49,7 @@ func (c *cause) explains(f *finding, inHistory bool) bool {
 	}
 	sameStep := inHistory && first.placement == f.placement && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.byChance && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
-	return first.requirement == f.requirement || first.phase() < f.phase() || sameStep || losesSessionsAnyway
+	return bug.Same(first.requirement, f.requirement, first.phase() < f.phase() || sameStep || losesSessionsAnyway)
 }
 
 // isControlOf reports whether the cause is the failure of a plain Service that must work for the probe of f to be meaningful.
@@ -87,10 +87,9 @@ func group(all []finding, inHistory bool, examine func(finding) (finding, bool))
 
 // absorbs reports whether a later cause is listed under c, because it has the same requirement or turned out to be a side effect.
 func (c *cause) absorbs(later *cause) bool {
-	if c.known != later.known || c.level() < later.level() || check.KnownInAnyForm(later.requirement) { // a known symptom is compared with every case, so keep them apart
-		return false
-	}
-	return c.requirement == later.requirement || !c.known && (c.requirement == later.repeats || later.reduction == naming.PassesAlone)
+	sideEffect := !c.known && (c.requirement == later.repeats || later.reduction == naming.PassesAlone)
+	// A known symptom is compared with every case, so the causes of its requirement stay apart.
+	return c.known == later.known && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
 // merge leaves one cause for each bug, with the known deviations last.

@@ -122,3 +122,9 @@ func Level(id spec.ID) int {
 	}
 	return -1
 }
+
+// Same reports whether a check reports two of its failures as one bug, under the first. They must break the same requirement, unless the
+// check has seen that they are linked. A failure never stands in for one of a higher level.
+func Same(first, later spec.ID, linked bool) bool {
+	return first == later || linked && Level(first) >= Level(later)
+}
