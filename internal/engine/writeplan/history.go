@@ -10,6 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/model/writes"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
 // history is a sequence of writes to a few Services that compete for values.
@@ -53,22 +54,14 @@ func (h *history) simpler() (variants []experiment) {
 	if !h.probeAtEnd {
 		add(h.steps, true)
 	}
-	last := len(h.steps) - 1
 	for service := range plan.HistoryServices {
 		rest := slices.DeleteFunc(slices.Clone(h.steps), func(s plan.Step) bool { return s.Service == service })
-		if service != h.steps[last].Service && len(rest) < len(h.steps) {
+		if service != h.steps[len(h.steps)-1].Service && len(rest) < len(h.steps) {
 			add(rest, h.probeAtEnd)
 		}
 	}
-	for size := last; size > 0; size /= 2 {
-		for end := last; end >= size; end -= size {
-			add(slices.Delete(slices.Clone(h.steps), end-size, end), h.probeAtEnd)
-		}
-	}
-	for i, step := range slices.Backward(h.steps) {
-		for _, simpler := range step.Simpler() {
-			add(slices.Replace(slices.Clone(h.steps), i, i+1, simpler), h.probeAtEnd)
-		}
+	for _, steps := range slices.Concat(shrink.Shorter(h.steps), shrink.Simpler(h.steps, plan.Step.Simpler)) {
+		add(steps, h.probeAtEnd)
 	}
 	return variants
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
 // search checks the linearizability of one register.
@@ -96,15 +98,8 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 	operations = slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return o.Begin > moment })
 	last := slices.IndexFunc(operations, func(o Operation) bool { return o.End == moment })
 	end := operations[last]
-	for changed := true; changed; {
-		changed = false
-		for _, without := range s.reductions(operations, &end) {
-			if len(without) < len(operations) && s.until(without, moment) == porcupine.Illegal {
-				operations, changed = without, true
-				break
-			}
-		}
-	}
+	operations = shrink.Minimize(operations, func(all []Operation) [][]Operation { return s.reductions(all, &end) },
+		func(part []Operation) ([]Operation, bool) { return part, s.until(part, moment) == porcupine.Illegal })
 	e := end.on(s.register)
 	return &Unexplained{
 		Register: s.register, Last: &end, Operations: operations, Why: s.why(&end),
@@ -116,13 +111,10 @@ func (s *search) shortest(operations []Operation) *Unexplained {
 // operation that changes nothing, or all operations of one holder together with the rejections that it may have caused.
 func (s *search) reductions(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
-		part := make([]Operation, 0, len(operations))
-		for i := range operations {
-			if o := &operations[i]; same(o, last) || !leave(o, o.on(s.register)) {
-				part = append(part, *o)
-			}
+		part := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !same(&o, last) && leave(&o, o.on(s.register)) })
+		if len(part) < len(operations) {
+			reductions = append(reductions, part)
 		}
-		reductions = append(reductions, part)
 	}
 	lastEffect := last.on(s.register)
 	transientHolders := s.transientHolders(operations)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -586,5 +585,3 @@ func (t generator) ipAddress(name string) map[string]any {
 	}
 	return map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
 }
-
-func (s Story) clone() Story { return Story{slices.Clone(s.Steps)} }

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
 // Told is a difference between the two servers in a generated sequence.
@@ -545,74 +547,55 @@ func (p *Pair) Shrink(ctx context.Context, slot int, s Story, d Told) (Story, To
 }
 
 func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare func(context.Context, int, Story) ([]Told, error)) (Story, Told, error) {
-	s = Story{s.Steps[:d.Step+1]}.clone()
-	try := func(smaller Story) bool {
-		found, err := compare(ctx, slot, smaller)
-		if err != nil {
-			return false // a sequence that cannot be sent does not reproduce the difference
+	variants := func(steps []Request) [][]Request {
+		return slices.Concat(shrink.Shorter(steps), shrink.Simpler(steps, withSimplerBodies))
+	}
+	steps := shrink.Minimize(s.Steps[:d.Step+1], variants, func(steps []Request) ([]Request, bool) {
+		if ctx.Err() != nil {
+			return nil, false
 		}
+		found, err := compare(ctx, slot, Story{steps})
 		i := slices.IndexFunc(found, func(f Told) bool { return f.Class() == d.Class() && f.Tolerated == "" })
-		if i >= 0 {
-			s, d = Story{smaller.Steps[:found[i].Step+1]}, found[i]
+		if err != nil || i < 0 { // a sequence that cannot be sent does not reproduce the difference
+			return nil, false
 		}
-		return i >= 0
-	}
-	for smaller := true; smaller && ctx.Err() == nil; {
-		smaller = false
-		for i := len(s.Steps) - 2; i >= 0 && ctx.Err() == nil; i-- {
-			if i < len(s.Steps)-1 {
-				smaller = try(Story{slices.Delete(slices.Clone(s.Steps), i, i+1)}) || smaller
-			}
-		}
-		for i := 0; i < len(s.Steps) && ctx.Err() == nil; i++ {
-			for _, body := range simplerBodies(s.Steps[i].Body) {
-				c := s.clone()
-				c.Steps[i].Body = body
-				if try(c) {
-					smaller = true
-					break
-				}
-			}
-		}
-	}
-	return s, d, nil
+		d = found[i]
+		return steps[:d.Step+1], true
+	})
+	return Story{steps}, d, nil
 }
 
-// simplerBodies returns every variant of a JSON body that lacks one field or list element.
-func simplerBodies(body string) (out []string) {
-	var object any
-	if json.Unmarshal([]byte(body), &object) != nil {
-		return nil
+// withSimplerBodies returns every variant of a request whose JSON body lacks one field or list element.
+func withSimplerBodies(r Request) (variants []Request) {
+	var body any
+	_ = json.Unmarshal([]byte(r.Body), &body) // a body that is not JSON has no variants
+	for _, smaller := range smallerValues(body) {
+		r.Body = toJSON(smaller)
+		variants = append(variants, r)
 	}
-	var without func(value any, rebuilt func(any) any)
-	without = func(value any, rebuilt func(any) any) {
-		switch v := value.(type) {
-		case map[string]any:
-			for _, key := range sortedKeys(v) {
-				less := map[string]any{}
-				for k, of := range v {
-					if k != key {
-						less[k] = of
-					}
-				}
-				out = append(out, toJSON(rebuilt(less)))
-				without(v[key], func(inner any) any {
-					more := maps.Clone(less)
-					more[key] = inner
-					return rebuilt(more)
-				})
-			}
-		case []any:
-			for i := range v {
-				out = append(out, toJSON(rebuilt(slices.Delete(slices.Clone(v), i, i+1))))
-				without(v[i], func(inner any) any {
-					more := slices.Clone(v)
-					more[i] = inner
-					return rebuilt(more)
-				})
+	return variants
+}
+
+func smallerValues(value any) (variants []any) {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, key := range sortedKeys(v) {
+			without := maps.Clone(v)
+			delete(without, key)
+			variants = append(variants, without)
+			for _, inner := range smallerValues(v[key]) {
+				with := maps.Clone(v)
+				with[key] = inner
+				variants = append(variants, with)
 			}
 		}
+	case []any:
+		for i := range v {
+			variants = append(variants, slices.Delete(slices.Clone(v), i, i+1))
+		}
+		for _, list := range shrink.Simpler(v, smallerValues) {
+			variants = append(variants, list)
+		}
 	}
-	without(object, func(v any) any { return v })
-	return out
+	return variants
 }
