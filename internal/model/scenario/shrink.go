@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
 // Shrink returns the smallest variant of a failing scenario that it finds to fail in the same way, and that failure.
@@ -198,66 +199,30 @@ func inEveryState(change func(*State)) edit {
 	}
 }
 
-// removal deletes a key or an element from the JSON form of a scenario. A path consists of keys, results of keyOf, and everyState.
-type removal []any
-
-type everyState struct{}
-
-// keyOf identifies an element of a list: by its ID if it has one, because its index differs from state to state.
-func keyOf(index int, element any) any {
-	if object, ok := element.(map[string]any); ok && object["id"] != nil {
-		return fmt.Sprint("id ", object["id"])
-	}
-	return index
-}
-
 // removals lists the largest first: earlier states, then the same part of every state, then parts of single states.
 func removals(s Scenario) (edits []edit) {
-	var all []removal
+	var all []shrink.Path
 	states := tree(s)["states"].([]any)
 	for i := len(states) - 2; i >= 0; i-- {
-		all = append(all, removal{"states", i})
+		all = append(all, shrink.Path{"states", i})
 	}
-	var single []removal
+	var single []shrink.Path
 	for i, state := range slices.Backward(states) {
-		for _, path := range paths(state) {
-			shared := append(removal{"states", everyState{}}, path...)
-			if !slices.ContainsFunc(all, func(r removal) bool { return slices.Equal(r, shared) }) {
+		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // these keys identify things, and have no default
+			shared := append(shrink.Path{"states", shrink.Every{}}, path...)
+			if !slices.ContainsFunc(all, func(r shrink.Path) bool { return slices.Equal(r, shared) }) {
 				all = append(all, shared)
 			}
 			if len(states) > 1 {
-				single = append(single, append(removal{"states", i}, path...))
+				single = append(single, append(shrink.Path{"states", i}, path...))
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b removal) int { return len(a) - len(b) })
+	slices.SortStableFunc(all, func(a, b shrink.Path) int { return len(a) - len(b) })
 	for _, r := range append(all, single...) {
-		edits = append(edits, func(s Scenario) any { return r.from(tree(s)) })
+		edits = append(edits, func(s Scenario) any { return r.Remove(tree(s)) })
 	}
 	return edits
-}
-
-// paths lists everything below a node. Later elements come first, so that removing one does not shift the others.
-func paths(node any) (all []removal) {
-	add := func(step, child any) {
-		all = append(all, removal{step})
-		for _, path := range paths(child) {
-			all = append(all, append(removal{step}, path...))
-		}
-	}
-	switch node := node.(type) {
-	case map[string]any:
-		for _, key := range slices.Sorted(maps.Keys(node)) {
-			if key != "id" && key != "service" && key != "protocol" && key != "epilogue" { // these keys identify things, and have no default
-				add(key, node[key])
-			}
-		}
-	case []any:
-		for i, child := range slices.Backward(node) {
-			add(keyOf(i, child), child)
-		}
-	}
-	return all
 }
 
 // apply returns false unless the result is valid, differs from s, keeps the tests of the last state, and has no more
@@ -309,34 +274,12 @@ func flatten(path string, node any, values map[string]bool) {
 		}
 	case []any:
 		for i, child := range node {
-			flatten(fmt.Sprint(path, ".", keyOf(i, child)), child, values)
+			flatten(fmt.Sprint(path, ".", shrink.KeyOf(i, child)), child, values)
 		}
 	case nil:
 	default:
 		values[fmt.Sprint(path, "=", node)] = true
 	}
-}
-
-func (r removal) from(node any) any {
-	switch node := node.(type) {
-	case map[string]any:
-		key, _ := r[0].(string)
-		if len(r) == 1 {
-			delete(node, key)
-		} else if child, ok := node[key]; ok {
-			node[key] = r[1:].from(child)
-		}
-	case []any:
-		for i := range node {
-			switch key := keyOf(i, node[i]); {
-			case r[0] == key && len(r) == 1:
-				return slices.Delete(node, i, i+1)
-			case r[0] == key, r[0] == everyState{}:
-				node[i] = r[1:].from(node[i])
-			}
-		}
-	}
-	return node
 }
 
 func tree(s Scenario) (root map[string]any) {

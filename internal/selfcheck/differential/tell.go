@@ -567,35 +567,14 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 
 // withSimplerBodies returns every variant of a request whose JSON body lacks one field or list element.
 func withSimplerBodies(r Request) (variants []Request) {
-	var body any
-	_ = json.Unmarshal([]byte(r.Body), &body) // a body that is not JSON has no variants
-	for _, smaller := range smallerValues(body) {
-		r.Body = toJSON(smaller)
-		variants = append(variants, r)
+	text := []byte(r.Body)
+	decode := func() (body any) {
+		_ = json.Unmarshal(text, &body) // a body that is not JSON has no variants
+		return body
 	}
-	return variants
-}
-
-func smallerValues(value any) (variants []any) {
-	switch v := value.(type) {
-	case map[string]any:
-		for _, key := range sortedKeys(v) {
-			without := maps.Clone(v)
-			delete(without, key)
-			variants = append(variants, without)
-			for _, inner := range smallerValues(v[key]) {
-				with := maps.Clone(v)
-				with[key] = inner
-				variants = append(variants, with)
-			}
-		}
-	case []any:
-		for i := range v {
-			variants = append(variants, slices.Delete(slices.Clone(v), i, i+1))
-		}
-		for _, list := range shrink.Simpler(v, smallerValues) {
-			variants = append(variants, list)
-		}
+	for _, path := range shrink.Paths(decode()) {
+		r.Body = toJSON(path.Remove(decode()))
+		variants = append(variants, r)
 	}
 	return variants
 }

@@ -1,7 +1,11 @@
 // Package shrink reduces an input that fails to a smaller one that still fails. Start at Minimize.
 package shrink
 
-import "slices"
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
 
 // Minimize replaces an input with the first of its variants that fails, until none does. try may cut a failing variant further.
 func Minimize[T any](input T, variants func(T) []T, try func(T) (_ T, fails bool)) T {
@@ -31,4 +35,64 @@ func Simpler[E any](list []E, simpler func(E) []E) (variants [][]E) {
 		}
 	}
 	return variants
+}
+
+// Path leads to a key or a list element of decoded JSON. It consists of keys, results of KeyOf, and Every.
+type Path []any
+
+// Every stands for all elements of a list in a Path.
+type Every struct{}
+
+// KeyOf identifies an element of a list: by its "id" if it has one, because its index may differ between lists.
+func KeyOf(index int, element any) any {
+	if object, ok := element.(map[string]any); ok && object["id"] != nil {
+		return fmt.Sprint("id ", object["id"])
+	}
+	return index
+}
+
+// Paths lists everything below a node, except some keys. Later elements come first, so that removing one does not shift the others.
+func Paths(node any, except ...string) (all []Path) {
+	add := func(step, child any) {
+		all = append(all, Path{step})
+		for _, path := range Paths(child, except...) {
+			all = append(all, append(Path{step}, path...))
+		}
+	}
+	switch node := node.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(node)) {
+			if !slices.Contains(except, key) {
+				add(key, node[key])
+			}
+		}
+	case []any:
+		for i, child := range slices.Backward(node) {
+			add(KeyOf(i, child), child)
+		}
+	}
+	return all
+}
+
+// Remove deletes the end of the path from a node, in place, and returns the node.
+func (p Path) Remove(node any) any {
+	switch node := node.(type) {
+	case map[string]any:
+		key, _ := p[0].(string)
+		if len(p) == 1 {
+			delete(node, key)
+		} else if child, ok := node[key]; ok {
+			node[key] = p[1:].Remove(child)
+		}
+	case []any:
+		for i := range node {
+			switch key := KeyOf(i, node[i]); {
+			case p[0] == key && len(p) == 1:
+				return slices.Delete(node, i, i+1)
+			case p[0] == key, p[0] == Every{}:
+				node[i] = p[1:].Remove(node[i])
+			}
+		}
+	}
+	return node
 }
