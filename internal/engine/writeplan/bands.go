@@ -16,14 +16,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-const (
-	// fewFree is how many values of the upper band are free while it is nearly full. A server that ignores the bands then picks
-	// from the lower one in most requests, and one that is slow to notice releases still finds a value.
-	fewFree = 6
-)
+// fewFree is how many values of the upper band are free while it is nearly full. A server that ignores the bands then picks
+// from the lower band in most requests, and a server that is slow to notice releases still finds a value.
+const fewFree = 6
 
-// Bands returns the body of a check that takes a small range through every state, and in each makes the server choose a value in
-// every way. It needs the control plane for itself.
+// Bands returns the body of a check that fills and empties a small range. At each fill level, it makes the server allocate dynamically
+// with every type of request. It needs exclusive use of the control plane.
 func Bands(which plan.Pool) check.Body {
 	return func(ctx context.Context, cp *check.ControlPlane) {
 		p := newPool(ctx, cp, which)
@@ -31,7 +29,7 @@ func Bands(which plan.Pool) check.Body {
 		p.occupy(ctx, slices.Concat(p.upper[fewFree/2:len(p.upper)-fewFree/2], p.lower[1:2]))
 		p.expect(ctx, p.upperFirst, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
 		p.occupy(ctx, edges)
-		p.expect(ctx, p.lowerNext, "while the upper band was full", p.lower, plan.Update)
+		p.expect(ctx, p.lowerAfterUpper, "while the upper band was full", p.lower, plan.Update)
 		p.release(ctx, edges)
 		p.expect(ctx, p.upperFirst, "after the upper band was full, and some of its values were released", p.upper, plan.Update)
 		p.occupy(ctx, slices.Concat(edges, p.lower))
@@ -41,13 +39,13 @@ func Bands(which plan.Pool) check.Body {
 	}
 }
 
-// pool is a range whose values the check holds one by one.
+// pool is a Service CIDR or node port range that the check fills, with one Service for each value.
 type pool struct {
 	*trial
-	ways                             []plan.Case
-	lower, upper                     []writes.Value
-	upperFirst, lowerNext, exhausted spec.ID
-	holders                          map[writes.Value]string
+	ways                                   []plan.Case
+	lower, upper                           []writes.Value
+	upperFirst, lowerAfterUpper, exhausted spec.ID
+	holders                                map[writes.Value]string
 	// foreign are the values that other Services held at the start.
 	foreign map[writes.Value]bool
 }
@@ -58,13 +56,13 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 	var all []writes.Value
 	var offset int
 	if first, last := cp.NodePorts(); which == plan.NodePortRange {
-		p.upperFirst, p.lowerNext, p.exhausted = spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused
+		p.upperFirst, p.lowerAfterUpper, p.exhausted = spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused
 		for port := first; port <= last; port++ {
 			all = append(all, writes.Value{Port: int32(port)})
 		}
 		offset = check.NodePortBand(first, last)
 	} else {
-		p.upperFirst, p.lowerNext, p.exhausted = spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocExhaustedRefused
+		p.upperFirst, p.lowerAfterUpper, p.exhausted = spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocExhaustedRefused
 		b := check.BandsOf(cp.CIDRs()[which])
 		for i := range b.Usable.Int64() {
 			all = append(all, writes.Value{IP: check.AddressPlus(b.First, big.NewInt(i))})
@@ -75,21 +73,23 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 	free := func(values []writes.Value) []writes.Value {
 		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.foreign[v] })
 	}
-	if p.lower, p.upper = free(all[:offset]), free(all[offset:]); min(len(p.lower), len(p.upper)) <= fewFree {
+	p.lower, p.upper = free(all[:offset]), free(all[offset:])
+	if min(len(p.lower), len(p.upper)) <= fewFree {
 		check.LeaveUnjudged(check.ByFreeRange, "other Services hold most of the range with %s", all[0])
 	}
 	return p
 }
 
-// occupy requests each value for a Service that stays. One that is refused has leaked, and is just as unavailable.
+// occupy creates a Service for each value. A refused value has leaked, which makes it just as unavailable.
 func (p *pool) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
 		if p.holders[v] != "" {
 			continue
 		}
 		way, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
-		a := p.obtain(ctx, way, p.requesting(ctx, v), func(s *corev1.Service) { s.Name = name })
-		if p.created = nil; slices.Contains(writes.Held(a.Service), v) {
+		a := p.obtain(ctx, way, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
+		p.created = nil
+		if slices.Contains(writes.Held(a.Service), v) {
 			p.holders[v] = name
 		} else if a.Accepted() {
 			p.cp.Delete(ctx, name)
@@ -106,11 +106,11 @@ func (p *pool) release(ctx context.Context, values []writes.Value) {
 	}
 }
 
-// expect has every way allocate once for each verb, and expects values of a band. Without a band, it expects a rejection.
+// expect allocates in every way and with each verb, and expects values of the band. If band is nil, it expects a rejection.
 func (p *pool) expect(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
 	check.Deciding(func() {
 		if band != nil {
-			p.settle(ctx, band)
+			p.awaitReleases(ctx, band)
 		}
 		for _, way := range p.ways {
 			for _, verb := range verbs {
@@ -125,35 +125,35 @@ func (p *pool) expect(ctx context.Context, id spec.ID, state string, band []writ
 	}, id)
 }
 
-// settle waits until the plainest way gets a value of the band, which shows that the server has noticed the latest releases.
-func (p *pool) settle(ctx context.Context, band []writes.Value) {
+// awaitReleases waits until the simplest request gets a value of the band, which shows that the server has noticed the latest releases.
+func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 	limit := check.Bounded(ranges.ReuseLag)
 	if p.cp.Simulated() {
 		limit /= 100
 	}
-	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // the caller asserts it
+	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // after a timeout, the caller reports the wrong band
 		p.cp.Trial(func() {
-			_, values := p.choose(ctx, p.ways[0])
+			_, values := p.allocateOnce(ctx, p.ways[0])
 			settled = len(values) > 0 && slices.Contains(band, values[0])
 		})
 		return settled, nil
 	})
 }
 
-// choose returns the response to a way and its values of the pool's sort, and releases them again.
-func (p *pool) choose(ctx context.Context, way plan.Case) (check.Response, []writes.Value) {
+// allocateOnce sends a request, deletes its Service again, and returns the response and the values that came from this pool.
+func (p *pool) allocateOnce(ctx context.Context, way plan.Case) (check.Response, []writes.Value) {
 	a := p.obtain(ctx, way, p.spares.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
 	p.cleanUp(ctx)
 	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
 }
 
-// allocate tries one way, and reports whether it is worth trying more. A wrong result counts if a control shows that the band really
-// has room, and if it occurs again once the server has caught up.
+// allocate tests one way, and reports whether to go on with the others. A wrong result counts only if explicit requests show that the
+// band has room, and if it occurs again once the server has caught up.
 func (p *pool) allocate(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
 		wrong := false
-		found := p.cp.Trial(func() { wrong = p.chooseWrongly(ctx, way, id, state, band) })
+		found := p.cp.Trial(func() { wrong = p.allocatesWrongly(ctx, way, id, state, band) })
 		if wrong && band != nil && !p.hasRoom(ctx, band) {
 			check.InPart("the API server leaked or refused values that the check needed", id)
 			return false
@@ -167,21 +167,21 @@ func (p *pool) allocate(ctx context.Context, way plan.Case, id spec.ID, state st
 			}
 		}
 		if wrong && band != nil && seen == 1 {
-			p.settle(ctx, band)
+			p.awaitReleases(ctx, band)
 		}
 	}
 	check.Asserted()
 	return seen < 2
 }
 
-func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
-	a, values := p.choose(ctx, way)
+func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
+	a, values := p.allocateOnce(ctx, way)
 	v := check.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
 	if band != nil {
 		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirst] + " band, which has free ones"
 	}
 	if !a.Accepted() {
-		// If it is not for lack of a value, the plan reports it.
+		// The checks of the plan report any rejection that is not about a full range.
 		if band == nil || id == p.upperFirst || !aboutAllocation(a) {
 			return false
 		}
@@ -189,18 +189,22 @@ func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, sta
 		return true
 	}
 	for _, value := range values {
-		switch v.Observed, v.Kind = value.String(), bug.WrongValue; {
+		v.Observed, v.Kind = value.String(), bug.WrongValue
+		switch {
 		case p.holders[value] != "" || p.foreign[value]:
-			if v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id); value.Port != 0 {
+			v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id)
+			v.Observed += ", which another Service holds"
+			if value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
 			}
-			if v.Observed += ", which another Service holds"; p.foreign[value] {
+			if p.foreign[value] {
 				v.Formerly = ids(spec.AllocDynamicInRange)
 			}
-		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // it was leaked, and is free again
+		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // the value had leaked, and has been repaired
 			continue
 		case !slices.Contains(p.lower, value):
-			if v.Breaks = ids(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicFree); value.Port != 0 {
+			v.Breaks = ids(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicFree)
+			if value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortAssigned)
 			}
 		default:
@@ -212,19 +216,20 @@ func (p *pool) chooseWrongly(ctx context.Context, way plan.Case, id spec.ID, sta
 	return false
 }
 
-// hasRoom reports whether requests for as many values of a band as a way can need are accepted.
+// hasRoom reports whether explicit requests get as many values of a band as one request can need.
 func (p *pool) hasRoom(ctx context.Context, band []writes.Value) bool {
-	const mostPerWay = 3
+	const maxValuesPerRequest = 3
 	accepted := 0
 	p.cp.Trial(func() {
 		for _, v := range band {
-			if p.holders[v] == "" && accepted < mostPerWay {
-				if p.occupy(ctx, []writes.Value{v}); p.holders[v] != "" {
+			if p.holders[v] == "" && accepted < maxValuesPerRequest {
+				p.occupy(ctx, []writes.Value{v})
+				if p.holders[v] != "" {
 					accepted++
 				}
 				p.release(ctx, []writes.Value{v})
 			}
 		}
 	})
-	return accepted == mostPerWay
+	return accepted == maxValuesPerRequest
 }

@@ -15,11 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
-// This file says which requirements a wrong response breaks.
-
 func ids(list ...spec.ID) []spec.ID { return list }
 
-// obstacle is a reason to reject a request.
 type obstacle struct {
 	what   string
 	id     spec.ID
@@ -43,21 +40,21 @@ func blameAcceptance(c plan.Case) []spec.ID {
 	return c.Change.Needs
 }
 
-// names reports whether a rejection has a field, or one below it, among its causes.
-func names(a check.Response, field string) bool {
+// citesField reports whether the causes of a rejection include a field or one of its subfields.
+func citesField(a check.Response, field string) bool {
 	return slices.ContainsFunc(a.Fields(), func(f string) bool {
 		return strings.HasPrefix(strings.ToLower(recap.FieldName(f)), strings.ToLower(recap.FieldName(field)))
 	})
 }
 
 func aboutAllocation(a check.Response) bool {
-	return a.Code == http.StatusInternalServerError || names(a, "spec.ports.nodePort") || names(a, "spec.clusterIP") || names(a, "spec.healthCheckNodePort")
+	return a.Code == http.StatusInternalServerError || citesField(a, "spec.ports.nodePort") || citesField(a, "spec.clusterIP") || citesField(a, "spec.healthCheckNodePort")
 }
 
-// unfilled returns the rule of a field that the server has objected to, although it was its own job to fill in or wipe that.
-func (t *trial) unfilled(w writes.Write, a check.Response) []spec.ID {
+// missedDefault returns the requirements of a field that the server rejected, although it should have defaulted or wiped that field.
+func (t *trial) missedDefault(w writes.Write, a check.Response) []spec.ID {
 	for _, d := range t.cp.Model().Compare(w, w.Requested) {
-		if names(a, d.Field) {
+		if citesField(a, d.Field) {
 			return d.Breaks
 		}
 	}
@@ -66,20 +63,20 @@ func (t *trial) unfilled(w writes.Write, a check.Response) []spec.ID {
 
 func (t *trial) blameCreation(a check.Response) []spec.ID {
 	c := t.cases[0]
-	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && names(a, o.Field) })
+	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && citesField(a, o.Field) })
 	switch {
-	case names(a, "spec.externalIPs"):
+	case citesField(a, "spec.externalIPs"):
 		return ids(spec.APIExternalIPsValues)
 	case option >= 0:
 		return plan.Options[option].Needs
-	case c.Static && names(a, "spec.clusterIP"):
+	case c.Static && citesField(a, "spec.clusterIP"):
 		return ids(spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.APIClusterIPChosen)
 	case c.Static && aboutAllocation(a):
 		return ids(spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen)
 	case c.Verb == plan.Apply && a.Code != http.StatusUnprocessableEntity && !aboutAllocation(a):
 		return ids(spec.APIApplyCreates)
 	}
-	if rule := t.unfilled(writes.Write{Requested: t.manifest}, a); rule != nil && !aboutAllocation(a) {
+	if rule := t.missedDefault(writes.Write{Requested: t.manifest}, a); rule != nil && !aboutAllocation(a) {
 		return rule
 	}
 	return c.Kind.Needs
@@ -87,19 +84,19 @@ func (t *trial) blameCreation(a check.Response) []spec.ID {
 
 func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
 	w, err := request.Resolve(old)
-	if err != nil { // a delete
+	if err != nil { // only a delete request does not resolve
 		return blameExistence(c)
 	}
-	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && names(a, "spec.clusterIP") {
+	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && citesField(a, "spec.clusterIP") {
 		return ids(spec.APIClusterIPKept, spec.AllocWellKnownStays)
 	}
-	if rule := t.unfilled(w, a); rule != nil {
+	if rule := t.missedDefault(w, a); rule != nil {
 		return rule
 	}
 	switch {
-	case names(a, "spec.externalIPs"): // the change needs them only for its own rule
+	case citesField(a, "spec.externalIPs"): // the change sets external IPs only to test another rule
 		return ids(spec.APIExternalIPsValues)
-	case len(a.Fields()) == 0 && !aboutAllocation(a): // it has not understood the request
+	case len(a.Fields()) == 0 && !aboutAllocation(a): // the server did not understand the verb or patch type
 		return w.Verb
 	case spec.Default().Get(c.Change.Needs[0]).Level != spec.Must:
 		return c.Change.Needs
@@ -121,7 +118,7 @@ func blameExistence(c plan.Case) []spec.ID {
 	return ids(spec.APIDeleteRemoves)
 }
 
-// blameConflict is for a rival that got a value of another Service.
+// blameConflict returns the requirements that are broken if a rival gets a value of another Service.
 func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
 	switch {
 	case v.IP.IsValid():
@@ -132,7 +129,8 @@ func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
 	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
 }
 
-// blameDuplicate starts with the conflict, so that the run fails that behavior. The cause follows.
+// blameDuplicate is like blameConflict, and appends the requirements of the likely cause. The conflict stays first, so that the
+// run fails the behavior "conflicts".
 func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []spec.ID {
 	breaks := blameConflict(v, rival)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
@@ -155,7 +153,7 @@ func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []s
 	return breaks
 }
 
-// blameUnpersisted is for a write that allocates or releases a value although it is not stored.
+// blameUnpersisted returns the requirements that are broken if a write allocates or releases a value although it is not stored.
 func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
 	switch dryRun, create := c.Obstacle == plan.DryRun, c.Verb == plan.Create; {
 	case dryRun && c.Change == plan.Deletion:
@@ -172,8 +170,8 @@ func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
-// blameLeak is for a value that is refused although no Service holds it. Such a false conflict starts with a requirement of that
-// behavior, unless no document rules it out. The rule of the field follows.
+// blameLeak returns the requirements that are broken if a value is refused although no Service holds it. A requirement of the
+// behavior "conflicts" comes first if the documentation has one, and the requirement of the changed field follows.
 func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {
@@ -194,7 +192,7 @@ func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.
 	return breaks
 }
 
-// blameRelease returns the requirements by which a persisted write releases a value.
+// blameRelease returns the requirements that oblige a persisted write to release a value.
 func blameRelease(c plan.Case, v writes.Value, before, after *corev1.Service) []spec.ID {
 	address := v.IP.IsValid()
 	healthCheck := !address && v.Port == before.Spec.HealthCheckNodePort

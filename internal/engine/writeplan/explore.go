@@ -14,13 +14,13 @@ import (
 const (
 	// historySteps is the length of a random history, which gives each of its Services about ten writes.
 	historySteps = 30
-	// mostFailures limits the histories that known deviations and SHOULDs may end, because each of them may leak a value.
-	mostFailures = 50
+	// maxFailures limits the histories that known deviations and SHOULDs may end, because each of them may leak a value.
+	maxFailures = 50
 )
 
-// Exploring returns the arguments of check.It for a check that sends random histories for as long as the run asks.
+// Exploring returns the arguments of check.It for a check that sends random histories for the duration of --explore.
 func Exploring(dualStack bool) []any {
-	return append(needs(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(ofChanges...), explore)
+	return append(needs(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(changeRequirements...), explore)
 }
 
 func explore(ctx context.Context, cp *check.ControlPlane) {
@@ -40,13 +40,13 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 		if failed == nil {
 			return true
 		}
-		// A cluster in use meets a bug no more often than it takes to report it.
+		// On a cluster in use, stop at the first bug, because each repetition may leak a value.
 		if cp.InUse() || slices.ContainsFunc(failed.reportedBefore, cp.FailsRun) {
 			return false
 		}
 		avoided.add(failed)
 		failures++
-		return failures < mostFailures
+		return failures < maxFailures
 	})
 	check.Record("histories", "%d, with %d steps and %d requests by rivals; %d showed a known deviation or broke a SHOULD", histories, steps, r.rivals, failures)
 	for _, key := range slices.Sorted(maps.Keys(avoided)) {
@@ -60,7 +60,7 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 // them, so that one bug neither ends every history nor leaks a whole range.
 type triggers map[string][]*plan.Change
 
-// add narrows the triggers of the violations of a history.
+// add reduces the triggers of each violation of a history to the changes that its last step made.
 func (all triggers) add(failed *trial) {
 	var parts []*plan.Change
 	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {

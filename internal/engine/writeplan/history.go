@@ -18,14 +18,14 @@ type history struct {
 	steps []plan.Step
 	// next, if set, draws further steps during the first run. It returns false once the history is long enough.
 	next func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
-	// probeAtEnd leaves out the requests of rivals until the last step, which makes a failure shorter.
+	// probeAtEnd sends rivals only after the last step, which makes the report of a failure shorter.
 	probeAtEnd bool
 }
 
-// run sends the steps until one fails. It keeps only those that it has sent, so that a repetition sends the same.
+// run sends the steps until one fails. It keeps only the steps that it has sent, so that a rerun sends the same requests.
 func (h *history) run(ctx context.Context, t *trial) {
 	state, planned := &historyState{trial: t}, h.steps
-	defer state.markForCleanup()
+	defer state.updateCreated()
 	h.steps = nil
 	for i := 0; !state.ended && !t.cp.Violating(); i++ {
 		var step plan.Step
@@ -48,35 +48,31 @@ func (h *history) run(ctx context.Context, t *trial) {
 func (h *history) composed() bool { return true }
 
 func (h *history) simpler() (variants []experiment) {
-	add := func(steps []plan.Step, probeAtEnd bool) {
-		variants = append(variants, &history{steps: steps, probeAtEnd: probeAtEnd})
-	}
 	if !h.probeAtEnd {
-		add(h.steps, true)
+		variants = append(variants, &history{steps: h.steps, probeAtEnd: true})
 	}
 	for service := range plan.HistoryServices {
 		rest := slices.DeleteFunc(slices.Clone(h.steps), func(s plan.Step) bool { return s.Service == service })
 		if service != h.steps[len(h.steps)-1].Service && len(rest) < len(h.steps) {
-			add(rest, h.probeAtEnd)
+			variants = append(variants, &history{steps: rest, probeAtEnd: h.probeAtEnd})
 		}
 	}
 	for _, steps := range slices.Concat(shrink.Shorter(h.steps), shrink.Simpler(h.steps, plan.Step.Simpler)) {
-		add(steps, h.probeAtEnd)
+		variants = append(variants, &history{steps: steps, probeAtEnd: h.probeAtEnd})
 	}
 	return variants
 }
 
-// historyState is what the Services of a history hold, and what they have released.
+// historyState tracks the Services of a history, and the values that they have released.
 type historyState struct {
 	*trial
 	services [plan.HistoryServices]*corev1.Service
 	released []writes.Value
-	// ended says that the state of a Service is no longer known.
-	ended bool
+	ended    bool // set once the state of a Service is unknown
 }
 
-// markForCleanup replaces the created Services with their latest state, which has their current finalizers.
-func (s *historyState) markForCleanup() {
+// updateCreated replaces the created Services with their latest state, because the cleanup must know their finalizers.
+func (s *historyState) updateCreated() {
 	for _, svc := range s.services {
 		s.created = slices.DeleteFunc(s.created, func(created *corev1.Service) bool { return svc != nil && created.Name == svc.Name })
 		if svc != nil {
@@ -85,7 +81,6 @@ func (s *historyState) markForCleanup() {
 	}
 }
 
-// heldByOthers returns the values of all Services but one.
 func (s *historyState) heldByOthers(service int) (values []writes.Value) {
 	for i, svc := range s.services {
 		if i != service {
@@ -154,7 +149,7 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 	return after, true
 }
 
-// prepare chooses the values that an update requests, and reports whether the documents say what its result must be.
+// prepare chooses the values that an update requests, and reports whether the documentation defines its result.
 func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 	c, stored := &s.cases[0], s.env.Stored
 	if c.Change.Invalid || c.Change == plan.Deletion {
@@ -165,8 +160,8 @@ func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 		return false
 	}
 	s.preferValues(map[plan.Source][]writes.Value{plan.ReleasedValues: s.released, plan.HeldValues: others}[step.Source], others, taken)
-	w, valid := s.resolve(*c)
-	if !valid || c.Obstacle == plan.PortInUse && w.Requested.Spec.ClusterIP == corev1.ClusterIPNone {
+	w := s.validWrite(*c)
+	if w == nil || c.Obstacle == plan.PortInUse && w.Requested.Spec.ClusterIP == corev1.ClusterIPNone {
 		return false
 	}
 	s.contested = firstAmong(writes.HeldOnlyBy(w.Requested, stored), others)
@@ -174,15 +169,15 @@ func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 		return true
 	}
 	// A server may skip the allocation for a Service that it is about to remove. And if one of two new cluster IPs is in use,
-	// kube-apiserver leaks the other, which has checks of its own.
+	// kube-apiserver leaks the other, which separate checks test.
 	twoAddresses := s.contested.IP.IsValid() && stored.Spec.Type == corev1.ServiceTypeExternalName && w.Requested.Spec.IPFamilyPolicy != nil
-	valid = c.Obstacle == plan.None && !c.Change.Includes(plan.RemoveFinalizer) && !twoAddresses
+	valid := c.Obstacle == plan.None && !c.Change.Includes(plan.RemoveFinalizer) && !twoAddresses
 	c.Obstacle = plan.ValueInUse
 	return valid
 }
 
-// preferValues makes the first new cluster IP of each family and the first new node port the latest of some values, if there is one.
-// The port for plan.Taken is others[taken].
+// preferValues makes the step request the latest preferred values, if there are any: one cluster IP of each family, and its first
+// new node port. The port for plan.Taken is others[taken].
 func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
 	s.env.IP = func(purpose string, family corev1.IPFamily) string {
@@ -207,7 +202,6 @@ func (s *historyState) preferValues(preferred, others []writes.Value, taken int)
 	}
 }
 
-// firstAmong returns the first of the values that is among the others, or nil.
 func firstAmong(values, others []writes.Value) *writes.Value {
 	if i := slices.IndexFunc(values, func(v writes.Value) bool { return slices.Contains(others, v) }); i >= 0 {
 		return &values[i]

@@ -37,7 +37,7 @@ type rival struct {
 	resemblance plan.Resemblance
 }
 
-// rivalsFor returns every way with every resemblance if the case asks for that. Otherwise those that take one request have turns.
+// rivalsFor returns all rivals for a value if the case sets EveryRival. Otherwise Turn selects one of those that need only a create.
 func (t *trial) rivalsFor(v writes.Value) (all []rival) {
 	c := t.cases[0]
 	for _, way := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
@@ -53,19 +53,19 @@ func (t *trial) rivalsFor(v writes.Value) (all []rival) {
 	return all[c.Turn%len(all):][:1]
 }
 
-// request has a new Service ask for a value of the owner, and deletes it again.
-func (t *trial) request(ctx context.Context, v writes.Value, r rival, owner *corev1.Service) check.Response {
+// sendRival makes a new Service request a value of the owner, and then deletes that Service.
+func (t *trial) sendRival(ctx context.Context, v writes.Value, r rival, owner *corev1.Service) check.Response {
 	t.rivals++
 	earlier := len(t.created)
-	a := t.obtain(ctx, r.way, t.requesting(ctx, v), func(s *corev1.Service) {
+	a := t.obtain(ctx, r.way, t.envRequesting(ctx, v), func(s *corev1.Service) {
 		switch {
 		case r.resemblance == plan.Clone:
 			s.GenerateName, s.UID, s.Spec.Selector = owner.Name+"-", owner.UID, owner.Spec.Selector
 		case r.resemblance == plan.Namesake:
-			if t.elsewhere == "" {
-				t.elsewhere = t.cp.NewNamespace(ctx)
+			if t.otherNamespace == "" {
+				t.otherNamespace = t.cp.NewNamespace(ctx)
 			}
-			s.Name, s.Namespace = owner.Name, t.elsewhere
+			s.Name, s.Namespace = owner.Name, t.otherNamespace
 		default:
 			s.Name = t.cp.Name(owner.Name + "-rival")
 		}
@@ -76,7 +76,7 @@ func (t *trial) request(ctx context.Context, v writes.Value, r rival, owner *cor
 
 func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
 	for _, r := range t.rivalsFor(v) {
-		if a := t.request(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
+		if a := t.sendRival(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
 			subject := fmt.Sprintf("a request for %s, which Service %s holds", v, owner.Name)
 			if r.resemblance == plan.Namesake {
 				subject += ", by a Service of the same name in another namespace"
@@ -94,11 +94,11 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 	}
 	var a check.Response
 	free := func() bool {
-		a = t.request(ctx, v, plain, before)
+		a = t.sendRival(ctx, v, plain, before)
 		return a.Accepted() || inUse(ctx, t.cp)[v]
 	}
 	ok := false
-	t.cp.Unlisted(func() { // a failure shows only the last of these requests, so that the write before them stays in view
+	t.cp.Unlisted(func() { // the report shows only the request after these, so that they do not crowd out the write that leaked
 		ok = free()
 		if !ok && t.thorough && !t.cp.Simulated() {
 			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, func(context.Context) (bool, error) {
@@ -112,7 +112,7 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 	case ok && v.IP.IsValid():
 		check.ShownFree()
 	case ok:
-	case t.objects[v] != "" && t.cp.TakenAgain(ctx, v.IP.String(), t.objects[v]):
+	case t.addressUIDs[v] != "" && t.cp.TakenAgain(ctx, v.IP.String(), t.addressUIDs[v]):
 		t.cp.Violated(a, check.Violation{Breaks: ids(spec.AllocFreedStaysFree), Kind: bug.Leaked, Subject: subject, Expected: "the request to be accepted"})
 	default:
 		if v == (writes.Value{Port: t.shared}) {
@@ -122,6 +122,6 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases named the rule of the field
 			leak.Formerly = leak.Breaks[1:]
 		}
-		t.refused(a, leak)
+		t.recordRejection(a, leak)
 	}
 }

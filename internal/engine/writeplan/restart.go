@@ -9,15 +9,15 @@ import (
 )
 
 // AcrossRestart is the body of a check that restarts the API server, which then rebuilds its record of allocations. Every kind of
-// Service must keep what it holds, and every range its bands.
+// Service must still hold its values, and every range must still allocate from its upper band first.
 func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	r := newRunner(cp)
 	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}
 	var owners []*trial
 	for _, k := range plan.Kinds {
-		t := r.newTrial(false)
+		t := &trial{runner: r, restarted: true, mustRepeat: map[string]bool{}}
 		t.begin(ctx, plan.Case{Kind: k, Change: plan.AddLabel})
-		t.restarted, r.avoid = true, nil // the ranges are small, so a spare value must be known to be free
+		r.avoid = nil // the ranges are small, so a spare value must be known to be free
 		if r.supports(t.cases[0]) && t.createOwner(ctx) {
 			owners = append(owners, t)
 		}

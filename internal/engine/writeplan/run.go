@@ -1,5 +1,5 @@
-// Package writeplan sends the cases and random histories of package plan. The invariants of package check look at the fields and bands of each
-// response. This package adds ownership: all that a Service holds is refused to a rival, and all that it gave up can be had.
+// Package writeplan sends the cases and random histories of package plan, and shrinks their failures. Start at Of. Package check verifies
+// each response. This package adds ownership: no other Service (a rival) gets a value that is held, and a released value is free again.
 package writeplan
 
 import (
@@ -15,46 +15,46 @@ import (
 // Timeout is the limit of a check that sends hundreds of cases to a slow server.
 const Timeout = 10 * time.Minute
 
-// Of returns the arguments of check.It for a check that runs some cases. It applies if the features of the first one are claimed.
+// Of returns the arguments of check.It for a check that runs the cases. The check applies if the features of the first case are claimed.
 func Of(cases ...plan.Case) []any {
 	return append(needs(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
 }
 
-// Changes is Of for the valid changes of some kinds: those that need a dual-stack cluster, or the others.
+// Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the cases that need dual-stack, or the others.
 func Changes(dualStack bool, kinds ...*plan.Kind) []any {
-	// With --slow, a real server persists each change alone and by every verb.
+	// With --slow, each change is persisted alone and with every verb, except on a simulated server.
 	cases := func(cp *check.ControlPlane, k *plan.Kind) []plan.Case {
 		slow := check.SlowAsked() && !cp.Simulated()
 		return plan.WithComposed(k, withoutFirstSlice(plan.Cases(k, slow)), slow)
 	}
-	return append(ofKinds(dualStack, kinds, cases), check.MayFail(ofChanges...))
+	return append(argumentsForKinds(dualStack, kinds, cases), check.MayFail(changeRequirements...))
 }
 
-// InvalidChanges is Changes for the requests that must be rejected, for all kinds.
+// InvalidChanges is like Changes, for the requests that must be rejected, and for all kinds.
 func InvalidChanges(dualStack bool) []any {
 	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case { return withoutFirstSlice(plan.InvalidCases(k)) }
-	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(plan.Validations()...))
+	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(plan.Validations()...))
 }
 
-// FirstSlice is Of for the cases that Changes or InvalidChanges leave out, because a run sends them first.
+// FirstSlice is like Of, for the cases that a run sends first. Changes and InvalidChanges leave them out.
 func FirstSlice(dualStack, invalid bool) []any {
 	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case {
 		return slices.DeleteFunc(slices.Clone(plan.FirstSlice()), func(c plan.Case) bool { return c.Kind != k || c.Change.Invalid != invalid })
 	}
-	mayFail := ofChanges
+	mayFail := changeRequirements
 	if invalid {
 		mayFail = plan.Validations()
 	}
-	return append(ofKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...), check.FirstSlice())
+	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...), check.FirstSlice())
 }
 
-var ofChanges = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)
+var changeRequirements = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)
 
 func withoutFirstSlice(cases []plan.Case) []plan.Case {
 	return slices.DeleteFunc(cases, func(c plan.Case) bool { return slices.Contains(plan.FirstSlice(), c) })
 }
 
-func ofKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.ControlPlane, *plan.Kind) []plan.Case) []any {
+func argumentsForKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.ControlPlane, *plan.Kind) []plan.Case) []any {
 	return append(needs(plan.Case{Kind: kinds[0], Change: plan.AddLabel}, dualStack), check.Timeout(Timeout), func(ctx context.Context, cp *check.ControlPlane) {
 		var cases []plan.Case
 		for _, k := range kinds {
@@ -74,7 +74,7 @@ func needs(c plan.Case, dualStack bool) []any {
 	return []any{check.Claiming(c.Features()...)}
 }
 
-// run sends those of the cases that the claim allows, and reports each bug once.
+// run sends the cases whose features are claimed, and reports each bug once.
 func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	r := newRunner(cp)
 	cases = slices.Clone(cases)
@@ -90,8 +90,8 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
 		} else if t := r.try(ctx, b, false); len(t.found)+len(t.reportedBefore) > 0 {
-			// A bug is reported with the first case that shows it. For a baseline to hold, that must not depend on which other changes a
-			// write happens to carry. So the lead runs alone now, and the composed write after all single ones.
+			// A bug is reported with the first case that shows it. For a baseline to hold, that case must not depend on how changes were
+			// combined. So the lead change runs alone now, and the composed write runs again after all single writes.
 			single, composed := b[0].Unpacked()
 			r.runBatch(ctx, batch{single})
 			failed = append(failed, composed)
@@ -105,14 +105,13 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.rivals)
 }
 
+// runner holds what the trials of one check share.
 type runner struct {
 	cp *check.ControlPlane
 	*spares
-	// reported has the keys of the violations so far.
-	reported map[string]bool
-	rivals   int
-	// elsewhere is the namespace of namesakes.
-	elsewhere string
+	reported       map[string]bool // by Violation.Key
+	rivals         int             // the number of requests by rivals
+	otherNamespace string          // for rivals that have the name of the owner
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
@@ -121,17 +120,17 @@ func newRunner(cp *check.ControlPlane) *runner {
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
 func (r *runner) supports(c plan.Case) bool {
-	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) }) && r.knows(c.Change)
+	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) }) && r.versionSupports(c.Change)
 }
 
-// knows reports whether the server's version has every part of a change.
-func (r *runner) knows(c *plan.Change) bool {
+// versionSupports reports whether the server's Kubernetes version supports every part of a change.
+func (r *runner) versionSupports(c *plan.Change) bool {
 	return !slices.ContainsFunc(c.Parts(), func(part *plan.Change) bool {
 		return spec.Default().Get(part.Needs[0]).Versions != "" && !r.cp.CanTest(part.Needs[0])
 	})
 }
 
-// batches puts together the cases that can use one Service because they leave it as it is. The others each get their own.
+// batches groups the cases that can share a Service because they do not change it. Each persisted case gets a batch of its own.
 func batches(cases []plan.Case) (all []batch) {
 	type group struct {
 		kind                  *plan.Kind

@@ -10,18 +10,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
-// This file reduces a failure to its simplest form, and confirms it before it is reported.
-
 // experiment is a sequence of writes that can be repeated on new Services: a batch of the plan, or a random history.
 type experiment interface {
 	run(ctx context.Context, t *trial)
 	// simpler returns variants to try if the experiment fails, those that remove the most first.
 	simpler() []experiment
-	// composed reports whether the experiment makes several changes, so that the blame for a violation may fall on the wrong one.
+	// composed reports whether the experiment makes several changes, so that a violation may be attributed to the wrong change.
 	composed() bool
 }
 
-// batch is cases that share one Service.
+// batch is a list of cases that share one Service.
 type batch []plan.Case
 
 func (b batch) run(ctx context.Context, t *trial) {
@@ -31,7 +29,7 @@ func (b batch) run(ctx context.Context, t *trial) {
 
 func (b batch) composed() bool { return b[0].Change.Composed() }
 
-// simpler is for a batch of one case. runBatch bisects longer ones.
+// simpler handles only a batch of one case, because runBatch bisects longer batches.
 func (b batch) simpler() (variants []experiment) {
 	for _, c := range b[0].Simpler() {
 		variants = append(variants, batch{c})
@@ -39,7 +37,7 @@ func (b batch) simpler() (variants []experiment) {
 	return variants
 }
 
-// runBatch runs a batch. If that shows a new bug, it looks for single cases that do, and reports whether it found one.
+// runBatch runs a batch, and bisects it if it shows a new bug. It returns true if it has reported a bug.
 func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	t, before := r.try(ctx, b, false), len(r.reported)
 	switch half := len(b) / 2; {
@@ -55,18 +53,18 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	return len(r.reported) > before
 }
 
-// Shrinking one failure ends after mostVariants experiments or, on a real server, after longestShrink.
+// Shrinking one failure ends after maxVariants experiments or, on a real server, after maxShrinkTime.
 const (
-	mostVariants  = 200
-	longestShrink = 90 * time.Second
+	maxVariants   = 200
+	maxShrinkTime = 90 * time.Second
 )
 
 // shrink reports the new violations of a trial, each with the simplest experiment that shows it. It returns the simplest trial that
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
-	left, deadline := mostVariants, time.Now().Add(longestShrink)
+	left, deadline := maxVariants, time.Now().Add(maxShrinkTime)
 	if len(t.found) > 0 && t.experiment.composed() && len(r.try(ctx, t.experiment, false).found) == 0 {
-		left = 0 // it does not repeat, so no variant would say anything about it
+		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}
 	return r.shrinkWhile(ctx, t, func() bool {
 		left--
@@ -74,7 +72,8 @@ func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 	})
 }
 
-// shrinkWhile is shrink that asks mayTry before each variant.
+// shrinkWhile implements shrink, and calls mayTry before each variant. Unlike shrink.Minimize, it backtracks, because one
+// trial can show several bugs.
 func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) (simplest *trial) {
 	if len(t.found) > 0 {
 		for _, variant := range t.experiment.simpler() {
@@ -95,7 +94,7 @@ func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) 
 	return simplest
 }
 
-// dropReported sets aside the violations that the check has already reported.
+// dropReported moves the violations that the check has already reported from found to reportedBefore.
 func (t *trial) dropReported() {
 	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
 		if t.reported[v.Key()] {
@@ -105,7 +104,7 @@ func (t *trial) dropReported() {
 	})
 }
 
-// dropExplainedBy forgets the violations that a simpler trial has shown. With fewer changes, it may have named another requirement.
+// dropExplainedBy drops the violations that a simpler trial has shown too, perhaps under another requirement because it has fewer changes.
 func (t *trial) dropExplainedBy(simpler *trial) {
 	t.dropReported()
 	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
@@ -115,21 +114,21 @@ func (t *trial) dropExplainedBy(simpler *trial) {
 	})
 }
 
-// rejections is how often a valid request must be rejected, with new Services and values each time. Another Service may have held a
-// value for a moment. If that hits one case in a hundred, six in a row stay below check.FalseAlarm for a thousand cases.
-const rejections = 6
+// requiredRejections is how often a valid request must be rejected, with new Services and values each time, because another Service may
+// briefly hold a value. If that happens to 1% of the cases, six in a row stay below check.FalseAlarm for a thousand cases.
+const requiredRejections = 6
 
-// confirm reports the violations of a trial: a rejection if it repeats, and any other at once.
+// confirm reports the violations of a trial: a rejection only if it repeats, and any other violation at once.
 func (r *runner) confirm(ctx context.Context, t *trial) {
-	runs := rejections
-	if t.cases[0].Static { // nobody competes for its values, and there are few
+	runs := requiredRejections
+	if t.cases[0].Static { // static values are scarce, and no other check competes for them
 		runs = 2
 	}
 	for run, pending := 1, t.found; ; run++ {
 		var repeated []check.Violation
 		for _, v := range t.found {
 			always := slices.ContainsFunc(pending, func(w check.Violation) bool { return w.Key() == v.Key() })
-			if !t.doubtful[v.Key()] || always && run == runs {
+			if !t.mustRepeat[v.Key()] || always && run == runs {
 				r.report(v)
 			} else if always {
 				repeated = append(repeated, v)
@@ -139,7 +138,7 @@ func (r *runner) confirm(ctx context.Context, t *trial) {
 		if len(pending) == 0 {
 			return
 		}
-		r.probing = true
+		r.skipRefusedPorts = true
 		t = r.try(ctx, t.experiment, run == runs-1)
 		if len(t.found) == 0 {
 			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)
@@ -147,7 +146,6 @@ func (r *runner) confirm(ctx context.Context, t *trial) {
 	}
 }
 
-// report reports a bug, unless the check already has.
 func (r *runner) report(v check.Violation) {
 	if !r.reported[v.Key()] {
 		r.reported[v.Key()] = true

@@ -14,17 +14,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spares finds the values that cases request. Most come from the upper bands: a server that leaks them would soon use up a
-// worker's share of a lower one.
+// spares finds the free values that cases request. Most come from the upper bands, because a server that leaks them would soon use
+// up a worker's share of a lower band.
 type spares struct {
 	cp *check.ControlPlane
-	// avoid has what Services held when the first value was needed.
+	// avoid has the values that were in use at the last listing of Services, and the values drawn since then.
 	avoid map[writes.Value]bool
 	// shared is reserved for ports that share a node port. kube-apiserver releases such a port twice (releaseAllocatedResources in
 	// pkg/registry/core/service/storage/alloc.go), which must not hit a Service that got it in between.
 	shared int32
-	// probing is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
-	probing bool
+	// skipRefusedPorts is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
+	skipRefusedPorts bool
 }
 
 // env returns new values for each purpose, from the lower bands if static is set.
@@ -61,8 +61,8 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 	return e
 }
 
-// requesting returns an Env in which a way to obtain a value names this one.
-func (s *spares) requesting(ctx context.Context, v writes.Value) *plan.Env {
+// envRequesting returns an Env in which the cases of plan.WaysToRequest request v.
+func (s *spares) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 	e := s.env(ctx, false)
 	spare := e.Port
 	e.IP = func(string, corev1.IPFamily) string { return v.IP.String() }
@@ -82,15 +82,15 @@ func (s *spares) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
 }
 
-// mostProbes limits the search for a port that has not leaked. A server that refuses so many fails the request that follows.
-const mostProbes = 64
+// maxProbes limits the search for a port that has not leaked. If a server refuses that many, the next request reports its bug.
+const maxProbes = 64
 
-// drawPort returns a port of the upper band that is probably free. While probing, it passes over those that the server refuses
-// to a plain Service, so that an earlier leak is not blamed on the request that happens to name the port.
+// drawPort returns a port of the upper band that is probably free. With skipRefusedPorts, it skips the ports that a plain Service
+// cannot get, so that an earlier leak is not blamed on a request that happens to use the port.
 func (s *spares) drawPort(ctx context.Context, e *plan.Env) int32 {
 	for probes := 0; ; probes++ {
 		port := s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
-		if !s.probing || probes == mostProbes || s.cp.GrantsNodePort(ctx, port) {
+		if !s.skipRefusedPorts || probes == maxProbes || s.cp.GrantsNodePort(ctx, port) {
 			return port
 		}
 	}
@@ -112,7 +112,6 @@ func (s *spares) draw(ctx context.Context, owner *corev1.Service, random func() 
 	return writes.Value{}
 }
 
-// inUse returns what all Services hold.
 func inUse(ctx context.Context, cp *check.ControlPlane) map[writes.Value]bool {
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	check.Must(err)

@@ -26,30 +26,24 @@ type trial struct {
 	experiment experiment
 	// cases are the writes to one Service, the owner, after which rivals request its values.
 	cases []plan.Case
-	// thorough makes it wait for a release, and tell a value that was never released from one that was taken again.
-	thorough bool
-	// restarted says that the API server has restarted since the owner was created.
-	restarted bool
+	// thorough makes the trial wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
+	thorough  bool
+	restarted bool // whether the API server has restarted since the owner was created
 
 	env      *plan.Env
 	manifest *corev1.Service
-	// created are the Services to delete afterwards.
-	created []*corev1.Service
-	// requested are the values that writes have named without getting them.
+	created  []*corev1.Service // to be deleted after the trial
+	// requested are the values that writes have asked for, but that must be free afterward.
 	requested []writes.Value
 	// contested is the value of another Service that a case with plan.ValueInUse requests.
 	contested *writes.Value
-	// objects identifies the IPAddress of each cluster IP before the write.
-	objects map[writes.Value]types.UID
+	// addressUIDs has the UID of the IPAddress object of each cluster IP before the write.
+	addressUIDs map[writes.Value]types.UID
 
-	// found are the new violations, and reportedBefore those that the check has reported.
+	// found are the new violations, and reportedBefore are the violations that the check has already reported.
 	found, reportedBefore []check.Violation
-	// doubtful has the keys of the violations that must repeat.
-	doubtful map[string]bool
-}
-
-func (r *runner) newTrial(thorough bool) *trial {
-	return &trial{runner: r, thorough: thorough, doubtful: map[string]bool{}}
+	// mustRepeat has the keys of the violations that count only if they occur again.
+	mustRepeat map[string]bool
 }
 
 // begin prepares for writes to one Service, with new spare values.
@@ -58,8 +52,7 @@ func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
 }
 
 func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
-	t := r.newTrial(thorough)
-	t.experiment = e
+	t := &trial{runner: r, experiment: e, thorough: thorough, mustRepeat: map[string]bool{}}
 	t.found = r.cp.Trial(func() {
 		e.run(ctx, t)
 		t.cleanUp(ctx)
@@ -70,13 +63,13 @@ func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
 
 // rejected records that a valid request was rejected.
 func (t *trial) rejected(a check.Response, subject string, breaks ...spec.ID) {
-	t.refused(a, check.Violation{Breaks: breaks, Subject: subject})
+	t.recordRejection(a, check.Violation{Breaks: breaks, Subject: subject})
 }
 
-// refused completes and records the violation of a rejected request, which counts only if it repeats.
-func (t *trial) refused(a check.Response, v check.Violation) {
+// recordRejection completes and records the violation of a rejected request, which counts only if it repeats.
+func (t *trial) recordRejection(a check.Response, v check.Violation) {
 	v.Field, v.Expected = cmp.Or(a.Fields()...), "the request to be accepted"
-	t.doubtful[v.Key()] = true
+	t.mustRepeat[v.Key()] = true
 	t.cp.Violated(a, v)
 }
 
@@ -86,11 +79,11 @@ func (t *trial) runCases(ctx context.Context) {
 	}
 	t.identifyAddresses(ctx)
 	for _, c := range t.cases {
-		// A patch or an apply merges with what the server has stored, so it may not express a composed change. And one that
-		// has lost a part during shrinking may be invalid by any verb.
-		if c.Change.Composed() && !t.valid(c) {
+		// A patch or an apply is merged with the stored Service, so it may not express a composed change. A change that has lost
+		// a part during shrinking may even be invalid with every verb.
+		if c.Change.Composed() && t.validWrite(c) == nil {
 			c.Verb = plan.Update
-			if !t.valid(c) {
+			if t.validWrite(c) == nil {
 				return
 			}
 		}
@@ -105,31 +98,29 @@ func (t *trial) runCases(ctx context.Context) {
 }
 
 func (t *trial) identifyAddresses(ctx context.Context) {
-	t.objects = map[writes.Value]types.UID{}
+	t.addressUIDs = map[writes.Value]types.UID{}
 	if t.thorough {
 		for _, v := range writes.Held(t.env.Stored) {
-			t.objects[v] = t.cp.AddressObject(ctx, v.IP.String())
+			t.addressUIDs[v] = t.cp.AddressObject(ctx, v.IP.String())
 		}
 	}
 }
 
-// resolve returns what an update asks for if nothing obstructs it, and whether a server must accept that.
-func (t *trial) resolve(c plan.Case) (_ writes.Write, valid bool) {
+// validWrite returns the write that a case requests without its obstacle, or nil unless a server must accept that write.
+func (t *trial) validWrite(c plan.Case) *writes.Write {
 	c.Obstacle = plan.None
 	request, err := c.Request(t.manifest, t.env)
 	if err != nil {
-		return writes.Write{}, false
+		return nil
 	}
-	w, err := request.Resolve(t.env.Stored)
-	return w, err == nil && w.Valid()
+	if w, err := request.Resolve(t.env.Stored); err == nil && w.Valid() {
+		return &w
+	}
+	return nil
 }
 
-func (t *trial) valid(c plan.Case) bool {
-	_, valid := t.resolve(c)
-	return valid
-}
-
-// awaitCache waits until the watch cache has a Service. kube-apiserver first tries an update on what that has, and allocates again if it is stale.
+// awaitCache waits until the watch cache has a Service. kube-apiserver first tries an update on the cached object, and allocates
+// a second time if that was stale.
 func (t *trial) awaitCache(ctx context.Context, svc *corev1.Service) {
 	t.cp.Do(ctx, http.MethodGet, t.cp.Path(svc.Name), "", nil, check.Query("resourceVersion", svc.ResourceVersion))
 }
@@ -147,7 +138,8 @@ func (t *trial) createOwner(ctx context.Context) bool {
 		plan.RequestValues(t.manifest, t.env)
 	}
 	a := t.create(ctx, t.manifest, c.Verb)
-	if t.env.Stored = a.Service; a.Service == nil {
+	t.env.Stored = a.Service
+	if a.Service == nil {
 		if slices.Contains(writes.Held(t.manifest), writes.Value{Port: t.shared}) {
 			t.abandonShared()
 		}
@@ -156,7 +148,8 @@ func (t *trial) createOwner(ctx context.Context) bool {
 	}
 	if c.Kind.Terminating {
 		t.cp.Delete(ctx, t.manifest.Name)
-		if a = t.cp.Get(ctx, t.manifest.Name); a.Service == nil {
+		a = t.cp.Get(ctx, t.manifest.Name)
+		if a.Service == nil {
 			t.cp.Violated(a, check.Violation{Breaks: ids(spec.APIFinalizerHolds, spec.AllocFinalizerKeeps), Subject: "a deleted Service with a finalizer", Expected: "it still exists"})
 			return false
 		}
@@ -166,7 +159,6 @@ func (t *trial) createOwner(ctx context.Context) bool {
 	return !slices.ContainsFunc(t.cases, func(c plan.Case) bool { return c.Obstacle == plan.PortInUse }) || t.occupyPort(ctx)
 }
 
-// occupyPort creates the Service that holds the port for plan.Taken.
 func (t *trial) occupyPort(ctx context.Context) bool {
 	holder := plan.NodePort.Manifest(t.env)
 	holder.Name, holder.Spec.Ports[0].NodePort = t.cp.Name("other"), t.env.Port(plan.Taken)
@@ -183,7 +175,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	if c.Verb == plan.Create {
 		e := t.spares.env(ctx, false)
 		spare := e.Port
-		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // the owner has the shared port, which would be reason enough to reject
+		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // the owner holds the shared port, so a request for it would be rejected anyway
 		manifest, old = c.Kind.Manifest(e), nil
 		manifest.Name = t.cp.Name("invalid")
 	}
@@ -198,7 +190,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	obstacle, mustReject := obstacles[c.Obstacle]
 	switch {
 	case a.Service != nil && t.avoidedConflict(c, a.Service):
-		return t.startOver(ctx)
+		return t.recreateOwner(ctx)
 	case c.Obstacle == plan.ValueInUse && a.Service != nil:
 		t.cp.Violated(a, check.Violation{
 			Breaks: blameConflict(*t.contested, a.Service), Subject: "an update that requests " + t.contested.String() + ", which another Service holds",
@@ -207,16 +199,16 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		return false
 	case c.Change.Invalid && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
-		return c.Obstacle == plan.DryRun || t.startOver(ctx)
+		return c.Obstacle == plan.DryRun || t.recreateOwner(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
 		v := check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
-		t.doubtful[v.Key()] = true
+		t.mustRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
-		return t.startOver(ctx)
+		return t.recreateOwner(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
-	case c.Obstacle == plan.DryRun && aboutAllocation(a): // kube-apiserver only imitates that in a dry run, which has checks of its own
+	case c.Obstacle == plan.DryRun && aboutAllocation(a): // kube-apiserver only simulates allocation in a dry run, which separate checks test
 	default:
 		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.shared}) {
 			t.abandonShared()
@@ -227,8 +219,8 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	return true
 }
 
-// avoidedConflict reports whether a server accepted a request for a port in use without giving that port twice. It has then ignored
-// a field, which the invariants report.
+// avoidedConflict reports whether a server accepted a request for a value in use, but did not allocate that value twice. It has then
+// ignored a field, which package check reports.
 func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 	if c.Obstacle == plan.ValueInUse {
 		return !slices.Contains(writes.Held(stored), *t.contested)
@@ -241,13 +233,13 @@ func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 }
 
 // mayFailInternally reports whether kube-apiserver itself answers an invalid write with 500: for some node ports (updateNodePorts and
-// allocHealthCheckNodePort in storage/alloc.go), whose status has SHOULDs of its own, and for a list of ports that it cannot merge.
+// allocHealthCheckNodePort in storage/alloc.go), where separate SHOULDs cover the status code, and for ports that it cannot merge.
 func mayFailInternally(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
-// startOver replaces an owner that a wrongly accepted write has changed, so that one bug does not hide the rest of a batch.
-func (t *trial) startOver(ctx context.Context) bool {
+// recreateOwner replaces an owner that a wrongly accepted write has changed, so that one bug does not hide the rest of a batch.
+func (t *trial) recreateOwner(ctx context.Context) bool {
 	if len(t.cases) == 1 {
 		return false
 	}
@@ -256,7 +248,6 @@ func (t *trial) startOver(ctx context.Context) bool {
 	return t.createOwner(ctx)
 }
 
-// spareValuesOf returns the free values that a case names.
 func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []writes.Value) {
 	e := *t.env
 	e.IP = func(purpose string, family corev1.IPFamily) string {
@@ -271,10 +262,10 @@ func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []w
 	return values
 }
 
-// read returns the owner after the writes, which is nil if they have rightly deleted it.
+// read returns the owner after the writes, or nil if they deleted it as expected. ok is false if it wrongly exists or is missing.
 func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
-	if c.Verb == plan.StatusPatch && a.Service != nil { // no document says that it can remove a finalizer
+	if c.Verb == plan.StatusPatch && a.Service != nil { // no document promises that a status patch removes a finalizer, so try a normal patch
 		c.Verb, t.env.Stored = plan.MergePatch, a.Service
 		t.write(ctx, c)
 		a = t.cp.Get(ctx, t.manifest.Name)
@@ -319,14 +310,16 @@ func (t *trial) deleteFrom(ctx context.Context, n int) {
 	t.created = t.created[:n]
 }
 
-// obtain sends the requests of a way to obtain a value, and returns the last response. disguise completes the manifest.
-func (t *trial) obtain(ctx context.Context, way plan.Case, e *plan.Env, disguise func(*corev1.Service)) check.Response {
+// obtain creates a Service and, unless the verb of way is Create, updates it. It returns the last response. complete edits the manifest.
+func (t *trial) obtain(ctx context.Context, way plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
 	manifest := way.Kind.Manifest(e)
-	if disguise(manifest); way.Verb != plan.Create {
+	complete(manifest)
+	if way.Verb != plan.Create {
 		a := t.create(ctx, manifest, way.Verb)
-		if e.Stored = a.Service; a.Service == nil {
+		if a.Service == nil {
 			return a
 		}
+		e.Stored = a.Service
 	}
 	request, err := way.Request(manifest, e)
 	check.Must(err)

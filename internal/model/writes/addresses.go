@@ -11,7 +11,6 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// addresses has the rules of the cluster IPs and IP families.
 func (c *comparison) addresses() {
 	old, sent, got := c.old, c.sent, c.got
 	if !hasClusterIP(got) {
@@ -23,7 +22,7 @@ func (c *comparison) addresses() {
 	}
 	before := len(c.differences)
 	for _, rule := range []func(){c.primaryAddress, c.familyPolicy, c.familyCount, c.familyOrder, c.addressList} {
-		if len(c.differences) == before { // each builds on those before it
+		if len(c.differences) == before { // each rule assumes that the earlier fields are right
 			rule()
 		}
 	}
@@ -37,15 +36,15 @@ func (c *comparison) primaryAddress() {
 	case old != "" && hasClusterIP(c.old):
 		c.expect(field, old, got, asBefore, spec.APIClusterIPImmutable, spec.AllocWellKnownStays, spec.APIClusterIPKept)
 	case sent == corev1.ClusterIPNone:
-		c.expect(field, sent, got, asRequested, c.orFromExternalName(spec.APIClusterIPNone)...)
+		c.expect(field, sent, got, asRequested, c.withUpdateRequirements(spec.APIClusterIPNone)...)
 	case FamilyOf(sent) != "":
-		c.expect(field, canonical(sent), canonical(got), asRequested, c.orFromExternalName(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
+		c.expect(field, canonical(sent), canonical(got), asRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
 	case sent == "" && FamilyOf(got) == "":
-		c.expect(field, "an allocated address", got, "", c.orFromExternalName(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
+		c.expect(field, "an allocated address", got, "", c.withUpdateRequirements(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
 	}
 }
 
-func (c *comparison) orFromExternalName(onCreate ...spec.ID) []spec.ID {
+func (c *comparison) withUpdateRequirements(onCreate ...spec.ID) []spec.ID {
 	if c.Old == nil {
 		return onCreate
 	}
@@ -54,7 +53,7 @@ func (c *comparison) orFromExternalName(onCreate ...spec.ID) []spec.ID {
 
 func (c *comparison) headless() bool { return c.got.ClusterIP == corev1.ClusterIPNone }
 
-// anyFamily is true of a Service that may have families which the cluster lacks.
+// anyFamily reports whether the Service is headless and has no selector, which lets it have IP families that the cluster lacks.
 func (c *comparison) anyFamily() bool { return c.headless() && len(c.sent.Selector) == 0 }
 
 func (c *comparison) familyPolicy() {
@@ -93,7 +92,7 @@ func (c *comparison) familyCount() {
 		}
 	case c.anyFamily():
 		expect(2, spec.APIHeadlessSelectorlessFamilies)
-	case len(c.Families) < 2: // the cluster may have a Service CIDR that the run does not know
+	case len(c.Families) < 2: // the cluster may have a second Service CIDR that the run is unaware of
 	case had == 1:
 		expect(2, spec.APIDualStackUpgrade, spec.APIDualStackCompletesFamilies)
 	case had == 2:
@@ -112,7 +111,7 @@ func (c *comparison) familyOrder() {
 		c.expect(field, c.old.IPFamilies[0], got, asBefore, spec.APIIPFamiliesPrimaryImmutable)
 	case len(c.sent.IPFamilies) > 0:
 		c.expect(field, c.sent.IPFamilies[0], got, asRequested, spec.APIIPFamiliesChosen)
-	case len(c.old.IPFamilies) > 0: // kube-apiserver resets those of a headless Service, which has a check of its own
+	case len(c.old.IPFamilies) > 0: // kube-apiserver resets the families of a headless Service, which a separate check tests
 	case FamilyOf(c.sent.ClusterIP) != "":
 		c.expect(field, FamilyOf(c.sent.ClusterIP), got, "that of the cluster IP", spec.APIClusterIPsMatchFamilies)
 	case len(c.Families) > 0:
@@ -130,7 +129,7 @@ func (c *comparison) addressList() {
 	switch {
 	case at(got, 0) != c.got.ClusterIP, c.headless():
 		c.expect(field, []string{c.got.ClusterIP}, got, "like spec.clusterIP", spec.APIClusterIPsAssigned, spec.APIClusterIPsFromClusterIP)
-	case FamilyOf(c.got.ClusterIP) == "": // a spelling that only earlier versions accept
+	case FamilyOf(c.got.ClusterIP) == "": // an address format that only earlier Kubernetes versions accept
 	case !slices.Equal(families, c.got.IPFamilies):
 		c.expect(field, fmt.Sprint("addresses of ", text(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
 	case len(got) < 2:
@@ -141,7 +140,7 @@ func (c *comparison) addressList() {
 	}
 }
 
-// at returns an element, or the zero value if the list is shorter.
+// at returns the element at an index, or the zero value if the index is out of range.
 func at[T any](list []T, i int) (element T) {
 	if i >= 0 && i < len(list) {
 		return list[i]

@@ -43,7 +43,7 @@ types:
 
 var mergeParser = sync.OnceValues(func() (*typed.Parser, error) { return typed.NewParser(mergeSchema) })
 
-// apply returns the result of a server-side apply. stored is the JSON of old, whose managedFields say who owns what.
+// apply returns the result of a server-side apply. stored is the JSON of old, whose managedFields name the owner of each field.
 func apply(old *corev1.Service, stored, configuration []byte, manager string) ([]byte, error) {
 	parser, err := mergeParser()
 	if err != nil {
@@ -71,7 +71,7 @@ func apply(old *corev1.Service, stored, configuration []byte, manager string) ([
 			return nil, err
 		}
 	}
-	updater := (&merge.UpdaterBuilder{Converter: oneVersion{}, ReturnInputOnNoop: true}).BuildUpdater()
+	updater := (&merge.UpdaterBuilder{Converter: singleVersionConverter{}, ReturnInputOnNoop: true}).BuildUpdater()
 	result, _, err := updater.Apply(live, applied, "v1", owners, manager, true)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func ownersOf(entries []metav1.ManagedFieldsEntry) (fieldpath.ManagedFields, err
 			return nil, err
 		}
 		name, applied := entry.Manager, entry.Operation == metav1.ManagedFieldsOperationApply
-		if !applied || entry.Subresource != "" { // another owner, even if it has the same name
+		if !applied || entry.Subresource != "" { // an update or a subresource is a separate owner, even with the same manager name
 			name = fmt.Sprint(name, "\x00", i)
 		}
 		owners[name] = fieldpath.NewVersionedSet(fields, "v1", applied)
@@ -99,10 +99,10 @@ func ownersOf(entries []metav1.ManagedFieldsEntry) (fieldpath.ManagedFields, err
 	return owners, nil
 }
 
-type oneVersion struct{}
+type singleVersionConverter struct{}
 
-func (oneVersion) Convert(v *typed.TypedValue, _ fieldpath.APIVersion) (*typed.TypedValue, error) {
+func (singleVersionConverter) Convert(v *typed.TypedValue, _ fieldpath.APIVersion) (*typed.TypedValue, error) {
 	return v, nil
 }
 
-func (oneVersion) IsMissingVersionError(error) bool { return false }
+func (singleVersionConverter) IsMissingVersionError(error) bool { return false }

@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Difference is a field whose stored value is not that of the model.
+// Difference is a field whose stored value differs from the value that the model expects.
 type Difference struct {
-	// Breaks are the requirements that it breaks, the most specific first.
+	// Breaks lists the violated requirements, the most specific first.
 	Breaks []spec.ID
 	Field  string
 	// Want and Got are empty for a field that is unset. Why is the reason for Want.
@@ -25,7 +25,7 @@ func Changed(old, now *corev1.Service, why string, breaks ...spec.ID) []Differen
 	before, after := reflect.ValueOf(old.Spec), reflect.ValueOf(now.Spec)
 	for i := range before.NumField() {
 		name, _, _ := strings.Cut(before.Type().Field(i).Tag.Get("json"), ",")
-		if name != "internalTrafficPolicy" || hasClusterIP(&old.Spec) { // see policies
+		if name != "internalTrafficPolicy" || hasClusterIP(&old.Spec) { // kube-apiserver may hide that field of an ExternalName Service
 			c.expect("spec."+name, before.Field(i).Interface(), after.Field(i).Interface(), why, breaks...)
 		}
 	}
@@ -49,7 +49,7 @@ func text(value any) string {
 	if unset(value) {
 		return ""
 	}
-	data, _ := json.Marshal(value) // it was decoded from JSON
+	data, _ := json.Marshal(value) // the value was decoded from JSON, so it encodes
 	if string(data) == `""` {
 		return string(data)
 	}

@@ -14,7 +14,7 @@ import (
 type Cluster struct {
 	// Families are those of the Service CIDRs, the default one first. They are empty if unknown.
 	Families []corev1.IPFamily
-	// PolicyOfExternalIPs says that externalTrafficPolicy is known to apply to external IPs, as it does since Kubernetes 1.29.
+	// PolicyOfExternalIPs is set if externalTrafficPolicy is known to apply to external IPs, as it does since Kubernetes 1.29.
 	PolicyOfExternalIPs bool
 }
 

@@ -32,7 +32,7 @@ func Held(svc *corev1.Service) (values []Value) {
 		}
 	}
 	for _, ip := range append([]string{svc.Spec.ClusterIP}, svc.Spec.ClusterIPs...) {
-		addr, _ := netip.ParseAddr(ip) // "None" is no value
+		addr, _ := netip.ParseAddr(ip) // "None" and "" give the zero address, which add skips
 		add(Value{IP: addr})
 	}
 	if hasNodePorts(&svc.Spec) {
@@ -44,7 +44,7 @@ func Held(svc *corev1.Service) (values []Value) {
 	return values
 }
 
-// HeldOnlyBy returns the values of a Service that none of the others has.
+// HeldOnlyBy returns the cluster IPs and node ports of a Service that none of the other Services holds.
 func HeldOnlyBy(svc *corev1.Service, others ...*corev1.Service) []Value {
 	values := Held(svc)
 	for _, other := range others {

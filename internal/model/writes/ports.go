@@ -13,12 +13,11 @@ import (
 
 const anyNodePort = "an allocated node port"
 
-// ports has the rules of spec.ports and of the health check node port.
 func (c *comparison) ports() {
 	c.healthCheck()
 	sent, got := c.sent.Ports, c.got.Ports
 	if len(sent) != len(got) {
-		if hasClusterIP(c.got) { // an ExternalName Service has no use for them
+		if hasClusterIP(c.got) { // a server may drop the ports of an ExternalName Service
 			c.given("spec.ports", c.old.Ports, sent, got)
 		}
 		return
@@ -44,7 +43,7 @@ func portNames(ports []corev1.ServicePort) (names []string) {
 	return names
 }
 
-// port compares one entry. old is the one that had its name.
+// port compares one entry of spec.ports. old is the entry that had the same name before the write.
 func (c *comparison) port(old, sent, got corev1.ServicePort) {
 	c.given("name", old.Name, sent.Name, got.Name)
 	c.given("port", old.Port, sent.Port, got.Port)

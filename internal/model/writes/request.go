@@ -1,5 +1,5 @@
-// Package writes is the model of what an API server stores when it accepts a write of a Service: the previous Service, plus the
-// request, the documented defaults and the documented wipes. It sends no requests, and shares no code with the reference.
+// Package writes models what an API server stores when it accepts a write of a Service: the previous Service, plus the request, the
+// documented defaults and the documented wipes. It sends nothing, and shares no code with the reference. Start at Cluster.Compare.
 package writes
 
 import (
@@ -21,17 +21,17 @@ import (
 type Request struct {
 	Method, ContentType string
 	Body                []byte
-	// FieldManager is that of a server-side apply.
+	// FieldManager is the field manager of a server-side apply.
 	FieldManager string
 }
 
-// Write is a request in the form that all verbs share.
+// Write is the effect that a request asks for, whichever verb or patch type it uses.
 type Write struct {
 	// Old is the Service before the write, or nil for a create.
 	Old *corev1.Service
 	// Requested is the Service that the request describes, before any default.
 	Requested *corev1.Service
-	// Verb has the requirements that say what the request means.
+	// Verb lists the requirements that define the verb or patch type of the request.
 	Verb []spec.ID
 }
 

@@ -7,8 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Valid reports whether the documents require a server to accept an update, provided that the values it names are free. It has
-// only the rules that can fail when valid changes are combined, and it returns false wherever the documents leave room for doubt.
+// Valid reports whether the documentation requires a server to accept an update, provided that the requested values are free. It checks
+// only the rules that a combination of valid changes can break, and returns false wherever the documentation is ambiguous.
 func (w Write) Valid() bool {
 	old, sent := &w.Old.Spec, &w.Requested.Spec
 	return validPorts(sent.Ports) && validNodePorts(old, sent) && validAddresses(old, sent) && validForType(old, sent)

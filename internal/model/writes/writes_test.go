@@ -14,7 +14,7 @@ import (
 
 var dualStack = Cluster{Families: []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}, PolicyOfExternalIPs: true}
 
-const balancer = `{type: LoadBalancer, loadBalancerClass: a/b, allocateLoadBalancerNodePorts: true, externalTrafficPolicy: Local, healthCheckNodePort: 31001,
+const loadBalancerSpec = `{type: LoadBalancer, loadBalancerClass: a/b, allocateLoadBalancerNodePorts: true, externalTrafficPolicy: Local, healthCheckNodePort: 31001,
   clusterIP: 10.96.3.1, clusterIPs: [10.96.3.1], ipFamilies: [IPv4], ipFamilyPolicy: SingleStack, sessionAffinity: None, internalTrafficPolicy: Cluster,
   ports: [{port: 80, targetPort: 80, protocol: TCP, nodePort: 31000}]}`
 
@@ -47,11 +47,11 @@ func TestOneWrongFieldBreaksOneRequirement(t *testing.T) {
 		{`{}`, `{` + withoutNodePort + `}`, port, `{ports: [{port: 80, targetPort: 80, protocol: TCP, nodePort: 31002}]}`, spec.APINodePortKept},
 		{`{}`, `{ipFamilyPolicy: PreferDualStack}`, second, `{ipFamilies: [IPv4]}`, spec.APIDualStackUpgrade},
 		{`{ipFamilyPolicy: PreferDualStack}`, `{selector: {a: b}}`, `{}`, second, spec.APIDualStackEnabledExisting},
-		// A provider may fill in a field of its own load balancers, but neither change one nor touch those of another class.
+		// A provider may fill in an unset field of its own load balancers, but not change a set field or a Service of another class.
 		{`{loadBalancerClass: null, externalIPs: [192.0.2.2]}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, `{externalIPs: null}`, spec.APISpecPreserved},
 		{`{}`, `{}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, spec.APILoadBalancerIP},
 	} {
-		w := patched(t, patched(t, patched(t, nil, balancer).Requested, c.before).Requested, c.request)
+		w := patched(t, patched(t, patched(t, nil, loadBalancerSpec).Requested, c.before).Requested, c.request)
 		right := patched(t, w.Requested, c.right).Requested
 		if got := dualStack.Compare(w, right); len(got) > 0 {
 			t.Errorf("%s: the right result has the differences %+v", c.request, got)
@@ -66,7 +66,7 @@ func TestApplyRemovesOnlyWhatItsManagerOwns(t *testing.T) {
 	old := &corev1.Service{}
 	if err := yaml.Unmarshal([]byte(`
 metadata: {managedFields: [{manager: me, operation: Apply, fieldsV1: {"f:spec": {"f:externalTrafficPolicy": {}}}}]}
-spec: `+balancer), old); err != nil {
+spec: `+loadBalancerSpec), old); err != nil {
 		t.Fatal(err)
 	}
 	for manager, want := range map[string]corev1.ServiceExternalTrafficPolicy{"me": "", "other": "Local"} {
@@ -79,7 +79,7 @@ spec: `+balancer), old); err != nil {
 
 // A faulty server may store anything, and each difference must still have a requirement.
 func FuzzCompare(f *testing.F) {
-	f.Add(balancer, `{type: ExternalName}`, `{type: ExternalName, ports: [{}]}`)
+	f.Add(loadBalancerSpec, `{type: ExternalName}`, `{type: ExternalName, ports: [{}]}`)
 	f.Add(`{}`, `{clusterIP: None}`, `{type: ClusterIP, clusterIP: None, ipFamilyPolicy: RequireDualStack}`)
 	f.Fuzz(func(t *testing.T, old, sent, stored string) {
 		var services [3]corev1.Service

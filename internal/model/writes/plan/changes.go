@@ -9,19 +9,19 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Change is something that a client does to a Service.
+// Change is an edit or a deletion of a Service by a client.
 type Change struct {
 	Name string
-	// Needs are the requirements that say what the server does with it. The first must apply to the implementation.
+	// Needs lists the requirements that define the result. The change is sent only if the first applies to the implementation.
 	Needs     []spec.ID
 	DualStack bool
-	// Field is the one that an option sets, or that an invalid change makes invalid.
+	// Field is the path of the field that an option sets, or that an invalid change makes invalid.
 	Field   string
 	Invalid bool
 
 	when  condition
 	edit  edit
-	verbs []Verb    // if not those of an update
+	verbs []Verb    // nil means UpdateVerbs
 	parts []*Change // of a composed change
 }
 
@@ -39,7 +39,7 @@ func (c *Change) by(verbs ...Verb) *Change {
 	return c
 }
 
-// Verbs returns those that can express the change.
+// Verbs returns the verbs that can express the change.
 func (c *Change) Verbs() []Verb {
 	if c.verbs == nil {
 		return UpdateVerbs
@@ -58,17 +58,17 @@ func (c *Change) Of(s *corev1.Service, e *Env) *corev1.Service {
 }
 
 var (
-	always     = both()
-	typeChange = ids(spec.APITypeChange)
-	fromAlias  = ids(spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange)
-	portChange = ids(spec.APINodePortChosen)
-	upgrade    = ids(spec.APIDualStackUpgrade)
-	downgrade  = ids(spec.APIDualStackDowngrade, spec.AllocDowngradeReleasesSecondary)
-	// blanking are the verbs that send the whole list of ports. With the others, a field that is left out keeps its value.
-	blanking = []Verb{Update, MergePatch, Replace}
+	always           = allOf()
+	typeChange       = ids(spec.APITypeChange)
+	fromExternalName = ids(spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange)
+	portChange       = ids(spec.APINodePortChosen)
+	upgrade          = ids(spec.APIDualStackUpgrade)
+	downgrade        = ids(spec.APIDualStackDowngrade, spec.AllocDowngradeReleasesSecondary)
+	// wholeListVerbs send the whole list of ports. With the other verbs, an omitted field of a port keeps its value.
+	wholeListVerbs = []Verb{Update, MergePatch, Replace}
 )
 
-// The changes that checks name.
+// The changes that checks refer to by name.
 var (
 	AddLabel = change("add a label", ids(spec.APIMetadataPreserved), always, func(s *corev1.Service, _ *Env) {
 		s.Labels = labels.Merge(s.Labels, labels.Set{"conformance.example.org/changed": "true"})
@@ -78,73 +78,73 @@ var (
 
 	ToClusterIP    = change("change the type to ClusterIP", typeChange, not(isClusterIP), toClusterIP)
 	ToExternalName = change("change the type to ExternalName", typeChange, not(isExternalName), toExternalName)
-	ToNodePort     = change("change the type to NodePort", typeChange, both(not(isNodePort), not(isHeadless)), toNodePort)
-	ToLoadBalancer = change("change the type to LoadBalancer", typeChange, both(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
-	ToHealthCheck  = change("change to a LoadBalancer with policy Local", typeChange, both(not(isLoadBalancer), not(isHeadless), not(isLocal)), toLoadBalancer, local)
+	ToNodePort     = change("change the type to NodePort", typeChange, allOf(not(isNodePort), not(isHeadless)), toNodePort)
+	ToLoadBalancer = change("change the type to LoadBalancer", typeChange, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
+	ToHealthCheck  = change("change to a LoadBalancer with policy Local", typeChange, allOf(not(isLoadBalancer), not(isHeadless), not(isLocal)), toLoadBalancer, local)
 
-	ToRequestedIP          = change("change to a requested cluster IP", fromAlias, isExternalName, toClusterIP, requestClusterIP)
-	ToRequestedNodePort    = change("change to a requested node port", portChange, both(not(isExposed), not(isHeadless)), toNodePort, requestNodePort)
-	ToRequestedHealthCheck = change("change to a requested health check node port", ids(spec.APIHealthCheckNodePortChosen), both(not(hasHealthCheck), not(isHeadless)),
+	ToRequestedIP          = change("change to a requested cluster IP", fromExternalName, isExternalName, toClusterIP, requestClusterIP)
+	ToRequestedNodePort    = change("change to a requested node port", portChange, allOf(not(hasNodePortType), not(isHeadless)), toNodePort, requestNodePort)
+	ToRequestedHealthCheck = change("change to a requested health check node port", ids(spec.APIHealthCheckNodePortChosen), allOf(not(hasHealthCheck), not(isHeadless)),
 		toLoadBalancer, local, requestHealthCheck)
 
-	PolicyToLocal   = change("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), both(isExposed, not(isLocal)), local)
-	PolicyToCluster = change("set externalTrafficPolicy to Cluster", ids(spec.APIExternalTrafficPolicyValues), both(isExposed, isLocal),
+	PolicyToLocal   = change("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, not(isLocal)), local)
+	PolicyToCluster = change("set externalTrafficPolicy to Cluster", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, isLocal),
 		set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }))
 
 	AddPort          = change("add a port", ids(spec.APISpecPreserved), always, addPort)
-	AddRequestedPort = change("add a port with a requested node port", portChange, isExposed, addPort, requestNodePort)
-	ChangeNodePort   = change("request another node port", ids(spec.APINodePortChanged), isExposed, requestNodePort)
-	EnableNodePorts  = change("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), both(isLoadBalancer, not(allocates)), allocateNodePorts(true))
-	RemoveNodePorts  = change("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), both(isLoadBalancer, hasNodePort),
+	AddRequestedPort = change("add a port with a requested node port", portChange, hasNodePortType, addPort, requestNodePort)
+	ChangeNodePort   = change("request another node port", ids(spec.APINodePortChanged), hasNodePortType, requestNodePort)
+	EnableNodePorts  = change("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), allocateNodePorts(true))
+	RemoveNodePorts  = change("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), allOf(isLoadBalancer, hasNodePort),
 		allocateNodePorts(false), removeNodePorts)
 
-	Upgrade          = change("upgrade to RequireDualStack", upgrade, both(not(isDualStack), not(isExternalName)), requireDualStack).dualStack()
-	UpgradeRequested = change("upgrade with a requested secondary cluster IP", upgrade, both(not(isDualStack), hasAddress), preferDualStack, requestSecondaryIP).dualStack()
+	Upgrade          = change("upgrade to RequireDualStack", upgrade, allOf(not(isDualStack), not(isExternalName)), requireDualStack).dualStack()
+	UpgradeRequested = change("upgrade with a requested secondary cluster IP", upgrade, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).dualStack()
 	Downgrade        = change("downgrade to SingleStack", downgrade, isDualStack, singleStack).dualStack()
-	ToDualStack      = change("change to a dual-stack ClusterIP", fromAlias, isExternalName, toClusterIP, preferDualStack).dualStack()
-	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromAlias, isExternalName, toClusterIP, families(1)).dualStack()
+	ToDualStack      = change("change to a dual-stack ClusterIP", fromExternalName, isExternalName, toClusterIP, preferDualStack).dualStack()
+	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromExternalName, isExternalName, toClusterIP, families(1)).dualStack()
 )
 
-// requestEverything names each value of a new Service, so that it shows if a rejected create keeps one.
-var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasAddress, RequestValues).by(Create)
+// requestEverything requests each value of a new Service explicitly, which reveals whether a rejected create leaks one.
+var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).by(Create)
 
-// Changes are the valid changes that can affect what a Service holds.
+// Changes lists the valid changes that can affect the cluster IPs and node ports of a Service.
 var Changes = []*Change{
 	AddLabel, Deletion, RemoveFinalizer,
 
 	ToClusterIP, ToExternalName, ToNodePort, ToLoadBalancer, ToHealthCheck, ToRequestedIP, ToRequestedNodePort, ToRequestedHealthCheck,
-	change("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), both(not(isLoadBalancer), not(isHeadless)),
+	change("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), allOf(not(isLoadBalancer), not(isHeadless)),
 		keepNodePorts, toLoadBalancer, allocateNodePorts(false)),
-	change("change to a headless Service", fromAlias, isExternalName, toClusterIP, headless),
-	change("change the type to ClusterIP, and remove a port", typeChange, both(isExposed, hasTwoPorts), toClusterIP, removeFirstPort),
-	change("change the type to ClusterIP, and add a port", typeChange, isExposed, toClusterIP, addPort),
-	change("change the type to ClusterIP, with an external IP", typeChange, both(isExposed, isLocal), externalIP, toClusterIP),
+	change("change to a headless Service", fromExternalName, isExternalName, toClusterIP, headless),
+	change("change the type to ClusterIP, and remove a port", typeChange, allOf(hasNodePortType, hasTwoPorts), toClusterIP, removeFirstPort),
+	change("change the type to ClusterIP, and add a port", typeChange, hasNodePortType, toClusterIP, addPort),
+	change("change the type to ClusterIP, with an external IP", typeChange, allOf(hasNodePortType, isLocal), externalIP, toClusterIP),
 
 	PolicyToLocal, PolicyToCluster,
 
 	AddPort, AddRequestedPort, ChangeNodePort, EnableNodePorts, RemoveNodePorts,
-	change("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), both(isLoadBalancer, allocates), keepNodePorts, allocateNodePorts(false)),
+	change("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), keepNodePorts, allocateNodePorts(false)),
 	change("remove the first port", portChange, hasTwoPorts, removeFirstPort),
 	change("remove the last port", portChange, hasTwoPorts, set(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
 	change("reverse the ports", portChange, hasTwoPorts, set(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
-	change("replace a port", ids(spec.APINodePortAssigned), allocates, set(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
+	change("replace a port", ids(spec.APINodePortAssigned), allocatesNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
 	change("rename a port", portChange, hasNodePort, keepNodePorts, func(s *corev1.Service, _ *Env) { last(s).Name = "renamed" }),
 	change("change a port number", portChange, hasNodePort, set(func(s *corev1.ServiceSpec) { s.Ports[0].Port = 65535 })),
 	change("change every protocol", portChange, hasNodePort, keepNodePorts, flipProtocols),
-	change("swap two node ports", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), keepNodePorts,
+	change("swap two node ports", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), keepNodePorts,
 		set(func(s *corev1.ServiceSpec) {
 			s.Ports[0].NodePort, s.Ports[1].NodePort = s.Ports[1].NodePort, s.Ports[0].NodePort
 		})),
-	change("move a node port to a new port", ids(spec.APINodePortChanged), allocates, keepNodePorts, addPort,
+	change("move a node port to a new port", ids(spec.APINodePortChanged), allocatesNodePorts, keepNodePorts, addPort,
 		func(s *corev1.Service, e *Env) {
 			last(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
 		}),
-	change("add two ports that share a node port", ids(spec.APINodePortShared), both(isNodePort, not(sharesNodePort)), addSharedPorts),
+	change("add two ports that share a node port", ids(spec.APINodePortShared), allOf(isNodePort, not(sharesNodePort)), addSharedPorts),
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,
-	change("upgrade, and change the type to NodePort", upgrade, both(not(isDualStack), hasAddress, not(isNodePort)), preferDualStack, toNodePort).dualStack(),
-	change("downgrade, and change the type to NodePort", downgrade, both(isDualStack, hasAddress), singleStack, toNodePort).dualStack(),
-	change("downgrade, and remove the secondary family", downgrade, both(isDualStack, hasAddress), singleStack, func(s *corev1.Service, e *Env) {
+	change("upgrade, and change the type to NodePort", upgrade, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).dualStack(),
+	change("downgrade, and change the type to NodePort", downgrade, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).dualStack(),
+	change("downgrade, and remove the secondary family", downgrade, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs, s.Spec.IPFamilies = e.Stored.Spec.ClusterIP, []string{e.Stored.Spec.ClusterIP}, []corev1.IPFamily{e.family(s, 0)}
 	}).dualStack(),
 	change("change to the other dual-stack policy", ids(spec.APIDualStackPolicyChange), isDualStack, func(s *corev1.Service, e *Env) {
@@ -154,13 +154,13 @@ var Changes = []*Change{
 			preferDualStack(s, e)
 		}
 	}).dualStack(),
-	change("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), both(isDualStack, hasAddress),
+	change("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), allOf(isDualStack, hasClusterIP),
 		set(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).dualStack(),
 
 	// New changes go last, because a change's position decides its verb.
-	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(0, 1)).by(blanking...),
-	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, hasTwoPorts), handOverNodePort(1, 0)).by(blanking...),
-	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), both(allocates, not(hasTwoPorts)), addPort, handOverNodePort(0, 1)).by(blanking...),
+	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(0, 1)).by(wholeListVerbs...),
+	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(1, 0)).by(wholeListVerbs...),
+	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, not(hasTwoPorts)), addPort, moveNodePort(0, 1)).by(wholeListVerbs...),
 }
 
 func removeFirstPort(s *corev1.Service, _ *Env) { s.Spec.Ports = s.Spec.Ports[1:] }

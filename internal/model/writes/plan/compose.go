@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Compose returns a change that makes several in one request, as kubectl apply and Helm do. Each part must apply to the result of
-// those before it. Whether the whole is valid depends on the Service; see writes.Write.Valid.
+// Compose combines changes into one request, as kubectl apply and Helm do. Each part must apply to the result of the earlier parts.
+// Whether the combination is valid depends on the Service; see writes.Write.Valid.
 func Compose(parts ...*Change) *Change {
 	if len(parts) == 1 {
 		return parts[0]
@@ -67,7 +67,7 @@ func (c *Change) Parts() []*Change {
 // Composed reports whether the change has several parts.
 func (c *Change) Composed() bool { return c.parts != nil }
 
-// Includes reports whether a change is c, or one of its parts.
+// Includes reports whether part is c itself, or one of the parts of c.
 func (c *Change) Includes(part *Change) bool { return slices.Contains(c.Parts(), part) }
 
 // Simpler returns the cases that differ from c in one way that makes a failure easier to read: without one of its changes, as a
@@ -81,7 +81,7 @@ func (c Case) Simpler() (simpler []Case) {
 	}
 	for i := range c.Change.parts {
 		rest := Compose(slices.Delete(slices.Clone(c.Change.parts), i, i+1)...)
-		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // the step of a history is skipped if it does not apply
+		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // a step of a history has no kind, and is skipped later if it does not apply
 			add(func(s *Case) { s.Change = rest })
 		}
 	}
@@ -91,7 +91,7 @@ func (c Case) Simpler() (simpler []Case) {
 	if c.Options {
 		add(func(s *Case) { s.Options = false })
 	}
-	if c.Obstacle == DryRun && c.Change != requestEverything { // a real create would rightly keep its values
+	if c.Obstacle == DryRun && c.Change != requestEverything { // a real create keeps its values, which would look like a leak
 		add(func(s *Case) { s.Obstacle = None })
 	}
 	return simpler

@@ -22,7 +22,6 @@ const (
 	noLead            = "-"
 )
 
-// composedRow is a composed write to a Service of one of the Kinds.
 type composedRow struct {
 	kind        *Kind
 	terminating bool
@@ -69,8 +68,8 @@ func named[T any](all []T, name string, nameOf func(T) string) T {
 	return all[i]
 }
 
-// WithComposed adds the composed writes of a kind to its cases. Unless keepSingles is set, a composed write takes the place of the
-// write of its lead alone, which has the same kind and verb. So covering every pair of changes takes few additional requests.
+// WithComposed adds the composed writes of a kind to its cases. Unless keepSingles is set, a composed write replaces the single write
+// of its lead change, which has the same kind and verb. So covering every pair of changes takes few additional requests.
 func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	cases = slices.Clone(cases)
 	for turn, row := range composedRows() {
@@ -94,7 +93,7 @@ func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	return cases
 }
 
-// Unpacked returns the write that a composed case has replaced, and the composed case as an additional one.
+// Unpacked splits a case with a Lead into the single write that it replaced, and the composed write without a Lead.
 func (c Case) Unpacked() (single, composed Case) {
 	single, composed = c, c
 	single.Change, single.Lead, composed.Lead = c.Lead, nil, nil

@@ -9,38 +9,34 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// This file has the edits and conditions that the tables are made of.
-
-// Env has what an edit needs from the cluster.
+// Env supplies the settings and free values of the cluster to an edit.
 type Env struct {
-	// Families has the cluster's default family, then the other one.
-	Families  [2]corev1.IPFamily
-	NodePorts spec.PortRange
-	// PolicyOfExternalIPs is that of writes.Cluster.
-	PolicyOfExternalIPs bool
-	// IP and Port return a free value, the same one for the same purpose.
+	Families            [2]corev1.IPFamily // the cluster's default family comes first
+	NodePorts           spec.PortRange
+	PolicyOfExternalIPs bool // see writes.Cluster
+	// IP and Port return a free value. Calls with the same purpose return the same value.
 	IP   func(purpose string, family corev1.IPFamily) string
 	Port func(purpose string) int32
 	// Stored is the Service that is being changed, as the server has it.
 	Stored *corev1.Service
 }
 
-// Purposes of values that the caller may need to tell from the others.
+// The purposes for Env.IP and Env.Port that an Env may have to treat specially.
 const (
 	// New is the value that a change or a rival requests.
 	New = "new"
-	// Shared is a node port that two ports have.
+	// Shared is a node port that a TCP and a UDP port share.
 	Shared = "shared"
 	// Taken is a node port that another Service holds.
 	Taken = "taken"
 )
 
-// Placeholders returns an Env for looking at requests without sending them.
+// Placeholders returns an Env with made-up values, for inspecting requests without sending them.
 func Placeholders() *Env {
 	ports := map[string]int32{}
 	return &Env{
 		Families: [2]corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}, NodePorts: spec.DefaultNodePorts, PolicyOfExternalIPs: true,
-		IP: func(_ string, family corev1.IPFamily) string { return outside[family] },
+		IP: func(_ string, family corev1.IPFamily) string { return documentationIPs[family] },
 		Port: func(purpose string) int32 {
 			if ports[purpose] == 0 {
 				ports[purpose] = int32(30001 + len(ports))
@@ -50,17 +46,17 @@ func Placeholders() *Env {
 	}
 }
 
-// PlaceholdersFor is Placeholders for a change to a manifest.
+// PlaceholdersFor is like Placeholders, with a manifest as the stored Service.
 func PlaceholdersFor(manifest *corev1.Service) *Env {
 	e := Placeholders()
 	e.Stored = manifest
 	return e
 }
 
-// outside has addresses that are reserved for documentation.
-var outside = map[corev1.IPFamily]string{corev1.IPv4Protocol: "203.0.113.251", corev1.IPv6Protocol: "2001:db8:ffff::251"}
+// documentationIPs has addresses that are reserved for documentation.
+var documentationIPs = map[corev1.IPFamily]string{corev1.IPv4Protocol: "203.0.113.251", corev1.IPv6Protocol: "2001:db8:ffff::251"}
 
-// family returns the primary or secondary family of a Service.
+// family returns the primary (0) or secondary (1) IP family of a Service.
 func (e *Env) family(s *corev1.Service, i int) corev1.IPFamily {
 	if len(s.Spec.IPFamilies) > 0 && s.Spec.IPFamilies[0] != e.Families[0] {
 		return e.Families[1-i]
@@ -68,7 +64,7 @@ func (e *Env) family(s *corev1.Service, i int) corev1.IPFamily {
 	return e.Families[i]
 }
 
-// An edit works both on a manifest and on a Service that was read. It leaves to the server what the server must wipe.
+// An edit changes a manifest or a Service that was read. It does not clear the fields that the server must wipe.
 type edit func(*corev1.Service, *Env)
 
 func ids(list ...spec.ID) []spec.ID { return list }
@@ -86,10 +82,10 @@ func set(change func(*corev1.ServiceSpec)) edit {
 }
 
 var (
-	toClusterIP    = retype(corev1.ServiceTypeClusterIP)
-	toNodePort     = retype(corev1.ServiceTypeNodePort)
-	toLoadBalancer = retype(corev1.ServiceTypeLoadBalancer)
-	toExternalName = retype(corev1.ServiceTypeExternalName)
+	toClusterIP    = setType(corev1.ServiceTypeClusterIP)
+	toNodePort     = setType(corev1.ServiceTypeNodePort)
+	toLoadBalancer = setType(corev1.ServiceTypeLoadBalancer)
+	toExternalName = setType(corev1.ServiceTypeExternalName)
 
 	singleStack      = familyPolicy(corev1.IPFamilyPolicySingleStack)
 	preferDualStack  = familyPolicy(corev1.IPFamilyPolicyPreferDualStack)
@@ -99,7 +95,7 @@ var (
 	selector = set(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "none"} })
 )
 
-func retype(to corev1.ServiceType) edit {
+func setType(to corev1.ServiceType) edit {
 	return func(s *corev1.Service, e *Env) {
 		s.Spec.Type, s.Spec.ExternalName = to, ""
 		if to == corev1.ServiceTypeExternalName {
@@ -115,10 +111,10 @@ func retype(to corev1.ServiceType) edit {
 }
 
 func (e *Env) hasExternalPolicy(s *corev1.Service) bool {
-	return isExposed(s) || len(s.Spec.ExternalIPs) > 0 && e.PolicyOfExternalIPs
+	return hasNodePortType(s) || len(s.Spec.ExternalIPs) > 0 && e.PolicyOfExternalIPs
 }
 
-// dropUnusedPolicy does for the server what is only a SHOULD.
+// dropUnusedPolicy clears an externalTrafficPolicy that no longer applies, because it is only a SHOULD that the server wipes it.
 func dropUnusedPolicy(s *corev1.Service, e *Env) {
 	if !e.hasExternalPolicy(s) {
 		s.Spec.ExternalTrafficPolicy = ""
@@ -130,7 +126,9 @@ func local(s *corev1.Service, e *Env) {
 	dropUnusedPolicy(s, e)
 }
 
-func externalIP(s *corev1.Service, e *Env) { s.Spec.ExternalIPs = []string{outside[e.family(s, 0)]} }
+func externalIP(s *corev1.Service, e *Env) {
+	s.Spec.ExternalIPs = []string{documentationIPs[e.family(s, 0)]}
+}
 
 func allocateNodePorts(on bool) edit {
 	return set(func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = &on })
@@ -140,7 +138,7 @@ func familyPolicy(p corev1.IPFamilyPolicy) edit {
 	return set(func(s *corev1.ServiceSpec) { s.IPFamilyPolicy = &p })
 }
 
-// families takes indexes into Env.Families.
+// families sets spec.ipFamilies to the entries of Env.Families with these indexes.
 func families(order ...int) edit {
 	return func(s *corev1.Service, e *Env) {
 		s.Spec.IPFamilies = nil
@@ -169,8 +167,8 @@ func keepNodePorts(s *corev1.Service, e *Env) {
 	}
 }
 
-// handOverNodePort gives the node port of one port to another, and leaves it to the server to allocate a new one.
-func handOverNodePort(from, to int) edit {
+// moveNodePort gives the node port of one port to another, and leaves it to the server to allocate a new one.
+func moveNodePort(from, to int) edit {
 	return all(keepNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
 
@@ -195,10 +193,9 @@ func addSharedPorts(s *corev1.Service, e *Env) {
 		corev1.ServicePort{Name: "dns", Port: 53, Protocol: corev1.ProtocolUDP, NodePort: e.Port(Shared)})
 }
 
-// A condition says whether a change applies to a manifest.
 type condition func(*corev1.Service) bool
 
-func both(conditions ...condition) condition {
+func allOf(conditions ...condition) condition {
 	return func(s *corev1.Service) bool {
 		return !slices.ContainsFunc(conditions, func(holds condition) bool { return !holds(s) })
 	}
@@ -206,19 +203,19 @@ func both(conditions ...condition) condition {
 
 func not(holds condition) condition { return func(s *corev1.Service) bool { return !holds(s) } }
 
-func isClusterIP(s *corev1.Service) bool    { return s.Spec.Type == corev1.ServiceTypeClusterIP }
-func isNodePort(s *corev1.Service) bool     { return s.Spec.Type == corev1.ServiceTypeNodePort }
-func isLoadBalancer(s *corev1.Service) bool { return s.Spec.Type == corev1.ServiceTypeLoadBalancer }
-func isExternalName(s *corev1.Service) bool { return s.Spec.Type == corev1.ServiceTypeExternalName }
-func isExposed(s *corev1.Service) bool      { return isNodePort(s) || isLoadBalancer(s) }
-func isHeadless(s *corev1.Service) bool     { return s.Spec.ClusterIP == corev1.ClusterIPNone }
-func isTerminating(s *corev1.Service) bool  { return len(s.Finalizers) > 0 }
-func hasAddress(s *corev1.Service) bool     { return !isHeadless(s) && !isExternalName(s) }
-func hasExternalIPs(s *corev1.Service) bool { return len(s.Spec.ExternalIPs) > 0 }
-func hasSelector(s *corev1.Service) bool    { return len(s.Spec.Selector) > 0 }
-func hasHealthCheck(s *corev1.Service) bool { return writes.NeedsHealthCheck(&s.Spec) }
-func hasNodePort(s *corev1.Service) bool    { return allocates(s) || last(s).NodePort != 0 }
-func hasTwoPorts(s *corev1.Service) bool    { return len(s.Spec.Ports) > 1 }
+func isClusterIP(s *corev1.Service) bool     { return s.Spec.Type == corev1.ServiceTypeClusterIP }
+func isNodePort(s *corev1.Service) bool      { return s.Spec.Type == corev1.ServiceTypeNodePort }
+func isLoadBalancer(s *corev1.Service) bool  { return s.Spec.Type == corev1.ServiceTypeLoadBalancer }
+func isExternalName(s *corev1.Service) bool  { return s.Spec.Type == corev1.ServiceTypeExternalName }
+func hasNodePortType(s *corev1.Service) bool { return isNodePort(s) || isLoadBalancer(s) }
+func isHeadless(s *corev1.Service) bool      { return s.Spec.ClusterIP == corev1.ClusterIPNone }
+func isTerminating(s *corev1.Service) bool   { return len(s.Finalizers) > 0 }
+func hasClusterIP(s *corev1.Service) bool    { return !isHeadless(s) && !isExternalName(s) }
+func hasExternalIPs(s *corev1.Service) bool  { return len(s.Spec.ExternalIPs) > 0 }
+func hasSelector(s *corev1.Service) bool     { return len(s.Spec.Selector) > 0 }
+func hasHealthCheck(s *corev1.Service) bool  { return writes.NeedsHealthCheck(&s.Spec) }
+func hasNodePort(s *corev1.Service) bool     { return allocatesNodePorts(s) || last(s).NodePort != 0 }
+func hasTwoPorts(s *corev1.Service) bool     { return len(s.Spec.Ports) > 1 }
 
 // sharesNodePort reports whether two ports have the same number, as those of addSharedPorts do.
 func sharesNodePort(s *corev1.Service) bool {
@@ -234,8 +231,8 @@ func isLocal(s *corev1.Service) bool {
 	return s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 }
 
-func allocates(s *corev1.Service) bool {
-	return isExposed(s) && (s.Spec.AllocateLoadBalancerNodePorts == nil || *s.Spec.AllocateLoadBalancerNodePorts)
+func allocatesNodePorts(s *corev1.Service) bool {
+	return hasNodePortType(s) && (s.Spec.AllocateLoadBalancerNodePorts == nil || *s.Spec.AllocateLoadBalancerNodePorts)
 }
 
 func isDualStack(s *corev1.Service) bool {

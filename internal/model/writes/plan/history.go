@@ -9,12 +9,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// This file draws the steps of random histories from the same kinds, changes, verbs and obstacles as the fixed plan.
-
 // HistoryServices is how many Services of a history exist at a time.
 const HistoryServices = 3
 
-// Source says where the values that a step requests come from.
+// Source is where the cluster IPs and node ports that a step requests come from.
 type Source int
 
 // The sources. A step falls back to FreshValues if the history has no value of its source.
@@ -30,13 +28,11 @@ const (
 // A step that does not apply to the state of its Service is skipped, so any steps can be removed from a history.
 type Step struct {
 	Case
-	// Service is an index below HistoryServices.
-	Service int
+	Service int // an index below HistoryServices
 	Source  Source
 }
 
-// addHold gives a Service the finalizer, so that a later deletion leaves it terminating.
-var addHold = change("add a finalizer", ids(spec.APIFinalizerHolds), not(isTerminating), addFinalizer)
+var addingFinalizer = change("add a finalizer", ids(spec.APIFinalizerHolds), not(isTerminating), addFinalizer) // a deletion then leaves it terminating
 
 // KindOf returns a kind whose manifest is what the owner of a stored Service would write: its spec without the allocated values.
 func KindOf(stored *corev1.Service) *Kind {
@@ -47,7 +43,7 @@ func KindOf(stored *corev1.Service) *Kind {
 		if !isHeadless(s) {
 			s.Spec.ClusterIP = ""
 		}
-		if allocates(s) && !sharesNodePort(s) {
+		if allocatesNodePorts(s) && !sharesNodePort(s) {
 			removeNodePorts(s, nil)
 		}
 	}}}
@@ -55,7 +51,7 @@ func KindOf(stored *corev1.Service) *Kind {
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// RandomStep returns a step for one of the Services, which are nil if they do not exist.
+// RandomStep draws a step from the same tables as the fixed plan. An entry of services is nil if that Service does not exist.
 func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	step := Step{Service: r.IntN(HistoryServices), Source: oneOf(r, FreshValues, ReleasedValues, ReleasedValues, HeldValues)}
 	stored := services[step.Service]
@@ -70,7 +66,7 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 		step.Change = Deletion
 	case roll == 1:
 		step.Change = oneOf(r, slices.Concat(invalidValues, invalidAllocations)...)
-		step.Verb = oneOf(r, literalVerbs...)
+		step.Verb = oneOf(r, nonMergingVerbs...)
 	default:
 		step.Change = randomChange(r, KindOf(stored))
 		step.Verb, step.Obstacle = randomVerb(r, step.Change)
@@ -79,16 +75,16 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
-// randomChange composes up to mostParts changes that apply to a kind.
+// randomChange composes up to maxParts changes that apply to a kind.
 func randomChange(r *rand.Rand, k *Kind) *Change {
 	manifest := k.Manifest(Placeholders())
 	var parts []*Change
 	if isTerminating(manifest) && r.IntN(3) == 0 {
 		parts = append(parts, RemoveFinalizer)
 	}
-	for n := 1 + r.IntN(mostParts); len(parts) < n; {
-		part := oneOf(r, oneOf(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addHold})...)
-		if part == Deletion || slices.Contains(parts, part) || part == addHold && k.Terminating { // a terminating Service cannot gain a finalizer
+	for n := 1 + r.IntN(maxParts); len(parts) < n; {
+		part := oneOf(r, oneOf(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addingFinalizer})...)
+		if part == Deletion || slices.Contains(parts, part) || part == addingFinalizer && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
 		}
 		if longer := Compose(append(slices.Clip(parts), part)...); longer.AppliesTo(manifest) {
@@ -101,9 +97,9 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 // randomVerb returns a verb that can express a change, and an obstacle that stops it in about every third step.
 func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
 	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
-	if c.Includes(RemoveFinalizer) || c.Includes(addHold) { // an apply removes only a finalizer that its manager has applied
+	if c.Includes(RemoveFinalizer) || c.Includes(addingFinalizer) { // an apply removes only a finalizer that its manager has applied
 		verbs = slices.DeleteFunc(slices.Clone(verbs), func(v Verb) bool { return v == Apply })
-	} else if !c.Includes(AddLabel) { // a write of the status can change metadata
+	} else if !c.Includes(AddLabel) { // a status update can change metadata
 		obstacles = append(obstacles, StatusOnly)
 	}
 	if r.IntN(3) == 0 {

@@ -11,31 +11,32 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// literalVerbs send lists as they are. The others would merge two ports with the same key.
-var literalVerbs = []Verb{Update, MergePatch, JSONPatch}
+// nonMergingVerbs send lists unchanged. The other verbs would merge two ports that have the same key.
+var nonMergingVerbs = []Verb{Update, MergePatch, JSONPatch}
 
 // invalid returns a change that the server must reject. what completes "a Service with".
 func invalid(field, what string, id spec.ID, when condition, edits ...edit) *Change {
-	c := change(what, ids(id), when, edits...).by(append([]Verb{Create}, literalVerbs...)...)
+	c := change(what, ids(id), when, edits...).by(append([]Verb{Create}, nonMergingVerbs...)...)
 	c.Field, c.Invalid = "spec."+field, true
 	return c
 }
 
-// invalidPort makes the first port invalid, and one that it adds.
-func invalidPort(field, what string, id spec.ID, spoil func(*corev1.ServicePort)) []*Change {
+// invalidPort returns an update that makes the first port invalid, and a create with an additional, invalid port.
+func invalidPort(field, what string, id spec.ID, invalidate func(*corev1.ServicePort)) []*Change {
 	return []*Change{
-		invalid("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { spoil(&s.Spec.Ports[0]) }).by(literalVerbs...),
-		invalid("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { spoil(last(s)) }).by(Create),
+		invalid("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { invalidate(&s.Spec.Ports[0]) }).by(nonMergingVerbs...),
+		invalid("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { invalidate(last(s)) }).by(Create),
 	}
 }
 
 func setClusterIP(s *corev1.Service, ip string) {
-	if s.Spec.ClusterIP = ip; len(s.Spec.ClusterIPs) > 0 {
+	s.Spec.ClusterIP = ip
+	if len(s.Spec.ClusterIPs) > 0 {
 		s.Spec.ClusterIPs[0] = ip
 	}
 }
 
-// invalidValues are rejected by validation alone, so a dry run shows them.
+// invalidValues are rejected by validation alone, so a dry run can test them.
 var invalidValues = slices.Concat(
 	invalidPort("port", "the number 65536", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 65536, intstr.FromInt32(80) }),
 	invalidPort("port", "the number 0", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 0, intstr.FromInt32(80) }),
@@ -58,7 +59,7 @@ var invalidValues = slices.Concat(
 		invalid("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, always, affinity(86401)),
 		invalid("internalTrafficPolicy", "the internalTrafficPolicy local", spec.APIInternalTrafficPolicyValues, not(isExternalName),
 			internalPolicy(new(corev1.ServiceInternalTrafficPolicy("local")))),
-		invalid("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasAddress, set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
+		invalid("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasClusterIP, set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
 		invalid("ipFamilyPolicy", "the ipFamilyPolicy DualStack", spec.APIIPFamilyPolicyValues, not(isExternalName), familyPolicy("DualStack")),
 		invalid("ipFamilies", "the same IP family twice", spec.APIIPFamiliesAtMostTwo, not(isExternalName), preferDualStack, families(0, 0)),
 		invalid("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, families(0, 1)).by(Create).dualStack(),
@@ -66,42 +67,43 @@ var invalidValues = slices.Concat(
 		invalid("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, always, toExternalName, set(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
 		invalid("allocateLoadBalancerNodePorts", "allocateLoadBalancerNodePorts on another type", spec.APILoadBalancerNodePortsType, not(isLoadBalancer), allocateNodePorts(false)),
 		invalid("loadBalancerClass", "a loadBalancerClass on another type", spec.APILoadBalancerClassType, not(isLoadBalancer), class("example.org/other")),
-		invalid("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, both(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, class("a b")),
+		invalid("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, class("a b")),
 		invalid("healthCheckNodePort", "a health check node port that it does not need", spec.APIHealthCheckNodePortUnneeded, not(hasHealthCheck), requestHealthCheck).by(Create),
 		invalid("ports.nodePort", "a node port on type ClusterIP", spec.APINodePortUnneeded, isClusterIP, addPort, requestNodePort).by(Create),
 	},
 )
 
-// invalidAllocations ask for what a Service cannot have. A dry run need not notice that, and the rejection must leave it what it had.
+// invalidAllocations request values that the Service cannot have. They are sent for real, because a dry run may skip allocation.
+// After the rejection, the Service must still hold its values.
 var invalidAllocations = []*Change{
-	invalid("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), otherClusterIP).by(literalVerbs...),
-	invalid("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, both(not(isExternalName), not(isNodePort)), toNodePort, otherClusterIP).by(literalVerbs...),
-	invalid("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, isExposed, toClusterIP, otherClusterIP).by(literalVerbs...),
-	invalid("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, both(hasAddress, not(isDualStack)), requireDualStack, otherClusterIP).by(literalVerbs...).dualStack(),
-	invalid("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, both(hasAddress, isDualStack), singleStack, otherClusterIP,
-		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(literalVerbs...),
-	invalid("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasAddress, toClusterIP, headless,
-		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(literalVerbs...),
-	invalid("clusterIPs", "another secondary cluster IP", spec.APIClusterIPsSecondaryImmutable, both(hasAddress, isDualStack), requestSecondaryIP).by(literalVerbs...),
-	invalid("ipFamilies", "its families swapped", spec.APIIPFamiliesPrimaryImmutable, both(hasAddress, isDualStack), set(func(s *corev1.ServiceSpec) {
+	invalid("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), otherClusterIP).by(nonMergingVerbs...),
+	invalid("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, allOf(not(isExternalName), not(isNodePort)), toNodePort, otherClusterIP).by(nonMergingVerbs...),
+	invalid("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, hasNodePortType, toClusterIP, otherClusterIP).by(nonMergingVerbs...),
+	invalid("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, allOf(hasClusterIP, not(isDualStack)), requireDualStack, otherClusterIP).by(nonMergingVerbs...).dualStack(),
+	invalid("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, allOf(hasClusterIP, isDualStack), singleStack, otherClusterIP,
+		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(nonMergingVerbs...),
+	invalid("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasClusterIP, toClusterIP, headless,
+		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(nonMergingVerbs...),
+	invalid("clusterIPs", "another secondary cluster IP", spec.APIClusterIPsSecondaryImmutable, allOf(hasClusterIP, isDualStack), requestSecondaryIP).by(nonMergingVerbs...),
+	invalid("ipFamilies", "its families swapped", spec.APIIPFamiliesPrimaryImmutable, allOf(hasClusterIP, isDualStack), set(func(s *corev1.ServiceSpec) {
 		slices.Reverse(s.IPFamilies)
 		slices.Reverse(s.ClusterIPs)
 		s.ClusterIP = cmp.Or(s.ClusterIPs...)
-	})).by(literalVerbs...),
-	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.APIClusterIPOutOfRange, both(hasAddress, not(isDualStack)), outsideClusterIP).by(Create),
-	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.AllocStaticOutOfRange, isExternalName, toClusterIP, outsideClusterIP).by(literalVerbs...),
-	invalid("ports.nodePort", "a node port above the range", spec.APINodePortOutOfRange, isExposed, func(s *corev1.Service, e *Env) { last(s).NodePort = int32(e.NodePorts.Last + 1) }),
-	invalid("ports.nodePort", "one node port for two TCP ports", spec.APINodePortDistinct, isExposed, addPort, requestNodePort, addPort, requestNodePort),
-	invalid("healthCheckNodePort", "a health check node port above the range", spec.APIHealthCheckNodePortOutOfRange, isExposed, toLoadBalancer, local,
+	})).by(nonMergingVerbs...),
+	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.APIClusterIPOutOfRange, allOf(hasClusterIP, not(isDualStack)), outsideClusterIP).by(Create),
+	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.AllocStaticOutOfRange, isExternalName, toClusterIP, outsideClusterIP).by(nonMergingVerbs...),
+	invalid("ports.nodePort", "a node port above the range", spec.APINodePortOutOfRange, hasNodePortType, func(s *corev1.Service, e *Env) { last(s).NodePort = int32(e.NodePorts.Last + 1) }),
+	invalid("ports.nodePort", "one node port for two TCP ports", spec.APINodePortDistinct, hasNodePortType, addPort, requestNodePort, addPort, requestNodePort),
+	invalid("healthCheckNodePort", "a health check node port above the range", spec.APIHealthCheckNodePortOutOfRange, hasNodePortType, toLoadBalancer, local,
 		func(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = int32(e.NodePorts.Last + 1) }).by(Create),
-	invalid("healthCheckNodePort", "one number as node port and health check node port", spec.APIHealthCheckNodePortInUse, both(isExposed, not(hasHealthCheck)),
+	invalid("healthCheckNodePort", "one number as node port and health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePortType, not(hasHealthCheck)),
 		toLoadBalancer, local, addPort, requestNodePort, requestHealthCheck),
-	invalid("healthCheckNodePort", "its node port as health check node port", spec.APIHealthCheckNodePortInUse, both(hasNodePort, not(hasHealthCheck)), toLoadBalancer, local,
-		func(s *corev1.Service, _ *Env) { s.Spec.HealthCheckNodePort = cmp.Or(last(s).NodePort, -1) }).by(literalVerbs...),
+	invalid("healthCheckNodePort", "its node port as health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePort, not(hasHealthCheck)), toLoadBalancer, local,
+		func(s *corev1.Service, _ *Env) { s.Spec.HealthCheckNodePort = cmp.Or(last(s).NodePort, -1) }).by(nonMergingVerbs...),
 	invalid("ports.nodePort", "its health check node port as node port", spec.APIHealthCheckNodePortAssigned, hasHealthCheck,
-		func(s *corev1.Service, _ *Env) { last(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).by(literalVerbs...),
-	invalid("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).by(literalVerbs...),
-	invalid("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, class("service-conformance/other")).by(literalVerbs...),
+		func(s *corev1.Service, _ *Env) { last(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).by(nonMergingVerbs...),
+	invalid("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).by(nonMergingVerbs...),
+	invalid("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, class("service-conformance/other")).by(nonMergingVerbs...),
 	{Name: "the name and values of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
 		edit: func(s *corev1.Service, e *Env) { s.Name, s.Spec = e.Stored.Name, *e.Stored.Spec.DeepCopy() }},
 	{Name: "the name of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
@@ -109,7 +111,7 @@ var invalidAllocations = []*Change{
 }
 
 func otherClusterIP(s *corev1.Service, e *Env)   { setClusterIP(s, e.IP(New, e.family(s, 0))) }
-func outsideClusterIP(s *corev1.Service, e *Env) { setClusterIP(s, outside[e.family(s, 0)]) }
+func outsideClusterIP(s *corev1.Service, e *Env) { setClusterIP(s, documentationIPs[e.family(s, 0)]) }
 
 func class(name string) edit { return set(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = &name }) }
 

@@ -8,17 +8,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// Kind is a kind of Service, by what it holds.
+// Kind is a template for Services that have the same types of cluster IPs and node ports.
 type Kind struct {
 	Name string
-	// Needs are the requirements by which such a Service can be created. A rejection breaks the first.
+	// Needs lists the requirements that allow such a Service. If its creation is rejected, the first of them fails.
 	Needs       []spec.ID
 	DualStack   bool
 	Terminating bool
 	edits       []edit
 }
 
-// The kinds that checks name.
+// The kinds that checks refer to by name.
 var (
 	ClusterIP    = &Kind{Name: "a ClusterIP Service", Needs: ids(spec.APITypeClusterIP)}
 	ExternalName = &Kind{Name: "an ExternalName Service", Needs: ids(spec.APITypeExternalName), edits: []edit{toExternalName}}
@@ -36,7 +36,7 @@ var (
 	TerminatingClusterIP = &Kind{Name: "a terminating ClusterIP Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true}
 )
 
-// Kinds are those of the plan.
+// Kinds lists all kinds that the plan covers.
 var Kinds = []*Kind{
 	ClusterIP,
 	{Name: "a Service with external IPs", Needs: ids(spec.APIExternalTrafficPolicyDefault), edits: []edit{externalIP, selector, local}},
@@ -73,7 +73,7 @@ func (k *Kind) terminating() *Kind {
 func (k *Kind) Manifest(e *Env) *corev1.Service {
 	s := &corev1.Service{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
-		// No proxy follows it.
+		// This label makes proxies ignore the Service.
 		ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{"service.kubernetes.io/service-proxy-name": "service-conformance-none"}},
 		Spec:       corev1.ServiceSpec{Type: corev1.ServiceTypeClusterIP, Ports: []corev1.ServicePort{{Name: "web", Port: 80}}},
 	}
@@ -86,14 +86,14 @@ func (k *Kind) Manifest(e *Env) *corev1.Service {
 
 // RequestValues makes a manifest request every value that the server would otherwise choose.
 func RequestValues(s *corev1.Service, e *Env) {
-	if hasAddress(s) {
+	if hasClusterIP(s) {
 		s.Spec.ClusterIP = e.IP("own", e.family(s, 0))
 		if isDualStack(s) {
 			s.Spec.ClusterIPs = []string{s.Spec.ClusterIP, e.IP("own", e.family(s, 1))}
 		}
 	}
 	for i := range s.Spec.Ports {
-		if p := &s.Spec.Ports[i]; allocates(s) && p.NodePort == 0 {
+		if p := &s.Spec.Ports[i]; allocatesNodePorts(s) && p.NodePort == 0 {
 			p.NodePort = e.Port(p.Name)
 		}
 	}

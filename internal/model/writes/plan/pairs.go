@@ -9,10 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// This file searches for composed writes that cover every compatible pair of changes.
-
-// mostParts limits a composed write, because each further change can hide a bug that needs some field to stay as it is.
-const mostParts = 4
+// maxParts limits a composed write, because each further change can hide a bug that needs some field to stay as it is.
+const maxParts = 4
 
 // pair is two changes in the order of Changes.
 type pair [2]*Change
@@ -24,17 +22,17 @@ func pairOf(a, b *Change) pair {
 	return pair{a, b}
 }
 
-// subject is a kind of Service in a lifecycle state, as its owner writes it and as a server would store it.
-type subject struct {
+// baseService is a kind of Service, live or terminating, that composed writes start from: its manifest, and what a server would store.
+type baseService struct {
 	kind             *Kind
 	terminating      bool
 	manifest, stored *corev1.Service
-	// pairs are compatible on this kind, and move an allocation.
+	// pairs is true for the changes that are compatible on this Service, and that allocate, release or move a value.
 	pairs map[pair]bool
 }
 
-func newSubject(k *Kind, deleted bool) *subject {
-	s := &subject{kind: k, terminating: deleted, pairs: map[pair]bool{}}
+func newBaseService(k *Kind, deleted bool) *baseService {
+	s := &baseService{kind: k, terminating: deleted, pairs: map[pair]bool{}}
 	if deleted {
 		k = k.terminating()
 	}
@@ -50,7 +48,7 @@ func newSubject(k *Kind, deleted bool) *subject {
 	return s
 }
 
-// completeAllocations fills in the values and families that a server would.
+// completeAllocations fills in the cluster IPs, node ports and IP families that a server would assign.
 func completeAllocations(s *corev1.Service, e *Env) {
 	RequestValues(s, e)
 	if isExternalName(s) {
@@ -69,10 +67,10 @@ func completeAllocations(s *corev1.Service, e *Env) {
 	}
 }
 
-// request returns what a client sends if it makes the changes to a Service.
-func (s *subject) request(from *corev1.Service, parts []*Change) *corev1.Service {
+// request returns the object that a client sends after it has made the changes to from.
+func (s *baseService) request(from *corev1.Service, parts []*Change) *corev1.Service {
 	e := PlaceholdersFor(s.stored)
-	e.Port = func(purpose string) int32 { // the same for every subset of the parts, and unlike the stored ones
+	e.Port = func(purpose string) int32 { // each part keeps its port in every subset of the parts, and no stored port collides
 		if purpose == Shared {
 			return 31000
 		}
@@ -86,7 +84,7 @@ func (s *subject) request(from *corev1.Service, parts []*Change) *corev1.Service
 }
 
 // compatible reports whether the changes make a valid update in this order, and none of them undoes another.
-func (s *subject) compatible(parts ...*Change) bool {
+func (s *baseService) compatible(parts ...*Change) bool {
 	if c := Compose(parts...); len(c.Verbs()) == 0 || !c.AppliesTo(s.manifest) {
 		return false
 	}
@@ -106,41 +104,41 @@ func (s *subject) compatible(parts ...*Change) bool {
 	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.request(s.manifest, parts)}.Valid()
 }
 
-// sortsOfValues say whether a Service has a cluster IP, a secondary one, and a health check node port.
-var sortsOfValues = []condition{hasAddress, both(hasAddress, isDualStack), hasHealthCheck}
+// valueConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
+var valueConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
 
 // keepsResultOf reports whether a Service holds, after all the parts, every value that it would hold after the lead alone, on the same
 // port. Otherwise the other parts could hide that the lead loses one of them.
-func (s *subject) keepsResultOf(lead *Change, parts []*Change) bool {
+func (s *baseService) keepsResultOf(lead *Change, parts []*Change) bool {
 	alone, whole := s.request(s.stored, []*Change{lead}), s.request(s.stored, parts)
-	if slices.ContainsFunc(sortsOfValues, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
+	if slices.ContainsFunc(valueConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
 		return false
 	}
-	return !isExposed(alone) || isExposed(whole) && allocates(whole) == allocates(alone) && len(whole.Spec.Ports) >= len(alone.Spec.Ports) &&
+	return !hasNodePortType(alone) || hasNodePortType(whole) && allocatesNodePorts(whole) == allocatesNodePorts(alone) && len(whole.Spec.Ports) >= len(alone.Spec.Ports) &&
 		reflect.DeepEqual(whole.Spec.Ports[:len(alone.Spec.Ports)], alone.Spec.Ports)
 }
 
 // movesAllocation reports whether two changes are compatible, and allocate a value, release one or move one to another port.
-// Removing the last finalizer releases everything, so there the other change has to.
-func (s *subject) movesAllocation(a, b *Change) bool {
+// The release of all values when the last finalizer is removed does not count.
+func (s *baseService) movesAllocation(a, b *Change) bool {
 	if !s.compatible(a, b) {
 		return false
 	}
 	before, after := s.stored, s.request(s.stored, []*Change{a, b})
-	for _, holds := range sortsOfValues {
+	for _, holds := range valueConditions {
 		if holds(before) != holds(after) {
 			return true
 		}
 	}
 	blank := func(p corev1.ServicePort) bool { return p.NodePort == 0 }
-	return allocates(after) && slices.ContainsFunc(after.Spec.Ports, blank) || !reflect.DeepEqual(nodePorts(before), nodePorts(after))
+	return allocatesNodePorts(after) && slices.ContainsFunc(after.Spec.Ports, blank) || !reflect.DeepEqual(nodePorts(before), nodePorts(after))
 }
 
 // nodePorts returns the node ports of a Service by the name, number and protocol of their port.
 func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
 	all := map[corev1.ServicePort]bool{}
 	for _, p := range s.Spec.Ports {
-		if isExposed(s) && p.NodePort != 0 {
+		if hasNodePortType(s) && p.NodePort != 0 {
 			all[p] = true
 		}
 	}
@@ -148,9 +146,8 @@ func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
 }
 
 type pairSearch struct {
-	subjects []*subject
-	// missing are the pairs that no row has yet.
-	missing map[pair]bool
+	bases   []*baseService
+	missing map[pair]bool // not yet covered by any row
 	rows    []composedRow
 }
 
@@ -159,11 +156,11 @@ func newPairSearch() *pairSearch {
 	for _, deleted := range []bool{false, true} {
 		for _, k := range Kinds {
 			if !k.Terminating {
-				search.subjects = append(search.subjects, newSubject(k, deleted))
+				search.bases = append(search.bases, newBaseService(k, deleted))
 			}
 		}
 	}
-	for _, s := range search.subjects {
+	for _, s := range search.bases {
 		for p, moves := range s.pairs {
 			if moves {
 				search.missing[p] = true
@@ -173,15 +170,15 @@ func newPairSearch() *pairSearch {
 	return search
 }
 
-// covered returns the missing pairs that a write to a subject covers. A write that removes the last finalizer covers only the
-// pairs of that change, because the Service is gone before anyone can see what it would have held.
-func (search *pairSearch) covered(s *subject, parts []*Change) (pairs []pair) {
+// covered returns the missing pairs that a write covers. A write that removes the last finalizer covers only the pairs with that
+// change, because the Service is deleted before the results of the other changes can be seen.
+func (search *pairSearch) covered(s *baseService, parts []*Change) (pairs []pair) {
 	for i, a := range parts {
 		for _, b := range parts[:i] {
 			p := pairOf(a, b)
 			// A pair that works with one IP family must also run on a single-stack cluster.
-			everywhere := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.onSingleStack(p)
-			if search.missing[p] && s.pairs[p] && everywhere && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
+			runsOnEveryCluster := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.onSingleStack(p)
+			if search.missing[p] && s.pairs[p] && runsOnEveryCluster && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
 				pairs = append(pairs, p)
 			}
 		}
@@ -190,12 +187,12 @@ func (search *pairSearch) covered(s *subject, parts []*Change) (pairs []pair) {
 }
 
 func (search *pairSearch) onSingleStack(p pair) bool {
-	return slices.ContainsFunc(search.subjects, func(s *subject) bool { return !s.kind.DualStack && s.pairs[p] })
+	return slices.ContainsFunc(search.bases, func(s *baseService) bool { return !s.kind.DualStack && s.pairs[p] })
 }
 
-// extend adds to a write, one at a time, the change that covers the most missing pairs and leaves a write that is allowed.
-func (search *pairSearch) extend(s *subject, parts []*Change, allowed func(parts []*Change) bool) []*Change {
-	for len(parts) < mostParts {
+// extend greedily adds the change that covers the most missing pairs, as long as the write stays compatible and allowed.
+func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(parts []*Change) bool) []*Change {
+	for len(parts) < maxParts {
 		best, most := parts, len(search.covered(s, parts))
 		for _, c := range Changes {
 			if slices.Contains(parts, c) {
@@ -216,16 +213,15 @@ func (search *pairSearch) extend(s *subject, parts []*Change, allowed func(parts
 	return parts
 }
 
-func (search *pairSearch) add(s *subject, verb Verb, lead *Change, parts []*Change) {
+func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*Change) {
 	for _, p := range search.covered(s, parts) {
 		delete(search.missing, p)
 	}
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
 }
 
-// joinSingles adds changes to the writes that the plan sends anyway. Those of the first slice stay as they are, so each change is
-// also persisted alone.
-func (search *pairSearch) joinSingles(s *subject) {
+// extendSingleWrites adds changes to the writes that the plan sends anyway. It skips FirstSlice, so each change is also persisted alone.
+func (search *pairSearch) extendSingleWrites(s *baseService) {
 	for _, c := range Cases(s.kind, false) {
 		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {
 			continue
@@ -240,11 +236,11 @@ func (search *pairSearch) joinSingles(s *subject) {
 	}
 }
 
-// addWrite covers a pair with a write of its own, to the kind on which that covers the most.
+// addWrite adds a write for a pair, on the base Service where that write can cover the most missing pairs.
 func (search *pairSearch) addWrite(p pair) {
 	var best []*Change
-	var on *subject
-	for _, s := range search.subjects {
+	var bestBase *baseService
+	for _, s := range search.bases {
 		parts := p[:]
 		if len(search.covered(s, parts)) == 0 {
 			continue
@@ -254,20 +250,20 @@ func (search *pairSearch) addWrite(p pair) {
 		}
 		dualStack := s.kind.DualStack || Compose(parts...).DualStack
 		parts = search.extend(s, parts, func(parts []*Change) bool { return dualStack || !Compose(parts...).DualStack })
-		if on == nil || len(search.covered(s, parts)) > len(search.covered(on, best)) {
-			best, on = parts, s
+		if bestBase == nil || len(search.covered(s, parts)) > len(search.covered(bestBase, best)) {
+			best, bestBase = parts, s
 		}
 	}
 	verbs := Compose(best...).Verbs()
-	search.add(on, verbs[len(search.rows)%len(verbs)], nil, best)
+	search.add(bestBase, verbs[len(search.rows)%len(verbs)], nil, best)
 }
 
-// SearchComposed returns the content of composed.tsv.
+// SearchComposed searches for composed writes that cover every compatible pair of changes, and returns the content of composed.tsv.
 func SearchComposed() string {
 	search := newPairSearch()
-	for _, s := range search.subjects {
+	for _, s := range search.bases {
 		if !s.terminating {
-			search.joinSingles(s)
+			search.extendSingleWrites(s)
 		}
 	}
 	for i, a := range Changes {

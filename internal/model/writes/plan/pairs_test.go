@@ -29,7 +29,7 @@ func TestEveryCompatiblePairIsPersisted(t *testing.T) {
 		}
 	}
 	for _, row := range composedRows() {
-		s := search.subjects[slices.IndexFunc(search.subjects, func(s *subject) bool { return s.kind == row.kind && s.terminating == row.terminating })]
+		s := search.bases[slices.IndexFunc(search.bases, func(s *baseService) bool { return s.kind == row.kind && s.terminating == row.terminating })]
 		if !s.compatible(row.parts...) || !slices.Contains(Compose(row.parts...).Verbs(), row.verb) {
 			t.Errorf("not a valid write: %s; run make plan", &row)
 		}

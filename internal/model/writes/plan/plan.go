@@ -1,5 +1,5 @@
-// Package plan lists the writes that the generated API checks send: every kind of Service, by every change of what it holds, by
-// every verb. Package writes says what each must store.
+// Package plan lists the writes that the generated API checks send: each change to each kind of Service, with each verb. A value is a
+// cluster IP or node port, and a rival is another Service that requests it. Package writes has the expected results. Start at Cases.
 package plan
 
 import (
@@ -15,16 +15,15 @@ import (
 type Case struct {
 	Kind   *Kind
 	Change *Change
-	// Lead is the part of a composed change whose own write the case replaces, or nil.
-	Lead *Change
-	Verb Verb
-	// Obstacle keeps a valid change from being persisted.
+	// Lead, if set, is the part of a composed change that the plan would otherwise send alone. This case replaces that write.
+	Lead     *Change
+	Verb     Verb
 	Obstacle Obstacle
-	// Options says that the Service has the Options, and Static that it has requested its values from the lower bands.
+	// Options creates the Service with all the Options set. Static makes it request its values from the lower (static) bands.
 	Options, Static bool
-	// EveryRival has each value requested in every way, and not just in one.
+	// EveryRival makes rivals request each value in every possible way. Otherwise Turn selects one way.
 	EveryRival bool
-	// Turn selects that one.
+	// Turn is a position in the plan, by which the cases rotate through the verbs, obstacles and rivals.
 	Turn int
 }
 
@@ -42,7 +41,7 @@ func (c Case) Features() (features []string) {
 	for _, s := range []*corev1.Service{manifest, c.Change.Of(manifest, PlaceholdersFor(manifest))} {
 		use(spec.FeatureExternalName, isExternalName(s))
 		use(spec.FeatureHeadlessService, isHeadless(s))
-		use(spec.FeatureNodePort, isExposed(s) || last(s).NodePort != 0 || c.Obstacle == PortInUse)
+		use(spec.FeatureNodePort, hasNodePortType(s) || last(s).NodePort != 0 || c.Obstacle == PortInUse)
 		use(spec.FeatureLoadBalancer, isLoadBalancer(s))
 		use(spec.FeatureHealthCheckNodePort, hasHealthCheck(s))
 		use(spec.FeatureExternalIPs, hasExternalIPs(s))
@@ -62,11 +61,11 @@ func (c Case) Persists() bool { return c.Obstacle == None && !c.Change.Invalid }
 func (c Case) GainsAddress() bool {
 	before := c.Kind.Manifest(Placeholders())
 	after := c.Change.Of(before, PlaceholdersFor(before))
-	return c.Persists() && c.Verb != Create && hasAddress(after) && (!hasAddress(before) || isDualStack(after) && !isDualStack(before))
+	return c.Persists() && c.Verb != Create && hasClusterIP(after) && (!hasClusterIP(before) || isDualStack(after) && !isDualStack(before))
 }
 
-// applicable returns a case for each change that applies to a kind, still without a verb. Verbs, obstacles and rivals take turns by
-// position and not by seed, so that a baseline holds for every seed.
+// applicable returns a case for each change that applies to a kind, still without a verb. Turn depends on the position and not on
+// the seed, so that a baseline holds for every seed.
 func applicable(k *Kind, changes []*Change) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, change := range changes {
@@ -77,14 +76,13 @@ func applicable(k *Kind, changes []*Change) (cases []Case) {
 	return cases
 }
 
-// with completes a case with an obstacle, and with the verb whose turn it is.
 func (c Case) with(o Obstacle, verbs ...Verb) Case {
 	c.Verb, c.Obstacle = verbs[c.Turn%len(verbs)], o
 	return c
 }
 
-// Cases returns the valid changes of a kind. Each is sent by every verb as a dry run, and persisted by one verb, or by all if
-// persistAll is set. It also meets obstacles.
+// Cases returns the valid changes of a kind. Each is sent as a dry run with every verb, for real with one verb (or with all, if
+// persistAll is set), and with obstacles that keep it from being stored.
 func Cases(k *Kind, persistAll bool) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, c := range applicable(k, Changes) {
@@ -93,7 +91,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.with(DryRun, verb))
 			if first := verb == c.with(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
 				persisted := c.with(None, verb)
-				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(contested, k)
+				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(everyRivalKinds, k)
 				cases = append(cases, persisted)
 			}
 		}
@@ -104,12 +102,12 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 		if c.Change == RemoveFinalizer { // the status subresource can change metadata too
 			cases = append(cases, c.with(None, StatusPatch))
 		}
-		// kube-apiserver validates after it has allocated, so the first two obstacles make it undo its work.
-		cases = append(cases, c.with(InvalidField, literalVerbs...))
-		if isExposed(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
+		// kube-apiserver allocates before it validates, so InvalidField and PortInUse make it roll back an allocation.
+		cases = append(cases, c.with(InvalidField, nonMergingVerbs...))
+		if hasNodePortType(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
 			cases = append(cases, c.with(PortInUse, Update, MergePatch))
 		}
-		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a write of the status can change metadata
+		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a status update can change metadata
 			cases = append(cases, c.with(early[c.Turn%len(early)], MergePatch, Update))
 		}
 	}
@@ -138,7 +136,8 @@ func InvalidCases(k *Kind) (cases []Case) {
 	return cases
 }
 
-// FirstSlice returns one case of each change: a persisted one if it is valid, and else a create and an update. The kinds take turns.
+// FirstSlice returns the cases that a run sends first: a persisted case of each valid change, and a create and an update of each
+// invalid one. They rotate through the kinds.
 var FirstSlice = sync.OnceValue(func() (slice []Case) {
 	var groups [][]Case
 	for _, k := range Kinds {
@@ -159,7 +158,7 @@ var FirstSlice = sync.OnceValue(func() (slice []Case) {
 	return slice
 })
 
-// Validations returns the requirements of InvalidCases.
+// Validations returns the requirements that InvalidCases test.
 func Validations() (all []spec.ID) {
 	for _, c := range slices.Concat(invalidValues, invalidAllocations) {
 		all = append(all, c.Needs...)
@@ -181,16 +180,16 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 	return kept
 }
 
-// contested are kinds that together hold every sort of value, in every state.
-var contested = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
+// everyRivalKinds get every rival. Together they cover each type of value, and a terminating Service.
+var everyRivalKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
-// obstructedVerbs has the verbs by which a request can meet each obstacle other than a dry run.
+// obstructedVerbs lists, for each obstacle other than a dry run, the verbs that it is tested with.
 var obstructedVerbs = [][]Verb{
 	InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
 	WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
 }
 
-// Unpersisted returns the cases in which a change meets each obstacle.
+// Unpersisted returns cases that send a change with each obstacle, so that it must not be stored.
 func Unpersisted(k *Kind, change *Change) (cases []Case) {
 	for o, verbs := range obstructedVerbs {
 		for _, v := range verbs {

@@ -40,35 +40,34 @@ func TestEveryKindMeetsEveryChangeByEveryVerb(t *testing.T) {
 	}
 }
 
-func states(c Case) (before, after *corev1.Service) {
+func beforeAndAfter(c Case) (before, after *corev1.Service) {
 	before = c.Kind.Manifest(Placeholders())
 	return before, c.Change.Of(before, PlaceholdersFor(before))
 }
 
-// The tables are complete in the terms of the API: each verb makes a Service gain, keep and lose each sort of value, and each type
-// changes to each other.
+// Each verb makes a Service gain, keep and lose each type of value, and each Service type changes to every other.
 func TestEveryTransitionIsPersisted(t *testing.T) {
-	sorts := map[string]condition{
-		"a cluster IP": hasAddress, "a secondary cluster IP": both(hasAddress, isDualStack), "a node port": both(isExposed, hasNodePort), "a health check node port": hasHealthCheck,
+	valueTypes := map[string]condition{
+		"a cluster IP": hasClusterIP, "a secondary cluster IP": allOf(hasClusterIP, isDualStack), "a node port": allOf(hasNodePortType, hasNodePort), "a health check node port": hasHealthCheck,
 	}
 	seen, typeChanges := map[string]bool{}, map[string]bool{}
 	for _, k := range Kinds {
 		for _, c := range slices.DeleteFunc(Cases(k, false), func(c Case) bool { return !c.Persists() }) {
-			before, after := states(c)
+			before, after := beforeAndAfter(c)
 			typeChanges[fmt.Sprint(before.Spec.Type, after.Spec.Type)] = true
-			for sort, has := range sorts {
-				seen[fmt.Sprint(sort, has(before), has(after), c.Verb)] = true
+			for valueType, has := range valueTypes {
+				seen[fmt.Sprint(valueType, has(before), has(after), c.Verb)] = true
 			}
 		}
 	}
 	if len(typeChanges) != 4*4 {
 		t.Errorf("changes of type: %v", typeChanges)
 	}
-	for sort := range sorts {
+	for valueType := range valueTypes {
 		for what, has := range map[string][2]bool{"gains": {false, true}, "keeps": {true, true}, "loses": {true, false}} {
 			for _, verb := range UpdateVerbs {
-				if !seen[fmt.Sprint(sort, has[0], has[1], verb)] {
-					t.Errorf("no %s %s %s", verb, what, sort)
+				if !seen[fmt.Sprint(valueType, has[0], has[1], verb)] {
+					t.Errorf("no %s %s %s", verb, what, valueType)
 				}
 			}
 		}
@@ -80,7 +79,7 @@ func TestEveryFieldOfTheSpecChanges(t *testing.T) {
 	changed := map[string]bool{}
 	for _, k := range Kinds {
 		for _, c := range applicable(k, slices.Concat(Changes, Options, optionChanges)) {
-			before, after := states(c)
+			before, after := beforeAndAfter(c)
 			for _, d := range writes.Changed(before, after, "") {
 				changed[d.Field] = true
 			}
@@ -111,10 +110,10 @@ func TestEveryKindIsRejectedAfterItHasRequestedItsValues(t *testing.T) {
 	for _, k := range Kinds {
 		for _, o := range []Obstacle{InvalidField, PortInUse} {
 			planned := slices.ContainsFunc(Cases(k, false), func(c Case) bool {
-				_, after := states(c)
+				_, after := beforeAndAfter(c)
 				return c.Verb == Create && c.Obstacle == o && after.Spec.ClusterIP != ""
 			})
-			if planned != hasAddress(k.Manifest(Placeholders())) {
+			if planned != hasClusterIP(k.Manifest(Placeholders())) {
 				t.Errorf("%s, obstacle %d: planned = %t", k.Name, o, planned)
 			}
 		}

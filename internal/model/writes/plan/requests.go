@@ -23,7 +23,7 @@ import (
 // Verb is a way to send a change.
 type Verb string
 
-// The verbs. Update sends back what it has read, and Replace and Apply send the manifest, which lacks what the server chose.
+// The verbs. Update modifies the object that was read. Replace and Apply send the manifest, which lacks the values that the server chose.
 const (
 	Create           Verb = "create"
 	Update           Verb = "update"
@@ -64,15 +64,15 @@ type Request struct {
 	Query url.Values
 }
 
-// Creation returns the request that creates a Service, so that a verb can then change it.
+// Creation returns the request that creates a Service, which a request with the verb next will then change.
 func Creation(manifest *corev1.Service, next Verb) (Request, error) {
-	if next != Apply { // which can remove only what it has applied
+	if next != Apply { // an apply removes only the fields of an earlier apply, so it must also create the Service
 		next = Create
 	}
-	return way(nil, asItIs, next).Request(manifest, &Env{Stored: manifest})
+	return way(nil, noChange, next).Request(manifest, &Env{Stored: manifest})
 }
 
-// Request returns that of the case, for the Service that was created from a manifest and is now e.Stored.
+// Request returns the HTTP request of the case. Its target is e.Stored, which was created from manifest.
 func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 	from := e.Stored
 	if c.Verb == Create || c.Verb == Replace || c.Verb == Apply {
@@ -104,9 +104,10 @@ func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 		r.Body, err = strategicPatch(from, to)
 	case JSONPatch:
 		r.ContentType = string(types.JSONPatchType)
-		r.Body, err = json.Marshal(operations(object(from), object(to)))
+		r.Body, err = json.Marshal(jsonPatch(object(from), object(to)))
 	case Delete:
-		if r.Method = http.MethodDelete; c.Obstacle == StaleVersion {
+		r.Method = http.MethodDelete
+		if c.Obstacle == StaleVersion {
 			r.ContentType, r.Body = runtime.ContentTypeJSON, []byte(`{"preconditions":{"resourceVersion":"1"}}`)
 		}
 	case DeleteCollection:
@@ -120,10 +121,10 @@ func (c Case) obstruct(r *Request, to *corev1.Service, e *Env) {
 	switch c.Obstacle {
 	case DryRun:
 		r.Query.Set("dryRun", "All")
-	case InvalidField: // two, so that a server which lacks one validation still rejects it
+	case InvalidField: // two invalid fields, so that a server that lacks one validation still rejects the request
 		to.Labels, to.Spec.SessionAffinity = labels.Merge(to.Labels, labels.Set{"invalid": "a b"}), "Cookie"
 	case PortInUse:
-		if !isExposed(to) {
+		if !hasNodePortType(to) {
 			toNodePort(to, e)
 		}
 		to.Spec.Ports = append(to.Spec.Ports, corev1.ServicePort{Name: "taken", Port: 99, NodePort: e.Port(Taken)})
@@ -141,28 +142,28 @@ func (c Case) obstruct(r *Request, to *corev1.Service, e *Env) {
 	}
 }
 
-// noise is what Go writes for fields that are unset.
-var noise = strings.NewReplacer(`,"targetPort":0`, "", `,"status":{"loadBalancer":{}}`, "")
+// withoutZeroValues removes the unset fields that encoding/json does not omit.
+var withoutZeroValues = strings.NewReplacer(`,"targetPort":0`, "", `,"status":{"loadBalancer":{}}`, "")
 
 func encode(s *corev1.Service) []byte {
 	bare := *s
 	bare.ManagedFields = nil
-	data, _ := json.Marshal(&bare) // a Service has nothing that fails
-	return []byte(noise.Replace(string(data)))
+	data, _ := json.Marshal(&bare) // a Service always encodes
+	return []byte(withoutZeroValues.Replace(string(data)))
 }
 
-type parts struct {
+type serviceJSON struct {
 	Metadata map[string]any `json:"metadata,omitempty"`
 	Spec     map[string]any `json:"spec,omitempty"`
 }
 
-func object(s *corev1.Service) (p parts) {
-	_ = json.Unmarshal(encode(s), &p) // it has just been encoded
+func object(s *corev1.Service) (p serviceJSON) {
+	_ = json.Unmarshal(encode(s), &p) // valid JSON always decodes
 	return p
 }
 
-// operations returns the JSON patch between two Services, field by field.
-func operations(from, to parts) []map[string]any {
+// jsonPatch returns the JSON patch between two Services, field by field.
+func jsonPatch(from, to serviceJSON) []map[string]any {
 	patch := []map[string]any{}
 	diff := func(path string, from, to map[string]any) {
 		for _, name := range slices.Sorted(maps.Keys(from)) {
@@ -181,12 +182,12 @@ func operations(from, to parts) []map[string]any {
 	return patch
 }
 
-// strategicPatch replaces the ports if two of them have one number, which is their merge key.
+// strategicPatch returns a strategic merge patch. It replaces the list of ports if two have the same number, which is the merge key.
 func strategicPatch(from, to *corev1.Service) ([]byte, error) {
 	if !sharesNodePort(from) && !sharesNodePort(to) {
 		return strategicpatch.CreateTwoWayMergePatch(encode(from), encode(to), corev1.Service{})
 	}
-	var patch parts
+	var patch serviceJSON
 	data, err := jsonpatch.CreateMergePatch(encode(from), encode(to))
 	if err := errors.Join(err, json.Unmarshal(data, &patch)); err != nil {
 		return nil, err

@@ -9,28 +9,28 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// A way to obtain a value is a Case. With the verb Create, the change is part of the manifest. Otherwise it follows the creation.
+// A "way" is a Case that allocates a value. With the verb Create, its change is part of the manifest. Otherwise an update follows the create.
 
 var (
-	withClusterIP   = change("request a cluster IP", ids(spec.APIClusterIPChosen), always, requestClusterIP)
-	withHealthCheck = change("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), always, requestHealthCheck)
-	withUDP         = change("request a node port for UDP", portChange, always, flipProtocols, requestNodePort)
-	besideTCP       = change("request a node port for UDP, beside TCP on the same port", portChange, always, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("beside") },
+	withClusterIP    = change("request a cluster IP", ids(spec.APIClusterIPChosen), always, requestClusterIP)
+	withHealthCheck  = change("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), always, requestHealthCheck)
+	withUDP          = change("request a node port for UDP", portChange, always, flipProtocols, requestNodePort)
+	withUDPBesideTCP = change("request a node port for UDP, beside TCP on the same port", portChange, always, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("beside") },
 		copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "udp", corev1.ProtocolUDP }), requestNodePort)
-	asItIs = change("leave every value to the server", ids(spec.APIClusterIPAssigned), always)
+	noChange = change("leave every value to the server", ids(spec.APIClusterIPAssigned), always)
 )
 
 func way(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
 
-// WaysToRequest returns the requests by which a Service can name a value as Env's New one, the plainest first. Those that
-// take only a create come before the others.
+// WaysToRequest returns the cases in which a Service requests a value like v, which the Env must supply for the purpose New.
+// The simplest is first, and creates come before updates.
 func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	switch writes.FamilyOf(v.IP.String()) {
 	case "":
 		return []Case{
 			way(NodePort, ChangeNodePort, Create), way(NodePort, withUDP, Create), way(NoNodePorts, withHealthCheck, Create),
-			way(LoadBalancer, ChangeNodePort, Create), way(NoNodePorts, ChangeNodePort, Create), way(NodePort, besideTCP, Create), way(HealthCheck, withHealthCheck, Create),
-			way(NodePort, ChangeNodePort, Update), way(NodePort, AddRequestedPort, StrategicPatch), way(NodePort, withUDP, JSONPatch), way(NodePort, besideTCP, MergePatch),
+			way(LoadBalancer, ChangeNodePort, Create), way(NoNodePorts, ChangeNodePort, Create), way(NodePort, withUDPBesideTCP, Create), way(HealthCheck, withHealthCheck, Create),
+			way(NodePort, ChangeNodePort, Update), way(NodePort, AddRequestedPort, StrategicPatch), way(NodePort, withUDP, JSONPatch), way(NodePort, withUDPBesideTCP, MergePatch),
 			way(NoNodePorts, ChangeNodePort, Apply), way(ClusterIP, ToRequestedNodePort, MergePatch), way(ExternalName, ToRequestedNodePort, Replace),
 			way(LoadBalancer, ToRequestedHealthCheck, MergePatch), way(ClusterIP, ToRequestedHealthCheck, Update),
 		}
@@ -42,7 +42,7 @@ func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	}
 	return []Case{
 		way(OtherFamily, withClusterIP, Create), way(ClusterIP, UpgradeRequested, MergePatch), way(NodePort, UpgradeRequested, Update),
-		way(ExternalName, change(ToRequestedIP.Name, fromAlias, always, toClusterIP, families(1), requestClusterIP).dualStack(), Update),
+		way(ExternalName, change(ToRequestedIP.Name, fromExternalName, always, toClusterIP, families(1), requestClusterIP).dualStack(), Update),
 	}
 }
 
@@ -56,29 +56,29 @@ const (
 	NodePortRange
 )
 
-// WaysToAllocate returns the requests that make the server choose a value of a pool, the plainest first.
+// WaysToAllocate returns the cases that make the server allocate dynamically from a pool, the simplest first.
 func WaysToAllocate(p Pool) []Case {
-	dualStack := []Case{way(DualStack, asItIs, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgrade, always, families(1, 0)), Create)}
+	dualStack := []Case{way(DualStack, noChange, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgrade, always, families(1, 0)), Create)}
 	switch p {
 	case PrimaryCIDR:
 		return slices.Concat([]Case{
-			way(ClusterIP, asItIs, Create), way(NodePort, asItIs, Create), way(HealthCheck, asItIs, Create),
+			way(ClusterIP, noChange, Create), way(NodePort, noChange, Create), way(HealthCheck, noChange, Create),
 			way(ExternalName, ToClusterIP, Update), way(ExternalName, ToNodePort, Update), way(OtherFamily, Upgrade, Update),
 		}, dualStack)
 	case SecondaryCIDR:
 		return slices.Concat([]Case{
-			way(OtherFamily, asItIs, Create), way(ClusterIP, Upgrade, Update), way(NodePort, Upgrade, Update), way(ExternalName, ToOtherFamily, Update),
+			way(OtherFamily, noChange, Create), way(ClusterIP, Upgrade, Update), way(NodePort, Upgrade, Update), way(ExternalName, ToOtherFamily, Update),
 		}, dualStack)
 	}
 	return []Case{
-		way(NodePort, asItIs, Create), way(LoadBalancer, asItIs, Create), way(HealthCheck, asItIs, Create), way(NoNodePorts, asItIs, Create),
+		way(NodePort, noChange, Create), way(LoadBalancer, noChange, Create), way(HealthCheck, noChange, Create), way(NoNodePorts, noChange, Create),
 		way(NodePort, change("use UDP", portChange, always, flipProtocols), Create),
 		way(ClusterIP, ToNodePort, Update), way(ClusterIP, ToHealthCheck, Update), way(ExternalName, ToLoadBalancer, Update),
 		way(NodePort, AddPort, Update), way(LoadBalancer, PolicyToLocal, Update), way(NoNodePorts, EnableNodePorts, Update), way(NoNodePorts, ToNodePort, Update),
 	}
 }
 
-// Resemblance is how much a rival looks like the owner of a value. Every rival has its labels, and a port with its name and number.
+// Resemblance is how a rival resembles the Service that owns a value. All rivals share its labels, and the name and number of a port.
 type Resemblance int
 
 // The resemblances.
