@@ -89,7 +89,9 @@ func (st *Stage) Explore(ctx context.Context) {
 		}
 		scenarios = slices.DeleteFunc(scenarios, st.lacksBackend)
 		count += len(scenarios)
-		st.tally.plan(scenarios)
+		for _, s := range scenarios {
+			st.tally.statesPlanned += len(s.States)
+		}
 		for _, batch := range st.batches(scenarios) {
 			findings = append(findings, st.test(ctx, batch, true)...)
 		}

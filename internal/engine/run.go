@@ -95,8 +95,8 @@ func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finis
 // and that were cut down or left out. updated is the requirement of the field that the scenarios update, if there is one.
 func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
 	ginkgo.GinkgoHelper()
-	st.tally.plan(scenarios)
 	for _, s := range scenarios {
+		st.tally.statesPlanned += len(s.States)
 		for _, feature := range featuresOf(s) {
 			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
 				st.families = "46"

@@ -15,10 +15,9 @@ import (
 type scope struct {
 	*testbed
 	// subject, if set, lets scenarios rely on the core profile although it is not claimed. Failures of that profile count against subject.
-	subject   spec.ID
-	supported map[spec.ID]bool
-	// restriction is the last cluster restriction that caused a case to be left out.
-	restriction candidate.Restriction
+	subject     spec.ID
+	supported   map[spec.ID]bool
+	restriction candidate.Restriction // the last one that caused a case to be left out
 }
 
 // aboutLocality are the requirements that need at least two nodes to be tested.

@@ -1,9 +1,6 @@
 package engine
 
-import (
-	"github.com/service-conformance/conformance/framework/check"
-	"github.com/service-conformance/conformance/internal/model/scenario"
-)
+import "github.com/service-conformance/conformance/framework/check"
 
 // tally counts what a stage has tested, for the progress line and the verdict.
 type tally struct {
@@ -12,12 +9,6 @@ type tally struct {
 	held, later, skipped int
 	handOvers            int // cluster IPs passed from a deleted Service to a new one
 	unfinished           int // planned scenarios that lost a node port in every attempt
-}
-
-func (t *tally) plan(scenarios []scenario.Scenario) {
-	for _, s := range scenarios {
-		t.statesPlanned += len(s.States)
-	}
 }
 
 // advance reports that some more states have been tested.

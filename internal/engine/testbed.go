@@ -21,13 +21,12 @@ import (
 
 // testbed is the pods, nodes, addresses and ports on which scenarios run.
 type testbed struct {
-	net     *check.Network
-	env     scenario.Environment
-	cluster oracle.Cluster
-	bound   time.Duration // how long a change may take
-	// withoutZones leaves out topology hints.
-	withoutZones bool
-	slots        int // placement slots used so far
+	net          *check.Network
+	env          scenario.Environment
+	cluster      oracle.Cluster
+	bound        time.Duration // how long a change may take
+	withoutZones bool          // leaves out topology hints
+	slots        int           // placement slots used so far
 	freeNodePort func(context.Context) int32
 	// sourcePorts are the source ports of probes with SamePort, by client and destination. They are consecutive.
 	sourcePorts     map[candidate.Probe]int
