@@ -109,13 +109,14 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 type runner struct {
 	cp *check.ControlPlane
 	*spares
-	reported       map[string]bool // by Violation.Key
-	rivals         int             // the number of requests by rivals
-	otherNamespace string          // for rivals that have the name of the owner
+	reported       map[string]bool    // by Violation.Key
+	subsets        map[[3]string]bool // the cases that runSubsets has run
+	rivals         int                // the number of requests by rivals
+	otherNamespace string             // for rivals that have the name of the owner
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
-	return &runner{cp: cp, spares: &spares{cp: cp}, reported: map[string]bool{}}
+	return &runner{cp: cp, spares: &spares{cp: cp}, reported: map[string]bool{}, subsets: map[[3]string]bool{}}
 }
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
+	"github.com/service-conformance/conformance/internal/result/bug"
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
@@ -44,6 +45,9 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	case len(t.found) == 0:
 	case half == 0:
 		r.shrink(ctx, t)
+		if t.explained {
+			r.runSubsets(ctx, b[0])
+		}
 	default:
 		left := r.runBatch(ctx, b[:half])
 		if !r.runBatch(ctx, b[half:]) && !left {
@@ -51,6 +55,18 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 		}
 	}
 	return len(r.reported) > before
+}
+
+// runSubsets runs a composed case without each of its changes, because a second bug may have had the same symptom as the bug that
+// shrinking found. It runs each subset only once, and no single change, because the plan has those anyway.
+func (r *runner) runSubsets(ctx context.Context, c plan.Case) {
+	for _, subset := range c.Simpler() {
+		key := [3]string{subset.Kind.Name, subset.Change.Name, string(subset.Verb)}
+		if subset.Change != c.Change && subset.Change.Composed() && !r.subsets[key] {
+			r.subsets[key] = true
+			r.runBatch(ctx, batch{subset})
+		}
+	}
 }
 
 // Shrinking one failure ends after maxVariants experiments or, on a real server, after maxShrinkTime.
@@ -105,13 +121,24 @@ func (t *trial) dropReported() {
 }
 
 // dropExplainedBy drops the violations that a simpler trial has shown too, perhaps under another requirement because it has fewer changes.
+// A SHOULD never explains a MUST.
 func (t *trial) dropExplainedBy(simpler *trial) {
 	t.dropReported()
+	before := len(t.found)
 	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
 		return t.experiment.composed() && slices.ContainsFunc(simpler.reportedBefore, func(w check.Violation) bool {
-			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind
+			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && level(w) >= level(v)
 		})
 	})
+	t.explained = t.explained || len(t.found) < before
+}
+
+// level returns the highest level among the requirements that a violation breaks.
+func level(v check.Violation) (highest int) {
+	for _, id := range v.Breaks {
+		highest = max(highest, bug.Level(id))
+	}
+	return highest
 }
 
 // requiredRejections is how often a valid request must be rejected, with new Services and values each time, because another Service may

@@ -44,6 +44,8 @@ type trial struct {
 	found, reportedBefore []check.Violation
 	// mustRepeat has the keys of the violations that count only if they occur again.
 	mustRepeat map[string]bool
+	// explained is set if a violation was dropped because a simpler trial had the same symptom.
+	explained bool
 }
 
 // begin prepares for writes to one Service, with new spare values.
