@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
 // Shrink minimizes the failing scenario s. It returns the smallest variant that it finds to fail in the same way, and that variant's failure.
@@ -199,66 +200,30 @@ func inEveryState(change func(*State)) edit {
 	}
 }
 
-// removalPath locates a part to delete from a scenario's JSON. Each step is an object key, a result of elementKey, or everyState.
-type removalPath []any
-
-type everyState struct{}
-
-// elementKey identifies a JSON array element by its ID if it has one, because its index can differ between states, and otherwise by its index.
-func elementKey(index int, element any) any {
-	if object, ok := element.(map[string]any); ok && object["id"] != nil {
-		return fmt.Sprint("id ", object["id"])
-	}
-	return index
-}
-
 // removalEdits returns edits that each delete one part of s, largest first: earlier states, then a part of every state, then a part of one state.
 func removalEdits(s Scenario) (edits []edit) {
-	var all []removalPath
+	var all []shrink.Path
 	states := toJSONTree(s)["states"].([]any)
 	for i := len(states) - 2; i >= 0; i-- {
-		all = append(all, removalPath{"states", i})
+		all = append(all, shrink.Path{"states", i})
 	}
-	var single []removalPath
+	var single []shrink.Path
 	for i, state := range slices.Backward(states) {
-		for _, path := range jsonPaths(state) {
-			shared := append(removalPath{"states", everyState{}}, path...)
-			if !slices.ContainsFunc(all, func(r removalPath) bool { return slices.Equal(r, shared) }) {
+		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // these keys identify things, and have no default
+			shared := append(shrink.Path{"states", shrink.Every{}}, path...)
+			if !slices.ContainsFunc(all, func(r shrink.Path) bool { return slices.Equal(r, shared) }) {
 				all = append(all, shared)
 			}
 			if len(states) > 1 {
-				single = append(single, append(removalPath{"states", i}, path...))
+				single = append(single, append(shrink.Path{"states", i}, path...))
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b removalPath) int { return len(a) - len(b) })
+	slices.SortStableFunc(all, func(a, b shrink.Path) int { return len(a) - len(b) })
 	for _, r := range append(all, single...) {
-		edits = append(edits, func(s Scenario) any { return r.removeFrom(toJSONTree(s)) })
+		edits = append(edits, func(s Scenario) any { return r.Remove(toJSONTree(s)) })
 	}
 	return edits
-}
-
-// jsonPaths returns the path of every value below node. Later array elements come first, so that removing one does not shift the others.
-func jsonPaths(node any) (all []removalPath) {
-	add := func(step, child any) {
-		all = append(all, removalPath{step})
-		for _, path := range jsonPaths(child) {
-			all = append(all, append(removalPath{step}, path...))
-		}
-	}
-	switch node := node.(type) {
-	case map[string]any:
-		for _, key := range slices.Sorted(maps.Keys(node)) {
-			if key != "id" && key != "service" && key != "protocol" && key != "epilogue" { // these keys identify things, and have no default
-				add(key, node[key])
-			}
-		}
-	case []any:
-		for i, child := range slices.Backward(node) {
-			add(elementKey(i, child), child)
-		}
-	}
-	return all
 }
 
 // apply returns the edited scenario. It returns false if the result is invalid, equals s, has lost a probe or DNS query of the last state, or has
@@ -310,34 +275,12 @@ func collectLeafValues(path string, node any, values map[string]bool) {
 		}
 	case []any:
 		for i, child := range node {
-			collectLeafValues(fmt.Sprint(path, ".", elementKey(i, child)), child, values)
+			collectLeafValues(fmt.Sprint(path, ".", shrink.KeyOf(i, child)), child, values)
 		}
 	case nil:
 	default:
 		values[fmt.Sprint(path, "=", node)] = true
 	}
-}
-
-func (r removalPath) removeFrom(node any) any {
-	switch node := node.(type) {
-	case map[string]any:
-		key, _ := r[0].(string)
-		if len(r) == 1 {
-			delete(node, key)
-		} else if child, ok := node[key]; ok {
-			node[key] = r[1:].removeFrom(child)
-		}
-	case []any:
-		for i := range node {
-			switch key := elementKey(i, node[i]); {
-			case r[0] == key && len(r) == 1:
-				return slices.Delete(node, i, i+1)
-			case r[0] == key, r[0] == everyState{}:
-				node[i] = r[1:].removeFrom(node[i])
-			}
-		}
-	}
-	return node
 }
 
 func toJSONTree(s Scenario) (root map[string]any) {
