@@ -19,6 +19,9 @@
 //   - POST PathConnect: answers 101, so that a proxy in between passes the rest of the connection on unread. Further commands follow on it.
 //   - POST PathExit: ends the agent.
 //
+// A command with ?request=SENDER.NUMBER runs at most once. If it is sent again, with PathAgain before its path, it gets the reply
+// to the first request, or 410 if that is no longer known.
+//
 // Every POST must carry the run's token in TokenHeader. A rejected request gets a status code and {"error":"why"}. The code is 400 for
 // a malformed request, 401 for a token that is missing or wrong, 404, or 405. It is 413 for a request that is too
 // large, and 500 if the command fails in this pod.
@@ -62,6 +65,7 @@ type agent struct {
 	ready       atomic.Bool
 	exit        func() // closes ended, may be called more than once
 	ended       chan struct{}
+	replies     replies
 
 	mu      sync.Mutex
 	backend *traffic.Server                                  // nil if the pod is only a client

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,7 +13,7 @@ import (
 )
 
 // Client controls an agent. Its methods are safe for concurrent use if Do is. An error means that the agent was
-// unreachable or that the command failed; it is no evidence about the implementation under test.
+// unreachable or that the command failed; it is no evidence about the implementation under test. A lost request is repeated.
 type Client struct {
 	// Do sends a request to the agent's control server, with the token in TokenHeader, and returns the response body. Any
 	// status but 200 is an error, and the body, if there is one, then gives the reason.
@@ -79,12 +80,18 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 			return err
 		}
 	}
-	answer, err := c.Do(ctx, http.MethodPost, path, query, body)
+	identified := url.Values{requestParameter: {newRequestID()}}
+	maps.Copy(identified, query)
+	answer, err := Repeat(ctx, func(again bool) ([]byte, error) {
+		if again {
+			return c.Do(ctx, http.MethodPost, PathAgain+path, identified, body)
+		}
+		return c.Do(ctx, http.MethodPost, path, identified, body)
+	})
 	name := strings.TrimPrefix(path, "/")
 	if err != nil {
-		var why errorResponse
-		if json.Unmarshal(answer, &why) == nil && why.Error != "" {
-			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why.Error, err)
+		if why := rejection(answer); why != "" {
+			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why, err)
 		}
 		return fmt.Errorf("send the %s request to the agent: %w", name, err)
 	}

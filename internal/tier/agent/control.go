@@ -9,6 +9,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/service-conformance/conformance/framework/candidate"
@@ -183,23 +185,25 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			code = r.code
 		}
 	}
-	body, err := json.Marshal(answer)
-	if err != nil {
-		panic(err) // responses hold only strings, numbers and addresses, which always marshal
+	body, encoded := answer.(json.RawMessage)
+	if !encoded {
+		if body, err = json.Marshal(answer); err != nil {
+			panic(err) // responses hold only strings, numbers and addresses, which always marshal
+		}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(append(body, '\n')) // a failed write means that the client has disconnected
+	_, _ = w.Write(append(slices.Clip(body), '\n')) // a failed write means that the client has disconnected
 }
 
 func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
-	path, method := r.URL.Path, http.MethodPost
-	command := commands[path]
+	path, again := strings.CutPrefix(r.URL.Path, PathAgain)
+	command, method := commands[path], http.MethodPost
 	switch {
 	case path == PathReadyz || path == PathLivez:
 		method = http.MethodGet
 	case command == nil:
-		return nil, statusErrorf(http.StatusNotFound, "there is no %s", path)
+		return nil, statusErrorf(http.StatusNotFound, "there is no %s", r.URL.Path)
 	}
 	if r.Method != method {
 		w.Header().Set("Allow", method)
@@ -218,7 +222,8 @@ func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return command(r.Context(), a, r.URL.Query(), body)
+	ctx, query := r.Context(), r.URL.Query()
+	return a.replies.once(ctx, query.Get(requestParameter), again, func() (any, error) { return command(ctx, a, query, body) })
 }
 
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
