@@ -74,6 +74,10 @@ type Description struct {
 	Patience int `json:"patience,omitempty"`
 	// ProxyMode is the mode of kube-proxy on the shared nodes (ProxyModes), where it is kube-proxy and can be seen.
 	ProxyMode string `json:"proxyMode,omitempty"`
+	// Misconfigurations are settings of kube-proxy that are known to break a requirement.
+	Misconfigurations []Misconfiguration `json:"misconfigurations,omitempty"`
+	// BlockedProtocols are those that the network dropped on some path between nodes before the run, without any Service.
+	BlockedProtocols []string `json:"blockedProtocols,omitempty"`
 	// FurtherServiceCIDRs are ranges that addresses come from as well, beside those of the control planes: somebody has extended the cluster by ServiceCIDR objects.
 	FurtherServiceCIDRs []string `json:"furtherServiceCIDRs,omitempty"`
 	// ServiceCIDRPool limits the ServiceCIDRs that checks add to the Shared control plane.

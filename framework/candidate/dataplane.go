@@ -83,7 +83,7 @@ type Node struct {
 	Name string `json:"name"`
 	// Zone is the value of its label topology.kubernetes.io/zone.
 	Zone string `json:"zone,omitempty"`
-	// Addresses are its InternalIPs, the primary family first.
+	// Addresses are its InternalIPs, and an ExternalIP for an IP family without one.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// SecondaryAddresses are further addresses of the node that the Node object does not list.
 	SecondaryAddresses []netip.Addr `json:"secondaryAddresses,omitempty"`
@@ -124,8 +124,10 @@ type Pod struct {
 	Subdomain string `json:"subdomain,omitempty"`
 	// Variables are extra environment variables. $(NAME) in a value refers to another variable (capability kubelet).
 	Variables map[string]string `json:"variables,omitempty"`
-	// WithoutServiceLinks sets enableServiceLinks to false (capability kubelet).
+	// WithoutServiceLinks sets enableServiceLinks to false (capability kubelet). StartPod returns it as the server stored it.
 	WithoutServiceLinks bool `json:"withoutServiceLinks,omitempty"`
+	// Injected is set by StartPod. It has the env entries that admission added to the container, which override Service variables.
+	Injected []corev1.EnvVar `json:"injected,omitempty"`
 	// Addresses are set by StartPod, the primary family first.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 }

@@ -1,6 +1,7 @@
 package candidate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,12 +28,14 @@ type KubeProxyConfiguration struct {
 		UDPStreamTimeout string `json:"udpStreamTimeout"`
 	} `json:"conntrack"`
 	FeatureGates map[string]bool `json:"featureGates"`
+	// Traffic is read from the top level of the same file.
+	Traffic KubeProxyTraffic `json:"-"`
 }
 
 // ParseKubeProxyConfiguration parses a configuration file, and ignores all other fields.
 func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	var p KubeProxyConfiguration
-	if err := yaml.Unmarshal([]byte(text), &p); err != nil {
+	if err := cmp.Or(yaml.Unmarshal([]byte(text), &p), yaml.Unmarshal([]byte(text), &p.Traffic)); err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
 	}
 	return &p, nil

@@ -1,7 +1,11 @@
 package candidate
 
 import (
+	"context"
+	"errors"
+
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -12,6 +16,8 @@ type Metadata struct {
 	NamespaceAnnotations map[string]string `json:"namespaceAnnotations,omitempty"`
 	// ObjectLabels are set on each object in those namespaces, unless a check sets the same key.
 	ObjectLabels map[string]string `json:"objectLabels,omitempty"`
+	// NoPodSecurityLabel says that the cluster has rejected the run's own PodSecurityLabel, so CreateNamespace does not try it again.
+	NoPodSecurityLabel bool `json:"noPodSecurityLabel,omitempty"`
 }
 
 // AddTo sets the labels and annotations for namespaces. It leaves RunLabel alone, because cleanup depends on it.
@@ -24,4 +30,25 @@ func (m Metadata) AddTo(ns *corev1.Namespace) {
 	for key, value := range m.NamespaceAnnotations {
 		metav1.SetMetaDataAnnotation(&ns.ObjectMeta, key, value)
 	}
+}
+
+// CreateNamespace is Create for a namespace. Its PodSecurityLabel is optional unless NamespaceLabels has it: only pods in the host
+// network may need it, and many clusters admit those anyway. withoutLabel reports that the namespace was created without it.
+func (m Metadata) CreateNamespace(ctx context.Context, client creator[*corev1.Namespace], ns *corev1.Namespace) (withoutLabel bool, err error) {
+	optional := ns.Labels[PodSecurityLabel] != "" && m.NamespaceLabels[PodSecurityLabel] == ""
+	if !optional || !m.NoPodSecurityLabel {
+		if _, err = Create(ctx, client, ns); !optional || !rejected(err) {
+			return false, err
+		}
+	}
+	ns = ns.DeepCopy()
+	delete(ns.Labels, PodSecurityLabel)
+	_, err = Create(ctx, client, ns)
+	return err == nil, err
+}
+
+// rejected reports whether admission may have denied a request. A webhook chooses its own status code and reason.
+func rejected(err error) bool {
+	status, ok := errors.AsType[*apierrors.StatusError](err)
+	return ok && status.Status().Code/100 == 4 && !apierrors.IsAlreadyExists(err) && !apierrors.IsTooManyRequests(err) && !GaveUp(err)
 }

@@ -27,6 +27,9 @@ type polling struct {
 	progress []stage
 	// lagging reports whether some node is still behind. It is nil if that takes a poll of all cases.
 	lagging func() bool
+	// elapsed is how long the wait had lasted when the current poll began. firewallTried is set by controlKnownFirewall.
+	elapsed       time.Duration
+	firewallTried bool
 	// sent and outcomes are the cases and results of the last poll that counts. full has the results of the last full-size poll.
 	sent           []Case
 	outcomes, full [][]candidate.Outcome
@@ -93,13 +96,13 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	clock, stop := n.clock(ctx)
 	defer stop()
-	var fullPollDue, lastPoll time.Duration
+	var fullPollDue time.Duration
 	r := w.Until(clock, func(decisive bool) bool {
 		if !decisive && p.lagging != nil && clock.Elapsed() < fullPollDue && p.lagging() {
 			return false
 		}
 		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
-		lastPoll = clock.Elapsed()
+		p.elapsed = clock.Elapsed()
 		defer func() { fullPollDue = clock.Elapsed() + fullPollEvery }()
 		return superseded || p.poll(ctx, decisive)
 	})
@@ -109,7 +112,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		record(what, lastPoll) // leave out the duration of the last poll, which the proxy did not cause
+		record(what, p.elapsed) // leave out the duration of the last poll, which the proxy did not cause
 	}
 	n.control(ctx, cases)
 	n.noteServed(cases)
@@ -126,6 +129,7 @@ func (p *polling) poll(ctx context.Context, decisive bool) bool {
 		p.reach(scouted, open, unmet)
 		if len(unmet) > 0 && !decisive {
 			p.silent = silent
+			p.controlKnownFirewall(ctx)
 			p.watchNodes(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
 			return false
 		}

@@ -248,8 +248,9 @@ func (cp *ControlPlane) namespace(ctx context.Context) (string, error) {
 	if cp.traffic { // some backends use the host network
 		ns.Labels[candidate.PodSecurityLabel] = "privileged"
 	}
-	cp.lease.Access().Metadata.AddTo(ns)
-	if _, err := candidate.Create(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
+	metadata := cp.lease.Access().Metadata
+	metadata.AddTo(ns)
+	if _, err := metadata.CreateNamespace(ctx, cp.client.CoreV1().Namespaces(), ns); err != nil {
 		return "", fmt.Errorf("create namespace %s: %w", name, err)
 	}
 	return name, nil

@@ -38,6 +38,24 @@ func (n *Network) controlFirewall(ctx context.Context, cases []Case, outcomes []
 	}
 }
 
+// controlKnownFirewall runs controlFirewall after a tenth of the wait, for scouts that timed out with a protocol that the network
+// was found to block before the run. It saves the rest of a wait that would end with the same control.
+func (p *polling) controlKnownFirewall(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	if p.firewallTried || p.elapsed < p.within/10 {
+		return
+	}
+	var cases []Case
+	var outcomes [][]candidate.Outcome
+	for i := range p.cases {
+		if p.silent[i] != nil && slices.Contains(p.what.BlockedProtocols, string(p.probes[i].Protocol)) {
+			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.silent[i])
+		}
+	}
+	p.firewallTried = len(cases) > 0
+	p.controlFirewall(ctx, cases, outcomes)
+}
+
 // noteOpenPath remembers that a client's UDP reaches the node ports of a node. A control cannot always show that later: it needs
 // an ICMP error, and Linux sends each client only one a second (net.ipv4.icmp_ratelimit), which failing probes use up.
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {

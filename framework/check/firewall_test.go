@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
@@ -48,5 +49,31 @@ var _ = ginkgo.Describe("a UDP node port that is as silent as the unused ones", 
 			net.controlFirewall(ctx, cases, [][]candidate.Outcome{{outcome(candidate.Dropped)}})
 			ginkgo.Fail("dropped")
 		}, want)
+	}
+})
+
+var _ = ginkgo.Describe("a wait for UDP in a network that was found to block it", func() {
+	for name, c := range map[string]struct {
+		blocked  []string
+		elapsed  time.Duration
+		pathOpen bool
+		want     wantResult
+	}{
+		"ends early if its own path is blocked": {[]string{"UDP"}, ConvergenceBound / 10, false, wantResult{verdict: Unknown, reason: "positive control: the network drops UDP"}},
+		"goes on if its own path is open":       {[]string{"UDP"}, ConvergenceBound / 10, true, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
+		"first gives the proxy some time":       {[]string{"UDP"}, 0, false, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
+		"goes on if only TCP was blocked":       {[]string{"TCP"}, ConvergenceBound / 10, false, wantResult{verdict: NonConformant, message: []string{"goes on"}}},
+	} {
+		it("with a known firewall "+name, func(ctx context.Context, net *Network) {
+			net.what.Tier, net.what.BlockedProtocols, net.virtual = "cluster", c.blocked, false
+			backend := net.Start(ctx, candidate.Pod{Node: "node-1"})
+			if !c.pathOpen {
+				script.respond = func(candidate.Probe, int) candidate.Outcome { return outcome(candidate.Dropped) }
+			}
+			udp := Case{From: Host("node-0"), To: vip, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(backend)}
+			p := &polling{Network: net, cases: []Case{udp}, probes: []candidate.Probe{udp.probe()}, within: ConvergenceBound, elapsed: c.elapsed}
+			p.poll(ctx, false)
+			ginkgo.Fail("the wait goes on")
+		}, c.want)
 	}
 })

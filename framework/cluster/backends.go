@@ -102,7 +102,7 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 		p, number, found := d.cluster.backends.pods.Take(key)
 		if !found {
 			p = &pod{Pod: want, cluster: d.cluster, readyBy: readyByGate, lent: true}
-			p.Name = fmt.Sprintf("backend-%s-%d", want.Node, number)
+			p.Name = fmt.Sprintf("backend-%s-%d", shortName(want.Node), number)
 			if want.Unready { // start it ready and without labels, and add the labels once it is unready
 				p.Unready, p.Labels = false, nil
 			}

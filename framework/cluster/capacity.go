@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -29,16 +30,15 @@ const (
 )
 
 // measureCapacity finds out how many more pods the nodes admit, and drops nearly full nodes if there are enough others. Test pods are bound
-// to their node, so no scheduler or autoscaler helps when it is full. The same list of pods shows the CNI plugin.
+// to their node, so no scheduler or autoscaler helps when it is full. The same list of pods shows the CNI plugin and the pod IPs.
 func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) error {
-	free, cni := map[string]int{}, cniPlugins{}
+	free, limited, cni := map[string]int{}, map[string]bool{}, cniPlugins{}
 	for _, n := range nodes.Items {
 		cni.addNode(&n)
-		free[n.Name] = int(n.Status.Allocatable.Pods().Value())
-		if free[n.Name] == 0 && usable(&n) {
-			return nil // the nodes publish no limit
-		}
+		limit, published := n.Status.Allocatable[corev1.ResourcePods]
+		free[n.Name], limited[n.Name] = int(limit.Value()), published
 	}
+	c.podIPs = nil
 	for page := (metav1.ListOptions{Limit: 500}); ; {
 		pods, err := c.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, page)
 		if refused(err) {
@@ -52,6 +52,11 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 			if p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed {
 				free[p.Spec.NodeName]--
 			}
+			for _, ip := range p.Status.PodIPs {
+				if a, err := netip.ParseAddr(ip.IP); err == nil {
+					c.podIPs = append(c.podIPs, a)
+				}
+			}
 		}
 		page.Continue = pods.Continue
 		if page.Continue == "" {
@@ -59,11 +64,12 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 		}
 	}
 	c.cni = cni.String()
-	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { return free[n.Name] < podsNeeded }); len(roomy) >= nodesNeeded {
+	full := func(n candidate.Node) bool { return limited[n.Name] && free[n.Name] < podsNeeded }
+	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), full); len(roomy) >= nodesNeeded {
 		c.fullNodes, c.nodes = len(c.nodes)-len(roomy), roomy
 	}
 	for _, n := range c.nodes {
-		if c.freePods == nil || free[n.Name] < *c.freePods {
+		if limited[n.Name] && (c.freePods == nil || free[n.Name] < *c.freePods) {
 			c.freePods = new(free[n.Name])
 		}
 	}

@@ -25,7 +25,7 @@ func (c *clientCounts) next(node string) int {
 }
 
 func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod {
-	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", node, number)}, Node: node, Ports: ports}
+	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", shortName(node), number)}, Node: node, Ports: ports}
 }
 
 // LendPod implements candidate.DataPlane. All leases share their first client on a node, their second, and so on, as

@@ -122,10 +122,11 @@ type Cluster struct {
 	description candidate.Description
 
 	nodePortsAssumed bool
-	freePods         *int  // on the fullest node; nil if it is not known
-	fullNodes        int   // that are left out of the run
-	hostNetworkError error // why no pod can use the host network, see TryAgent
-	noTestPods       error // why no test pod runs at all
+	freePods         *int         // on the fullest node; nil if it is not known
+	podIPs           []netip.Addr // of all pods when the run began
+	fullNodes        int          // that are left out of the run
+	hostNetworkError error        // why no pod can use the host network, see TryAgent
+	noTestPods       error        // why no test pod runs at all
 
 	server                     *serverWatch // nil unless it is watched
 	outages, drains, deletions lastEvent
@@ -141,8 +142,8 @@ type Cluster struct {
 	selection      nodeSelection
 	sources        sources
 	pullSecrets    []*corev1.Secret
-	hasPullSecrets sync.Map    // names of namespaces
-	assignsUsers   atomic.Bool // admission chooses the user ID of pods
+	hasPullSecrets sync.Map // names of namespaces
+	adapted        adaptations
 
 	runID, token      string
 	leases            atomic.Int64
@@ -283,7 +284,7 @@ func (c *Cluster) discoverDataPlane(ctx context.Context) error {
 	}
 	c.description.Witnesses = c.options.Fenced
 	if !c.options.Fenced { // somebody else's network is around it
-		c.description.Nobody = nobodyIn(list)
+		c.description.Nobody = nobodyIn(list, c.podIPs...)
 	}
 	c.description.Capabilities = append(c.description.Capabilities, spec.DataPlane, spec.EndpointControllers, spec.GarbageCollector, spec.Kubelet)
 	if c.options.Controllers != nil {
@@ -327,6 +328,7 @@ func (c *Cluster) proxyCapabilities(ctx context.Context) ([]spec.Capability, err
 	c.description.ProxyMode = name
 	c.description.DataPlane = candidate.Implementation{Name: "kube-proxy", Version: kubeProxyVersion(running)}
 	c.description.Declarations = configuration.DeclarationsOf(name, c.description.DataPlane.Version)
+	c.description.Misconfigurations = configuration.Traffic.Misconfigurations(name, c.cidrs, c.nodes, c.selection.podCIDRs)
 	visible := []spec.Capability{spec.KubeProxy, mode}
 	if a := configuration.MetricsBindAddress; a == "" || strings.HasSuffix(a, fmt.Sprintf(":%d", candidate.ProxyMetricsPort)) {
 		visible = append(visible, spec.ProxyMetrics)
@@ -425,7 +427,12 @@ type controlPlane struct {
 // LentNamespace implements candidate.NamespaceLender.
 func (cp *controlPlane) LentNamespace() string { return cp.namespace }
 
-func (cp *controlPlane) Access() candidate.Access     { return cp.cluster.access }
+func (cp *controlPlane) Access() candidate.Access {
+	access := cp.cluster.access
+	access.Metadata = cp.cluster.metadata()
+	return access
+}
+
 func (cp *controlPlane) ServiceCIDRs() []netip.Prefix { return cp.cluster.cidrs }
 
 func (cp *controlPlane) NodePorts() (first, last int) {

@@ -123,6 +123,9 @@ func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pa
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	batches := map[candidate.Client][]int{}
 	for i, p := range probes {
+		if !p.To.Addr().IsValid() && d.cluster.MissingAddress() != nil {
+			return nil, d.cluster.MissingAddress()
+		}
 		batches[p.From] = append(batches[p.From], i)
 	}
 	outcomes := make([][]candidate.Outcome, len(probes))

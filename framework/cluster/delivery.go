@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
@@ -112,7 +113,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
-	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", node, c.sources.started.Add(1))}
+	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortName(node), c.sources.started.Add(1))}
 	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readyBy: readyAtStart, serves: payload}
 	if err = p.start(ctx); err == nil {
 		err = p.upload(ctx, payload.Compressed)
@@ -127,7 +128,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 
 // upload sends the agent to a source pod. Without a body, it only asks whether the pod has it.
 func (p *pod) upload(ctx context.Context, body []byte) error {
-	answer, err := p.agent.Do(ctx, http.MethodPost, delivery.UploadPath, nil, body)
+	answer, err := agent.Repeat(ctx, func(bool) ([]byte, error) { return p.agent.Do(ctx, http.MethodPost, delivery.UploadPath, nil, body) })
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", errUnreachable, err)
@@ -178,7 +179,7 @@ func (p *pod) addDelivery(spec *corev1.PodSpec) {
 	container.Args = nil
 	container.VolumeMounts = []corev1.VolumeMount{{Name: "agent", MountPath: agentDir}}
 	spec.Volumes = []corev1.Volume{{Name: "agent", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}}
-	if !p.cluster.assignsUsers.Load() {
+	if !p.cluster.adapted.noUserID.Load() {
 		spec.SecurityContext.RunAsUser = new(int64(nonRootUser))
 	}
 }

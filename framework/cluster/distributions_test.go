@@ -38,6 +38,16 @@ func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
 	}
 }
 
+func TestTrafficSettingsAreReadFromFlags(t *testing.T) {
+	got := configurationOfFlags("kube-proxy --cluster-cidr=10.4.0.0/14 --masquerade-all --detect-local-mode NodeCIDR").Traffic
+	if got.ClusterCIDR != "10.4.0.0/14" || got.DetectLocalMode != "NodeCIDR" || !got.IPTables.MasqueradeAll {
+		t.Errorf("got %+v", got)
+	}
+	if got := configurationOfFlags(`kube-proxy --cluster-cidr="" --masquerade-all=false`).Traffic; got.ClusterCIDR != "" || got.IPTables.MasqueradeAll {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestTheDNSServiceIsFoundUnderAnyName(t *testing.T) {
 	for namespace, want := range map[string]bool{"kube-system": true, "openshift-dns": true, "some-app": false} {
 		c := &Cluster{client: fromclientset.Of(fake.NewClientset(&corev1.Service{

@@ -54,6 +54,29 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	return refusals
 }
 
+// TryEqualSelectors finds out whether a policy forbids two Services with the same selector, which many traffic checks create. A dry run
+// shows that only beside a stored Service, once the policy engine has seen it. So it calls meanwhile between the two requests.
+// Call it after TryObjects.
+func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refusal {
+	services := c.client.CoreV1().Services(c.trialNamespace.name)
+	svc := &corev1.Service{ // headless, so that it takes no address
+		ObjectMeta: metav1.ObjectMeta{Name: "first", Labels: c.options.Metadata.ObjectLabels},
+		Spec:       corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone, Selector: map[string]string{"app": c.runID}, Ports: []corev1.ServicePort{{Port: 80}}},
+	}
+	_, err := candidate.Create(ctx, services, svc)
+	meanwhile()
+	if err != nil {
+		return nil // the checks will find out why
+	}
+	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // on an error, it is deleted with its namespace
+	second := svc.DeepCopy()
+	second.Name = "second"
+	if err := dryRun(ctx, services.Create, second)(); refusedForContent(err) {
+		return &Refusal{Kind: "Service", Err: err, Fix: exempt}
+	}
+	return nil
+}
+
 // tryRemovingDNS finds out whether the DNS Service could be created again.
 func (c *Cluster) tryRemovingDNS(ctx context.Context) {
 	svc, _ := c.findDNS(ctx) // on an error, there is nothing to remove
@@ -86,6 +109,8 @@ func RefusedByPolicy(err error) bool {
 	return apierrors.IsForbidden(err) || strings.Contains(err.Error(), `admission webhook "`) || strings.Contains(err.Error(), "ValidatingAdmissionPolicy '")
 }
 
+const exempt = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
+
 // remedy says how to get past the refusal of an object. Policies word their refusals freely, so it goes by keywords.
 func remedy(kind string, refusal error) string {
 	text := strings.ToLower(refusal.Error())
@@ -97,7 +122,6 @@ func remedy(kind string, refusal error) string {
 		}
 		return false
 	}
-	exempt := "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
 	switch {
 	case mentions(`forbidden: user "`, "endpoint address"):
 		return "grant the permissions in fixtures/rbac.yaml, and on OpenShift those in rbac-openshift.yaml"

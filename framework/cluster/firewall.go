@@ -14,7 +14,8 @@ import (
 )
 
 // TryPaths sends TCP and UDP between the nodes without any Service: from pods and the host network to a pod, to both ends of
-// the host ports for backends, and to a node port. It returns a line for each kind of path that is blocked. Call it after TryAgent.
+// the host ports for backends, and to a node port. It returns a line for each kind of path that is blocked, and records its
+// protocol in the description. Call it after TryAgent.
 func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
 	if len(nodes) < 2 || c.options.Shard.Of > 0 { // other shards use those ports
@@ -45,7 +46,7 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	if err := work.Wait(); err != nil {
 		return nil, err
 	}
-	found := make([][]string, len(pods))
+	found, protocols := make([][]string, len(pods)), make([][]string, len(pods))
 	for i, from := range pods {
 		work.Go(func() error {
 			probes := from.probesTo(pods)
@@ -53,17 +54,19 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 			for k := range min(len(outcomes), len(probes)) {
 				if p := &probes[k]; len(outcomes[k]) > 0 && outcomes[k][0].Result != candidate.Answered {
 					found[i] = append(found[i], fmt.Sprintf("%s between nodes to %s", p.Protocol, names[int(p.To.Port())]))
+					protocols[i] = append(protocols[i], string(p.Protocol))
 				}
 			}
 			return err
 		})
 	}
 	err = work.Wait()
+	c.description.BlockedProtocols = slices.Compact(slices.Sorted(slices.Values(slices.Concat(protocols...))))
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(found...)))), err
 }
 
 func (c *Cluster) listener(prefix, node string, hostNetwork bool, ports ...int) *pod {
-	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + node}, Node: node, HostNetwork: hostNetwork}}
+	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + shortName(node)}, Node: node, HostNetwork: hostNetwork}}
 	for _, port := range slices.Compact(ports) {
 		p.Ports = append(p.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: port}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: port})
 	}

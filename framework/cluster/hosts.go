@@ -35,7 +35,7 @@ func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) 
 }
 
 func hostPod(node string) candidate.Pod {
-	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + node}, Node: node, HostNetwork: true}
+	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + shortName(node)}, Node: node, HostNetwork: true}
 }
 
 // resolver returns the agent that sends DNS queries, which is the first client pod.

@@ -55,11 +55,8 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 	name := fmt.Sprintf("conformance-%s-%s-%d", c.runID, infix, p.serial)
 	p.made = append(p.made, name) // record it first, so that remove deletes it even if the request seems to fail
 	p.mu.Unlock()
-	// An interruption must not cut the request off: the server could carry it out after remove has run.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
-	defer cancel()
-	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), object(name)); err != nil {
-		return "", fmt.Errorf("%w %s: %w", errCreateNamespace, name, err)
+	if err := c.createNamespace(ctx, object(name)); err != nil {
+		return "", err
 	}
 	return name, nil
 }

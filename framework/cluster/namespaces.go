@@ -32,6 +32,28 @@ func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
 	return ns
 }
 
+// createNamespace creates a namespace, and remembers if the cluster admits it only without the Pod Security label.
+func (c *Cluster) createNamespace(ctx context.Context, ns *corev1.Namespace) error {
+	// An interruption must not cut the request off: the server could carry it out after the namespace has been removed.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
+	defer cancel()
+	withoutLabel, err := c.metadata().CreateNamespace(ctx, c.client.CoreV1().Namespaces(), ns)
+	if err != nil {
+		return fmt.Errorf("%w %s: %w", errCreateNamespace, ns.Name, err)
+	}
+	if withoutLabel {
+		c.adapted.noPodSecurityLabel.Store(true)
+	}
+	return nil
+}
+
+// metadata returns what the cluster's policies are known to require of the run's objects.
+func (c *Cluster) metadata() candidate.Metadata {
+	m := c.options.Metadata
+	m.NoPodSecurityLabel = m.NoPodSecurityLabel || c.adapted.noPodSecurityLabel.Load()
+	return m
+}
+
 // objectLabels returns the labels of the tier's own objects, other than namespaces.
 func (c *Cluster) objectLabels() map[string]string {
 	labels := map[string]string{}
@@ -72,11 +94,8 @@ func (n *sharedNamespace) ensure(ctx context.Context, c *Cluster, ns *corev1.Nam
 		return nil
 	}
 	n.name = ns.Name
-	// An interruption must not cut the request off: the server could carry it out after remove has run.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
-	defer cancel()
-	if _, err := candidate.Create(ctx, c.client.CoreV1().Namespaces(), ns); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("%w %s: %w", errCreateNamespace, ns.Name, err)
+	if err := c.createNamespace(ctx, ns); err != nil && !apierrors.IsAlreadyExists(err) {
+		return err
 	}
 	n.created = true
 	return nil

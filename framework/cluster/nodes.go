@@ -3,10 +3,11 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
@@ -22,6 +23,7 @@ const mostSources = 10
 // nodeSelection is what is known about the nodes beyond candidate.Node.
 type nodeSelection struct {
 	architectures map[string]string
+	podCIDRs      map[string][]string
 	leftOut       map[string]string // why a ready node is not used
 }
 
@@ -44,10 +46,11 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 		return nil, fmt.Errorf("--node-selector: %w", err)
 	}
 	s := &c.selection
-	s.architectures = map[string]string{}
+	s.architectures, s.podCIDRs = map[string]string{}, map[string][]string{}
 	for i := range list.Items {
 		n := &list.Items[i]
 		s.architectures[n.Name] = cmp.Or(n.Status.NodeInfo.Architecture, n.Labels[corev1.LabelArchStable])
+		s.podCIDRs[n.Name] = n.Spec.PodCIDRs
 		switch taint := untolerated(n, c.options.Pods.Tolerations); {
 		case !usable(n):
 		case !selector.Matches(labels.Set(n.Labels)):
@@ -60,12 +63,24 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 	}
 	isLeftOut := func(n candidate.Node) bool { return s.leftOut[n.Name] != "" }
 	nodes := slices.DeleteFunc(nodesOf(list), isLeftOut)
+	c.leaveOutByAddress(nodes)
+	nodes = slices.DeleteFunc(nodes, isLeftOut)
 	if c.delivers() && len(nodes) > mostSources {
 		for _, n := range acrossZones(nodes)[mostSources:] {
 			s.leaveOut(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", mostSources))
 		}
 	}
 	return slices.DeleteFunc(nodes, isLeftOut), nil
+}
+
+// shortName returns the name of a node as part of the name of a pod. A node's name can take up all 253 characters that a pod's may have.
+func shortName(node string) string {
+	const limit, hashBytes = 63, 4
+	if len(node) <= limit {
+		return node
+	}
+	hash := sha256.Sum256([]byte(node))
+	return fmt.Sprintf("%s-%x", strings.TrimRight(node[:limit-2*hashBytes-1], ".-"), hash[:hashBytes])
 }
 
 // acrossZones orders nodes so that each zone contributes two in turn, which is what checks of topology need.
@@ -146,42 +161,10 @@ func nodesOf(list *corev1.NodeList) []candidate.Node {
 	return append(workers, others...)
 }
 
-func addressesOf(n *corev1.Node) (all []netip.Addr) {
-	for _, a := range n.Status.Addresses {
-		if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == corev1.NodeInternalIP {
-			all = append(all, ip)
-		}
-	}
-	return all
-}
-
-// nobodyIn returns an unassigned address of each IP family that is routed within the cluster: the end of the last node's pod CIDRs.
-// Pods get addresses from the start, and a node runs too few to reach the end. It returns none if nodes have no pod CIDRs.
-func nobodyIn(list *corev1.NodeList) (unassigned []netip.Addr) {
-	for i := len(list.Items) - 1; i >= 0 && len(unassigned) == 0; i-- {
-		if !usable(&list.Items[i]) {
-			continue
-		}
-		for _, text := range list.Items[i].Spec.PodCIDRs {
-			p, err := netip.ParsePrefix(text)
-			if err != nil || p.Addr().BitLen()-p.Bits() < 8 { // a small range may be used up
-				continue
-			}
-			bytes := p.Masked().Addr().AsSlice()
-			for bit := p.Bits(); bit < p.Addr().BitLen()-1; bit++ {
-				bytes[bit/8] |= 0x80 >> (bit % 8)
-			}
-			a, _ := netip.AddrFromSlice(bytes) // the last address but one, because the last is the IPv4 broadcast address
-			unassigned = append(unassigned, a)
-		}
-	}
-	return unassigned
-}
-
 // usable reports whether a node is ready, is not leaving, and is neither a spare node nor a Windows node.
 func usable(n *corev1.Node) bool {
 	_, spare := n.Labels[candidate.SpareLabel]
-	return nodeIsReady(n) && !spare && !leaving(n) && n.Labels[corev1.LabelOSStable] != "windows"
+	return nodeIsReady(n) && !spare && !leaving(n) && cmp.Or(n.Status.NodeInfo.OperatingSystem, n.Labels[corev1.LabelOSStable]) != "windows"
 }
 
 func nodeIsReady(n *corev1.Node) bool {

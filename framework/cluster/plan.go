@@ -57,14 +57,15 @@ func (c *Cluster) notKubeProxy() string {
 
 // families describes the Service CIDRs with their IP families, and which family is primary.
 func families(ranges []netip.Prefix) string {
-	name := func(r netip.Prefix) string {
-		if r.Addr().Is4() {
-			return "IPv4"
-		}
-		return "IPv6"
-	}
 	if len(ranges) == 2 {
-		return fmt.Sprintf("%s and %s: dual stack, %s first", ranges[0], ranges[1], name(ranges[0]))
+		return fmt.Sprintf("%s and %s: dual stack, %s first", ranges[0], ranges[1], familyName(ranges[0]))
 	}
-	return fmt.Sprintf("%s: single stack, %s", ranges[0], name(ranges[0]))
+	return fmt.Sprintf("%s: single stack, %s", ranges[0], familyName(ranges[0]))
+}
+
+func familyName(r netip.Prefix) string {
+	if r.Addr().Is4() {
+		return "IPv4"
+	}
+	return "IPv6"
 }

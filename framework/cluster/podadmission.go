@@ -3,15 +3,20 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/utils/ptr"
 
 	"github.com/service-conformance/conformance/framework/candidate"
+	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
 // namespaceSetupTimeout bounds the wait for the controllers that prepare a new namespace.
@@ -22,28 +27,101 @@ const namespaceSetupTimeout = 30 * time.Second
 func whenPrepared(ctx context.Context, request func() error) (err error) {
 	_ = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, namespaceSetupTimeout, true, func(context.Context) (bool, error) {
 		err = request()
-		return !forbiddenFor(err, "error looking up service account") && !forbiddenFor(err, "status unknown for quota"), nil
+		return !unprepared(err), nil
 	})
 	return err
+}
+
+func unprepared(err error) bool {
+	return forbiddenFor(err, "error looking up service account") || forbiddenFor(err, "status unknown for quota")
+}
+
+// refusedForContent reports whether a policy refused an object as such, and not because of the state of its namespace.
+func refusedForContent(err error) bool {
+	return RefusedByPolicy(err) && !unprepared(err) && !forbiddenFor(err, "exceeded quota")
 }
 
 func forbiddenFor(err error, text string) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), text)
 }
 
-func (p *pod) submit(ctx context.Context, port int, config string, create func(*corev1.Pod) error) error {
-	c := p.cluster
-	object := c.podObject(p, port, config)
-	err := whenPrepared(ctx, func() error { return create(object) })
-	// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
-	if object.Spec.SecurityContext.RunAsUser != nil && forbiddenFor(err, "runAsUser") {
-		object.Spec.SecurityContext.RunAsUser = nil
-		if create(object) == nil {
-			c.assignsUsers.Store(true)
-			return nil
+// adaptations are the changes to the run's objects that the cluster's policies have turned out to require. No check depends on them.
+type adaptations struct {
+	noPodSecurityLabel, noUserID, allProbes atomic.Bool
+}
+
+// Adaptations says how the run has changed its objects so that the cluster admits them.
+func (c *Cluster) Adaptations() (all []string) {
+	if c.adapted.noPodSecurityLabel.Load() {
+		all = append(all, "namespaces have no label "+candidate.PodSecurityLabel)
+	}
+	if c.adapted.noUserID.Load() {
+		all = append(all, "pods name no user ID")
+	}
+	if c.adapted.allProbes.Load() {
+		all = append(all, "pods have liveness and readiness probes")
+	}
+	return all
+}
+
+// submit creates a Pod. If a policy refuses it, submit adapts the object in ways that no check depends on, and later pods start
+// from what was admitted. The error is the last refusal, which names what is still in the way.
+func (c *Cluster) submit(ctx context.Context, object *corev1.Pod, port int) (stored *corev1.Pod, err error) {
+	var tried []*atomic.Bool
+	for {
+		err = whenPrepared(ctx, func() (err error) {
+			stored, err = candidate.Create(ctx, c.client.CoreV1().Pods(object.Namespace), object)
+			return err
+		})
+		switch spec := &object.Spec; {
+		case err == nil:
+			for _, adaptation := range tried {
+				adaptation.Store(true)
+			}
+			return stored, nil
+		// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
+		case spec.SecurityContext.RunAsUser != nil && forbiddenFor(err, "runAsUser"):
+			spec.SecurityContext.RunAsUser, tried = nil, append(tried, &c.adapted.noUserID)
+		case spec.Containers[0].LivenessProbe == nil && refusedForContent(err):
+			addRequiredProbes(&spec.Containers[0], port)
+			tried = append(tried, &c.adapted.allProbes)
+		default:
+			return nil, err
 		}
 	}
-	return err
+}
+
+// adopt updates the pod from the object that the server stored, so that checks expect what the kubelet was told. It returns
+// an error if admission has changed something that the check asked for.
+func (p *pod) adopt(stored *corev1.Pod) error {
+	spec := &stored.Spec
+	variables := map[string]corev1.EnvVar{} // the last entry for a name wins
+	for _, container := range spec.Containers {
+		for _, v := range container.Env {
+			if container.Name == agentContainer && v.Name != agent.ConfigVariable {
+				variables[v.Name] = v
+			}
+		}
+	}
+	kept := map[string]bool{
+		"spec.nodeName": spec.NodeName == p.Node, "spec.hostNetwork": spec.HostNetwork == p.HostNetwork,
+		"spec.hostname": p.Hostname == "" || spec.Hostname == p.Hostname, "spec.subdomain": p.Subdomain == "" || spec.Subdomain == p.Subdomain,
+	}
+	for key, value := range p.Labels {
+		actual, found := stored.Labels[key]
+		kept["the label "+key] = found && actual == value
+	}
+	for name, value := range p.Variables {
+		kept["the variable "+name] = variables[name] == corev1.EnvVar{Name: name, Value: value}
+		delete(variables, name)
+	}
+	maps.DeleteFunc(kept, func(_ string, same bool) bool { return same })
+	if len(kept) > 0 {
+		return fmt.Errorf("admission changed %s of pod %s; %s", strings.Join(slices.Sorted(maps.Keys(kept)), " and "), p.PodName, exempt)
+	}
+	p.WithoutServiceLinks = !ptr.Deref(spec.EnableServiceLinks, !p.WithoutServiceLinks)
+	p.Injected = slices.SortedFunc(maps.Values(variables), func(a, b corev1.EnvVar) int { return strings.Compare(a.Name, b.Name) })
+	return nil
 }
 
 // readPullSecrets reads the Secrets of PodOptions.PullSecrets. No other type of Secret is ever copied.

@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +28,8 @@ import (
 
 // controlPort is the port of the agent's control server, in a pod that is not in the host network.
 const controlPort = 9599
+
+const agentContainer = "agent"
 
 // gracePeriod keeps a terminating pod running for longer than any check, in seconds.
 const gracePeriod = 3600
@@ -101,26 +102,22 @@ func (p *pod) create(ctx context.Context) error {
 	if err := p.cluster.copyPullSecrets(ctx, p.Namespace); err != nil {
 		return err
 	}
-	switch err := p.submit(ctx, port, string(config), func(object *corev1.Pod) error {
-		_, err := candidate.Create(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), object)
-		return err
-	}); {
+	stored, err := p.cluster.submit(ctx, p.cluster.podObject(p, port, string(config)), port)
+	switch {
 	case forbiddenFor(err, "exceeded quota"):
 		return fmt.Errorf("%w: %w", errOverQuota, err)
 	case err != nil:
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
+	}
+	if err := p.adopt(stored); err != nil {
+		return err
 	}
 	if p.readyBy == readyByGate { // open the gate now; the startup probe keeps the pod unready until its agent answers
 		if err := p.setGate(ctx, true); err != nil {
 			return err
 		}
 	}
-	started, err := p.wait(ctx, "run", func(o *corev1.Pod) (bool, error) {
-		if err := startError(o); err != nil {
-			return false, err
-		}
-		return o.Status.Phase == corev1.PodRunning && len(o.Status.PodIPs) > 0 && isReady(o) == !p.Unready, nil
-	})
+	started, err := p.awaitStart(ctx)
 	if err != nil {
 		return err
 	}
@@ -136,28 +133,6 @@ func (p *pod) create(ctx context.Context) error {
 			return fmt.Errorf("pod %s has an invalid IP %q: %w", p.PodName, ip.IP, err)
 		}
 		p.Addresses = append(p.Addresses, a)
-	}
-	return nil
-}
-
-// startError returns why a pod will never run, or nil if it still may.
-func startError(o *corev1.Pod) error {
-	for _, s := range o.Status.ContainerStatuses {
-		switch w, t := s.State.Waiting, s.State.Terminated; {
-		case w != nil && (strings.HasPrefix(w.Reason, "Err") || strings.Contains(w.Reason, "Image") || w.Reason == "CrashLoopBackOff"),
-			w != nil && w.Reason == "CreateContainerConfigError" && strings.Contains(w.Message, "runAsNonRoot"):
-			return fmt.Errorf("its container does not start: %s: %s", w.Reason, w.Message)
-		case t != nil && t.ExitCode == delivery.ExitNoAgent:
-			return fmt.Errorf("%w: %s", errNoAgent, strings.Join(slices.Compact(strings.Split(strings.TrimSpace(t.Message), "\n")), "; "))
-		case t != nil && t.ExitCode != 0:
-			return fmt.Errorf("it failed: exit code %d: %s", t.ExitCode, strings.TrimSpace(t.Message))
-		}
-	}
-	switch {
-	case strings.HasPrefix(o.Status.Reason, "OutOf"): // pods, cpu or memory
-		return errNodeFull
-	case o.Status.Phase == corev1.PodFailed:
-		return fmt.Errorf("it failed: %s", strings.TrimSpace(o.Status.Reason+" "+o.Status.Message))
 	}
 	return nil
 }
@@ -218,7 +193,7 @@ func (p *pod) wait(ctx context.Context, what string, condition func(*corev1.Pod)
 func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	yes, no, grace := true, false, int64(orphanGracePeriod)
 	container := corev1.Container{
-		Name: "agent", Image: c.image(), Resources: c.options.Pods.resources(), Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
+		Name: agentContainer, Image: c.image(), Resources: c.options.Pods.resources(), Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		Env:                      []corev1.EnvVar{{Name: agent.ConfigVariable, Value: config}},
 		SecurityContext: &corev1.SecurityContext{
@@ -226,6 +201,9 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 		},
 	}
 	gates := want.readyBy.addProbe(&container, port)
+	if c.adapted.allProbes.Load() {
+		addRequiredProbes(&container, port)
+	}
 	declared := want.Ports
 	if want.lent {
 		declared = candidate.ReusablePorts()

@@ -52,6 +52,8 @@ func flagValue(line, name string) string {
 	return ""
 }
 
+var masqueradeAllFlag = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
+
 func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
 	p := &candidate.KubeProxyConfiguration{
 		Mode: flagValue(line, "proxy-mode"), MetricsBindAddress: flagValue(line, "metrics-bind-address"), HealthzBindAddress: flagValue(line, "healthz-bind-address"),
@@ -60,6 +62,10 @@ func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
 		p.NodePortAddresses = strings.Split(addresses, ",")
 	}
 	p.IPTables.LocalhostNodePorts = new(flagValue(line, "iptables-localhost-nodeports") != "false")
+	t := &p.Traffic
+	t.ClusterCIDR, t.DetectLocalMode, t.NodePortAddresses = flagValue(line, "cluster-cidr"), flagValue(line, "detect-local-mode"), p.NodePortAddresses
+	t.IPTables.MasqueradeAll = masqueradeAllFlag.MatchString(line)
+	t.NFTables.MasqueradeAll = t.IPTables.MasqueradeAll
 	p.FeatureGates = map[string]bool{}
 	for setting := range strings.SplitSeq(flagValue(line, "feature-gates"), ",") {
 		gate, value, _ := strings.Cut(setting, "=")

@@ -72,7 +72,7 @@ func (c *Cluster) tryNode(ctx context.Context, node string) error {
 			return err
 		}
 	}
-	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + node}, Node: node}, cluster: c, readyBy: readyAtStart}
+	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + shortName(node)}, Node: node}, cluster: c, readyBy: readyAtStart}
 	defer func() { _ = p.remove(ctx) }() // otherwise it goes with its namespace
 	return c.tryPod(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
 		err := c.ensureHostNamespace(ctx)

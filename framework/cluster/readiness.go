@@ -50,6 +50,21 @@ func (r readyBy) addProbe(container *corev1.Container, port int) []corev1.PodRea
 	return nil
 }
 
+// addRequiredProbes gives a container a liveness and a readiness probe, for a policy that requires both. They change nothing:
+// neither fails within a run, and the kubelet runs a readiness probe as soon as the startup probe has passed
+// (UpdatePodStatus in pkg/kubelet/prober/prober_manager.go, v1.37.1).
+func addRequiredProbes(container *corev1.Container, port int) {
+	const periodSeconds = 10
+	container.LivenessProbe = &corev1.Probe{
+		ProbeHandler:  corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt(port)}},
+		PeriodSeconds: periodSeconds, FailureThreshold: startSeconds, SuccessThreshold: 1, TimeoutSeconds: 5,
+	}
+	if container.ReadinessProbe == nil {
+		container.ReadinessProbe = container.StartupProbe.DeepCopy()
+		container.ReadinessProbe.PeriodSeconds = periodSeconds
+	}
+}
+
 func isReady(o *corev1.Pod) bool {
 	return slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 }

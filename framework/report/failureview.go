@@ -162,6 +162,7 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 		v.Findings = addFact(v.Findings, "Cause", fmt.Sprintf("a known deviation of kube-proxy in %s mode, which a certificate does not accept: %s", x.ProxyMode, x.Reason))
 		v.rerunFlags = " --strict"
 	}
+	v.Findings = addFact(v.Findings, "Cause", r.settingsBehind(&v)...)
 	v.Rerun = r.rerun(v.Check) + v.rerunFlags
 	return v
 }

@@ -110,7 +110,7 @@ func Described(parts []Part) candidate.Description {
 		d.AddDigests(described.Digests())
 		if d.DataPlane.Name == "" && described.DataPlane.Name != "" {
 			d.DataPlane, d.ProxyMode, d.Declarations = described.DataPlane, described.ProxyMode, described.Declarations
-			d.Surroundings, d.Witnesses = described.Surroundings, described.Witnesses
+			d.Surroundings, d.Witnesses, d.Misconfigurations = described.Surroundings, described.Witnesses, described.Misconfigurations
 		}
 		if described.Has(spec.DataPlane) && !d.Has(spec.DataPlane) {
 			d.Lacks, d.ExternalClientIPs, d.Unserved = described.Lacks, described.ExternalClientIPs, described.Unserved

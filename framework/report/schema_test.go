@@ -41,7 +41,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 		Candidate: candidate.Description{
 			Implementation: "kubernetes", Version: "v1.37.1", Tier: "lab", Capabilities: spec.Capabilities,
 			Declarations: map[spec.Declarable]string{spec.NoEndpoints: "reject"},
-			ProxyMode:    "ipvs",
+			ProxyMode:    "ipvs", BlockedProtocols: []string{"UDP"}, Misconfigurations: []candidate.Misconfiguration{{Requirement: must, From: "pod", Explanation: "e"}},
 			LoadBalancer: candidate.LoadBalancerSettings{Class: "example.com/lb", Annotations: map[string]string{"pool": "a"}, SingleAddressPool: map[string]string{"pool": "b"}},
 			Careful:      true, FurtherServiceCIDRs: []string{"10.97.0.0/16"},
 			Components: map[string]string{"etcd": "3.6"}, Faults: []string{"f"},

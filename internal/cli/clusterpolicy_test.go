@@ -137,9 +137,10 @@ func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
 			_, namespace := o.(*corev1.Namespace)
 			return unless(!namespace || o.GetAnnotations()["owner"] == "a, b", "the annotation owner is required")
 		}, "problem admission", "--namespace-annotation=owner=a, b"},
-		"no privileged namespaces": {func(o metav1.Object) string {
-			return unless(o.GetLabels()[candidate.PodSecurityLabel] != "privileged", candidate.PodSecurityLabel+" must not be privileged")
-		}, "warning test pods", "--namespace-label=" + candidate.PodSecurityLabel + "=baseline"},
+		"a required Pod Security level": {func(o metav1.Object) string {
+			_, namespace := o.(*corev1.Namespace)
+			return unless(!namespace || o.GetLabels()[candidate.PodSecurityLabel] == "baseline", candidate.PodSecurityLabel+" must be baseline")
+		}, "problem admission", "--namespace-label=" + candidate.PodSecurityLabel + "=baseline"},
 		"LimitRange": {onPods(func(p *corev1.Pod) string {
 			return unless(p.Spec.Containers[0].Resources.Limits.Memory().Value() <= 128<<20, "maximum memory usage per Container is 128Mi")
 		}), "warning test pods", "--pod-resources=limits.memory=128Mi"},
@@ -256,6 +257,7 @@ func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	}})
 	if err := s.server.StoreNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-4"}, Status: corev1.NodeStatus{
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}, NodeInfo: corev1.NodeSystemInfo{Architecture: "arm64"},
+		Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "127.0.0.5"}},
 	}}); err != nil {
 		t.Fatal(err)
 	}

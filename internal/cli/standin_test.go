@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -60,6 +61,8 @@ type standInOptions struct {
 	mode      string // kube-proxy mode
 	nodePorts spec.PortRange
 	faults    fault.Set
+	// proxySettings, if set, replace the clusterCIDR in the configuration of kube-proxy.
+	proxySettings string
 	// streamless disables streaming lists, so clients must list and then watch.
 	streamless bool
 	// Optional hooks: before sees each request and may stall it, givesUp makes the server answer 504, and after sees the response code.
@@ -165,7 +168,7 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(corev1.ConfigMap{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: metav1.ObjectMeta{Name: parts[5], Namespace: namespace},
-			Data: map[string]string{"config.conf": "mode: " + s.mode},
+			Data: map[string]string{"config.conf": cmp.Or(s.proxySettings, "clusterCIDR: 10.244.0.0/16,fd00:10:244::/56") + "\nmode: " + s.mode},
 		})
 	case resource == "pods" && namespace == metav1.NamespaceSystem && r.Method == http.MethodGet:
 		list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
@@ -238,7 +241,7 @@ func (s *standIn) command(w http.ResponseWriter, r *http.Request, namespace, nam
 		return err
 	}
 	body = bytes.TrimSpace(body)
-	switch path {
+	switch strings.TrimPrefix(path, agent.PathAgain) {
 	case delivery.UploadPath:
 		_, err = io.WriteString(w, delivery.Stored)
 		return err

@@ -40,8 +40,13 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if Err(findings) != nil {
 		return findings
 	}
+	findings = append(findings, unavailableAPIs(ctx, c.Client())...)
 	if traffic {
-		findings = append(findings, dataPlane(ctx, c)...)
+		refusal := c.TryEqualSelectors(ctx, func() { findings = append(findings, dataPlane(ctx, c)...) })
+		if what := c.Describe(); refusal != nil && what.Has(spec.DataPlane) {
+			detail := "checks that create two Services with the same selector will be unknown: " + refusal.Err.Error()
+			findings = append(findings, Finding{Name: admissionFinding, Severity: Warning, Detail: detail, Fix: refusal.Fix})
+		}
 	}
 	for _, shortage := range c.Shortages(ctx) { // last, so that a controller has had time to add its quota
 		findings = append(findings, Finding{Name: capacityFinding, Severity: Warning, Detail: shortage})
@@ -74,6 +79,15 @@ func dataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	}
 	if c.ForwardsPorts() {
 		pods.Detail += ", by port forwarding where it cannot connect to them"
+	}
+	if adapted := c.Adaptations(); len(adapted) > 0 {
+		pods.Detail += "; to satisfy admission, " + strings.Join(adapted, ", and ")
+	}
+	if err := c.MissingAddress(); err != nil {
+		findings = append(findings, Finding{Name: network, Severity: Warning, Detail: "some checks will be unknown, because " + err.Error()})
+	}
+	for _, m := range c.Describe().Misconfigurations {
+		findings = append(findings, Finding{Name: "kube-proxy", Severity: Warning, Detail: fmt.Sprintf("expect %s to fail: %s", m.Requirement, m.Explanation)})
 	}
 	return append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
 }

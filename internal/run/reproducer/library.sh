@@ -175,6 +175,12 @@ need_unused() {
 # create_namespace NAME [LABELS [ANNOTATIONS]]
 create_namespace() {
   send POST /api/v1/namespaces '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"'"$1"'","labels":'"${2-null}"',"annotations":'"${3-null}"'}}'
+  local optional='"pod-security.kubernetes.io/enforce":"privileged"' labels=${2-}
+  if [[ $status == 4* && $labels == *"$optional"* ]]; then # a policy may reserve that label, which few pods need
+    labels=${labels/"$optional",/} labels=${labels/,"$optional"/}
+    create_namespace "$1" "${labels/"$optional"/}" "${3-null}"
+    return
+  fi
   [ "$status" = 201 ] || unfit "cannot create a namespace: $status ${body:0:600}"
   created+=("/api/v1/namespaces/$1")
 }

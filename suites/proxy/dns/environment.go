@@ -3,7 +3,6 @@ package dns
 import (
 	"context"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
@@ -17,64 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectEnvironment starts a pod and calls assert on its environment variables. A container keeps the variables that it
-// started with, and a node may lag behind the API, so it starts new pods until one passes.
-func expectEnvironment(ctx context.Context, net *check.Network, what string, pod candidate.Pod, assert func(g Gomega, variables map[string]string)) {
-	ginkgo.GinkgoHelper()
-	if pod.Node == "" {
-		pod.Node = net.Node(0)
-	}
-	kit.Converge(ctx, net, what+", then a pod is started", func(g Gomega) {
-		started := net.Start(ctx, pod)
-		variables := net.Environment(ctx, started)
-		net.Remove(ctx, started)
-		assert(g, variables)
-	})
-}
-
-// withPrefix returns the variables whose names have the prefix. It ignores case, and treats dashes as underscores.
-func withPrefix(variables map[string]string, prefix string) map[string]string {
-	found := maps.Clone(variables)
-	maps.DeleteFunc(found, func(name, _ string) bool {
-		return !strings.HasPrefix(strings.ToUpper(strings.ReplaceAll(name, "-", "_")), prefix+"_")
-	})
-	return found
-}
-
-// expectServiceVariables asserts the _SERVICE_HOST and _SERVICE_PORT variables of a Service.
-func expectServiceVariables(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
-	ginkgo.GinkgoHelper()
-	ofService := withPrefix(variables, prefix)
-	g.Expect(ofService).To(HaveKeyWithValue(prefix+"_SERVICE_HOST", svc.Spec.ClusterIP), "address of Service %s", svc.Name)
-	g.Expect(ofService).To(HaveKeyWithValue(prefix+"_SERVICE_PORT", fmt.Sprint(svc.Spec.Ports[0].Port)), "first port of Service %s", svc.Name)
-}
-
-// expectLinkVariables asserts the Docker link variables for each port of a Service.
-func expectLinkVariables(g Gomega, variables map[string]string, prefix string, svc *corev1.Service) {
-	ginkgo.GinkgoHelper()
-	ofService := withPrefix(variables, prefix)
-	for i, p := range svc.Spec.Ports {
-		number, protocol := fmt.Sprint(p.Port), strings.ToLower(string(p.Protocol))
-		url := fmt.Sprintf("%s://%s", protocol, check.ServiceAddress(svc, p.Port))
-		name := fmt.Sprintf("%s_PORT_%s_%s", prefix, number, p.Protocol)
-		want := map[string]string{name: url, name + "_PROTO": protocol, name + "_PORT": number, name + "_ADDR": svc.Spec.ClusterIP}
-		if i == 0 {
-			want[prefix+"_PORT"] = url
-		}
-		for name, value := range want {
-			g.Expect(ofService).To(HaveKeyWithValue(name, value), "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
-		}
-	}
-}
-
 var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentClusterIP, "sets environment variables for a Service's cluster IP and ports in a container", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		several := net.Expose(ctx, check.Service("several", kit.OnNodePorts(), check.WithPorts(
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "SINGLE", single)
-			expectServiceVariables(g, variables, "SEVERAL", several)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "SINGLE", single)
+			expectServiceVariables(g, env, "SEVERAL", several)
 		})
 	})
 
@@ -87,10 +36,10 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				"SECOND":  net.Expose(ctx, kit.Exposed("second", check.WithFamilies(second))),
 				"REVERSE": net.Expose(ctx, kit.Exposed("reverse", kit.InBothFamilies(), check.WithFamilies(second, first))),
 			}
-			each := func(assert func(Gomega, map[string]string, string, *corev1.Service)) func(Gomega, map[string]string) {
-				return func(g Gomega, variables map[string]string) {
+			each := func(assert func(Gomega, *environment, string, *corev1.Service)) func(Gomega, *environment) {
+				return func(g Gomega, env *environment) {
 					for prefix, svc := range services {
-						assert(g, variables, prefix, svc)
+						assert(g, env, prefix, svc)
 					}
 				}
 			}
@@ -107,10 +56,10 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("web-ui-2", corev1.ProtocolTCP, 81, check.BackendPort))))
 		has := func(what string) {
 			ginkgo.GinkgoHelper()
-			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) {
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *environment) {
 				for _, p := range svc.Spec.Ports {
 					name := "APP_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
-					g.Expect(withPrefix(variables, "APP")).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
+					env.expect(g, "APP", name, fmt.Sprint(p.Port), "port %s of Service %s", p.Name, svc.Name)
 				}
 			})
 		}
@@ -124,18 +73,18 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		both := net.Expose(ctx, kit.Exposed("both")) // TCP and UDP on one number
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectLinkVariables(g, variables, "SINGLE", single)
-			expectLinkVariables(g, variables, "BOTH", both)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectLinkVariables(g, env, "SINGLE", single)
+			expectLinkVariables(g, env, "BOTH", both)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentNames, "names Service environment variables in upper case, with underscores for dashes", func(ctx context.Context, net *check.Network) {
 		svc := net.Expose(ctx, check.Service("my-own-app", check.WithPorts(
 			check.Port("web-ui", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("x-2", corev1.ProtocolTCP, 81, check.BackendPort))))
-		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "MY_OWN_APP", svc)
-			for name := range withPrefix(variables, "MY_OWN_APP") {
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "MY_OWN_APP", svc)
+			for name := range env.withPrefix("MY_OWN_APP") {
 				g.Expect(name).To(MatchRegexp("^[A-Z0-9_]+$"), "name of a variable of Service %s", svc.Name)
 			}
 		})
@@ -143,9 +92,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentNameLeadingDigit, "sets environment variables for a Service whose name begins with a digit", func(ctx context.Context, net *check.Network) {
 		digit, word := net.Expose(ctx, kit.Exposed("1")), net.Expose(ctx, kit.Exposed("9app"))
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "1", digit)
-			expectServiceVariables(g, variables, "9APP", word)
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "1", digit)
+			expectServiceVariables(g, env, "9APP", word)
 		})
 	})
 
@@ -154,16 +103,16 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		foreign := net.Expose(ctx, kit.Exposed("foreign", check.InNamespace(elsewhere)))
 		own := net.Expose(ctx, kit.Exposed("own"))
 		server := serviceOfAPIServer(ctx, net)
-		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "OWN", own)
-			expectServiceVariables(g, variables, "KUBERNETES", server)
-			g.Expect(withPrefix(variables, "FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
+		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "OWN", own)
+			expectServiceVariables(g, env, "KUBERNETES", server)
+			g.Expect(env.withPrefix("FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 		there := candidate.Pod{PodName: candidate.PodName{Namespace: elsewhere}}
-		expectEnvironment(ctx, net, "Services are created in two namespaces", there, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "FOREIGN", foreign)
-			expectServiceVariables(g, variables, "KUBERNETES", server)
-			g.Expect(withPrefix(variables, "OWN")).To(BeEmpty(), "variables for a Service in another namespace")
+		expectEnvironment(ctx, net, "Services are created in two namespaces", there, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "FOREIGN", foreign)
+			expectServiceVariables(g, env, "KUBERNETES", server)
+			g.Expect(env.withPrefix("OWN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 	})
 
@@ -172,33 +121,33 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		net.Expose(ctx, kit.Exposed("alias", check.ExternalName(kit.ExternalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, 0))))
 		// A node that has seen the last Service has seen the earlier ones too.
 		last := net.Expose(ctx, kit.Exposed("last"))
-		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "LAST", last)
-			g.Expect(withPrefix(variables, "HEADLESS")).To(BeEmpty(), "variables of the headless Service")
-			g.Expect(withPrefix(variables, "ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
+		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "LAST", last)
+			g.Expect(env.withPrefix("HEADLESS")).To(BeEmpty(), "variables of the headless Service")
+			g.Expect(env.withPrefix("ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
-		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, variables map[string]string) { expectServiceVariables(g, variables, "APP", app) })
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *environment) { expectServiceVariables(g, env, "APP", app) })
 		// The node knows the Service now.
-		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
 			hosts := []string{}
-			for name := range variables {
+			for name := range env.variables {
 				if strings.HasSuffix(strings.ToUpper(name), "_SERVICE_HOST") && !strings.EqualFold(name, "KUBERNETES_SERVICE_HOST") {
 					hosts = append(hosts, name)
 				}
 			}
 			g.Expect(hosts).To(BeEmpty(), "address variables of other Services than kubernetes")
-			g.Expect(withPrefix(variables, "APP")).To(BeEmpty(), "variables of Service %s", app.Name)
+			g.Expect(env.withPrefix("APP")).To(BeEmpty(), "variables of Service %s", app.Name)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentAPIServerAlways, "sets environment variables for the kubernetes Service even when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		server := serviceOfAPIServer(ctx, net)
-		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "KUBERNETES", server)
+		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "KUBERNETES", server)
 		})
 	})
 
@@ -206,7 +155,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		expectApp := func(what string) {
 			ginkgo.GinkgoHelper()
-			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, variables map[string]string) { expectServiceVariables(g, variables, "APP", app) })
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *environment) { expectServiceVariables(g, env, "APP", app) })
 		}
 		expectApp("a Service is created")
 		former := app.Spec.ClusterIP
@@ -214,9 +163,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		// The next Service of that name must get another address. If this request is rejected, some other Service holds the old one.
 		net.Create(ctx, kit.Exposed("holder", check.WithClusterIP(former)))
 		other := net.Expose(ctx, kit.Exposed("other"))
-		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, variables map[string]string) {
-			expectServiceVariables(g, variables, "OTHER", other)
-			g.Expect(withPrefix(variables, "APP")).To(BeEmpty(), "variables of a Service that was deleted")
+		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, env *environment) {
+			expectServiceVariables(g, env, "OTHER", other)
+			g.Expect(env.withPrefix("APP")).To(BeEmpty(), "variables of a Service that was deleted")
 		})
 		app = net.Expose(ctx, kit.Exposed("app"))
 		expectApp("a Service with the same name is created")
@@ -227,11 +176,14 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentOwnFirst, "lets a container's own env entries override Service environment variables", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
-		expectEnvironment(ctx, net, "a Service is created", own, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created", own, func(g Gomega, env *environment) {
 			port := fmt.Sprint(app.Spec.Ports[0].Port)
-			g.Expect(variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a Service variable that the container does not override")
+			g.Expect(env.variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a Service variable that the container does not override")
 			for name, value := range own.Variables {
-				g.Expect(variables).To(HaveKeyWithValue(name, value), "a variable that the container sets")
+				g.Expect(env.variables).To(HaveKeyWithValue(name, value), "a variable that the container sets")
+			}
+			for name, value := range env.injectedLiterals() {
+				g.Expect(env.injected).To(HaveKeyWithValue(name, value), "a variable that the container sets")
 			}
 		})
 	})
@@ -241,11 +193,11 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		referring := candidate.Pod{Variables: map[string]string{
 			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
 		}}
-		expectEnvironment(ctx, net, "a Service is created", referring, func(g Gomega, variables map[string]string) {
+		expectEnvironment(ctx, net, "a Service is created", referring, func(g Gomega, env *environment) {
 			ip := app.Spec.ClusterIP
-			g.Expect(variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
-			g.Expect(variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, kit.ExposedPort)), "a variable that references two Service variables")
-			g.Expect(variables).To(HaveKeyWithValue("ESCAPED", "$(APP_SERVICE_HOST)"), "a variable with an escaped reference")
+			g.Expect(env.variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
+			g.Expect(env.variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, kit.ExposedPort)), "a variable that references two Service variables")
+			g.Expect(env.variables).To(HaveKeyWithValue("ESCAPED", "$(APP_SERVICE_HOST)"), "a variable with an escaped reference")
 		})
 	})
 })

@@ -1,0 +1,96 @@
+package candidate
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/service-conformance/conformance/framework/spec"
+)
+
+// Misconfiguration is a setting of the service proxy that makes it break a requirement. It explains a failure, and never excuses one.
+type Misconfiguration struct {
+	Requirement spec.ID `json:"requirement"`
+	// From is the only kind of client that it affects, as known deviations name it. Empty means any.
+	From string `json:"from,omitempty"`
+	// Explanation names the setting, its effect and the fix.
+	Explanation string `json:"explanation"`
+}
+
+// KubeProxyTraffic has the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
+type KubeProxyTraffic struct {
+	ClusterCIDR       string   `json:"clusterCIDR"`
+	DetectLocalMode   string   `json:"detectLocalMode"`
+	NodePortAddresses []string `json:"nodePortAddresses"`
+	IPTables          struct {
+		MasqueradeAll bool `json:"masqueradeAll"`
+	} `json:"iptables"`
+	NFTables struct {
+		MasqueradeAll bool `json:"masqueradeAll"`
+	} `json:"nftables"`
+}
+
+// Misconfigurations returns what these settings break in a mode of kube-proxy, for Services of these ranges on these nodes.
+// podCIDRs has the spec.podCIDRs of each node.
+func (t *KubeProxyTraffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []Node, podCIDRs map[string][]string) (all []Misconfiguration) {
+	for _, cidr := range serviceCIDRs {
+		// IPVS mode uses local traffic detection only for masquerading.
+		if missing := t.localDetectionLacks(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != IPVS {
+			all = append(all, Misconfiguration{spec.ProxyExternalLocalFromCluster, "pod", "kube-proxy treats traffic from pods as external, because " + missing})
+		}
+		for _, node := range nodes {
+			if a := ofFamily(node.Addresses, cidr.Addr()); a.IsValid() && !t.servesNodePortsOn(a) {
+				all = append(all, Misconfiguration{spec.ProxyNodePortReachable, "", fmt.Sprintf(
+					"kube-proxy's nodePortAddresses (%s) do not include %s, the address of node %s", strings.Join(t.NodePortAddresses, ", "), a, node.Name)})
+				break
+			}
+		}
+	}
+	section, masqueradeAll := IPTables, t.IPTables.MasqueradeAll // IPVS mode reads it there too
+	if mode == NFTables {
+		section, masqueradeAll = NFTables, t.NFTables.MasqueradeAll
+	}
+	if masqueradeAll {
+		all = append(all, Misconfiguration{spec.ProxyClientAddressKept, "", "kube-proxy replaces every source IP, because " + section + ".masqueradeAll is true"})
+	}
+	return all
+}
+
+// localDetectionLacks says why kube-proxy cannot recognize pods in the IP family of like, or returns ""
+// (getLocalDetectors in cmd/kube-proxy/app/server_linux.go, v1.37.1).
+func (t *KubeProxyTraffic) localDetectionLacks(like netip.Addr, nodes []Node, podCIDRs map[string][]string) string {
+	family := map[bool]string{true: "IPv4", false: "IPv6"}[like.Is4()]
+	covers := func(text string) bool {
+		cidr, err := netip.ParsePrefix(strings.TrimSpace(text))
+		return text != "" && (err != nil || cidr.Addr().Is4() == like.Is4()) // a flag can refer to a variable, whose value is not known
+	}
+	switch cmp.Or(t.DetectLocalMode, "ClusterCIDR") {
+	case "ClusterCIDR":
+		if !slices.ContainsFunc(strings.Split(t.ClusterCIDR, ","), covers) {
+			return "its clusterCIDR has no " + family + " range; set it to the range of the pods, or choose another detectLocalMode"
+		}
+	case "NodeCIDR":
+		for _, node := range nodes {
+			if !slices.ContainsFunc(podCIDRs[node.Name], covers) {
+				return fmt.Sprintf("its detectLocalMode is NodeCIDR, and node %s has no %s range in spec.podCIDRs", node.Name, family)
+			}
+		}
+	}
+	return ""
+}
+
+// servesNodePortsOn reports whether nodePortAddresses admits the primary IP of a node. An IP family that it does not mention is
+// unrestricted (NewNodePortAddresses in pkg/proxy/util/nodeport_addresses.go, v1.37.1).
+func (t *KubeProxyTraffic) servesNodePortsOn(primary netip.Addr) bool {
+	cidrs := slices.DeleteFunc(NodePortCIDRs(t.NodePortAddresses, primary), func(cidr netip.Prefix) bool { return cidr.Addr().Is4() != primary.Is4() })
+	return len(cidrs) == 0 || slices.ContainsFunc(cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(primary) })
+}
+
+func ofFamily(addresses []netip.Addr, like netip.Addr) netip.Addr {
+	if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return a.Is4() == like.Is4() }); i >= 0 {
+		return addresses[i]
+	}
+	return netip.Addr{}
+}

@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+// The Node API promises neither an InternalIP, nor an address in each IP family of the Services, nor that two nodes have
+// different addresses, nor that pods get their addresses from spec.podCIDRs.
+
+// addressesOf returns the InternalIPs of a node. For an IP family without one it returns the first ExternalIP, which kube-proxy then
+// takes for the primary IP (GetNodeHostIPs in pkg/util/node/node.go, v1.37.1).
+func addressesOf(n *corev1.Node) (all []netip.Addr) {
+	for _, kind := range []corev1.NodeAddressType{corev1.NodeInternalIP, corev1.NodeExternalIP} {
+		for _, a := range n.Status.Addresses {
+			if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == kind && (kind == corev1.NodeInternalIP || !hasFamily(all, ip)) {
+				all = append(all, ip)
+			}
+		}
+	}
+	return all
+}
+
+func hasFamily(addresses []netip.Addr, like netip.Addr) bool {
+	return slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == like.Is4() })
+}
+
+// missingFamily returns an IP family of the Services in which a node has no address, or "".
+func (c *Cluster) missingFamily(node candidate.Node) string {
+	for _, cidr := range c.cidrs {
+		if !hasFamily(node.Addresses, cidr.Addr()) {
+			return familyName(cidr)
+		}
+	}
+	return ""
+}
+
+// leaveOutByAddress leaves out the nodes whose node ports cannot be told from those of another. It also leaves out those that lack an
+// address, if enough others remain for every check. Otherwise they still serve the checks that do not send to them; see MissingAddress.
+func (c *Cluster) leaveOutByAddress(nodes []candidate.Node) {
+	owners, complete := map[netip.Addr]string{}, 0
+	for _, n := range nodes {
+		addresses := c.testedAddresses(n)
+		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return owners[a] != "" }); i >= 0 {
+			c.selection.leaveOut(n.Name, fmt.Sprintf("its address %s is also that of node %s; set the kubelet's --node-ip", addresses[i], owners[addresses[i]]))
+			continue
+		}
+		for _, a := range addresses {
+			owners[a] = n.Name
+		}
+		if len(addresses) == len(c.cidrs) {
+			complete++
+		}
+	}
+	for _, n := range nodes {
+		if family := c.missingFamily(n); family != "" && complete >= nodesNeeded {
+			c.selection.leaveOut(n.Name, "no "+family+" address in status.addresses")
+		}
+	}
+}
+
+// MissingAddress returns an error if a node of the run has no address in an IP family of the Services.
+func (c *Cluster) MissingAddress() error {
+	for _, n := range c.nodes {
+		if family := c.missingFamily(n); family != "" {
+			return fmt.Errorf("node %s has no %s address in status.addresses, so its node ports cannot be tested; set the kubelet's --node-ip", n.Name, family)
+		}
+	}
+	return nil
+}
+
+// nobodyIn returns an unassigned address of each IP family that is routed within the cluster: the end of the last node's pod CIDRs.
+// Most network plugins assign addresses from the start, and a node runs too few pods to reach the end. Not all do, so it skips a
+// node if podIPs has that address. It returns none if nodes have no pod CIDRs.
+func nobodyIn(list *corev1.NodeList, podIPs ...netip.Addr) (unassigned []netip.Addr) {
+	for i := len(list.Items) - 1; i >= 0 && len(unassigned) == 0; i-- {
+		if !usable(&list.Items[i]) {
+			continue
+		}
+		for _, text := range list.Items[i].Spec.PodCIDRs {
+			p, err := netip.ParsePrefix(text)
+			if err != nil || p.Addr().BitLen()-p.Bits() < 8 { // a small range may be used up
+				continue
+			}
+			bytes := p.Masked().Addr().AsSlice()
+			for bit := p.Bits(); bit < p.Addr().BitLen()-1; bit++ {
+				bytes[bit/8] |= 0x80 >> (bit % 8)
+			}
+			a, _ := netip.AddrFromSlice(bytes) // the last address but one, because the last is the IPv4 broadcast address
+			if slices.Contains(podIPs, a) {
+				unassigned = nil
+				break
+			}
+			unassigned = append(unassigned, a)
+		}
+	}
+	return unassigned
+}

@@ -1,0 +1,136 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/service-conformance/conformance/framework/candidate"
+)
+
+func reservesPodSecurityLabel(o metav1.Object) string {
+	return unless(o.GetLabels()[candidate.PodSecurityLabel] == "", "Unauthorized")
+}
+
+func requiresProbes(p *corev1.Pod) string {
+	return unless(p.Spec.Containers[0].LivenessProbe != nil && p.Spec.Containers[0].ReadinessProbe != nil, "denied by rule 7")
+}
+
+func TestARunAdaptsWhatNoCheckDependsOn(t *testing.T) {
+	t.Parallel()
+	var refusals atomic.Int64
+	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", answers: admitting(func(o metav1.Object) string {
+		reason := reservesPodSecurityLabel(o) + onPods(requiresProbes)(o)
+		if p, ok := o.(*corev1.Pod); ok && reason == "" {
+			reason = unless(p.Spec.SecurityContext.RunAsUser == nil, "runAsUser: Invalid value")
+		}
+		if reason != "" {
+			refusals.Add(1)
+		}
+		return reason
+	})})
+	c, findings := examine(t, s)
+	if !allOK(findings) || !sendsTraffic(c) || len(c.Adaptations()) != 3 || !strings.Contains(findings, "to satisfy admission") {
+		t.Fatalf("adaptations %q:\n%s", c.Adaptations(), findings)
+	}
+	before := refusals.Load()
+	lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{LendNamespace: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lease.Release()
+	if _, err := lease.LendPod(t.Context(), "node-2", nil); err != nil || refusals.Load() != before || !lease.Access().Metadata.NoPodSecurityLabel {
+		t.Errorf("%d more refusals, metadata %+v, error %v", refusals.Load()-before, lease.Access().Metadata, err)
+	}
+}
+
+func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
+	t.Parallel()
+	var selectors sync.Map
+	for name, c := range map[string]struct {
+		like    standInOptions
+		flags   []string
+		want    string
+		traffic bool
+	}{
+		"the user's own Pod Security label": {
+			like: standInOptions{answers: admitting(reservesPodSecurityLabel)}, flags: []string{"--namespace-label=" + candidate.PodSecurityLabel + "=privileged"},
+			want: "problem admission: the cluster refuses a Namespace",
+		},
+		"no host network without the label": {
+			like: standInOptions{answers: admitting(func(o metav1.Object) string {
+				return reservesPodSecurityLabel(o) + onPods(func(p *corev1.Pod) string { return unless(!p.Spec.HostNetwork, "violates PodSecurity") })(o)
+			})},
+			want: "not used, because admission rejects pods with hostNetwork", traffic: true,
+		},
+		"a rule behind the probes": {
+			like: standInOptions{answers: admitting(onPods(func(p *corev1.Pod) string { return cmp.Or(requiresProbes(p), "unknown registry") }))},
+			want: "unknown registry; name an image",
+		},
+		"equal selectors": {
+			like: standInOptions{answers: admitting(func(o metav1.Object) string {
+				svc, ok := o.(*corev1.Service)
+				if !ok {
+					return ""
+				}
+				first, _ := selectors.LoadOrStore(svc.Spec.Selector["app"], svc.Name)
+				return unless(first == svc.Name, "same selector as another Service")
+			})},
+			want: "warning admission: checks that create two Services with the same selector will be unknown", traffic: true,
+		},
+		"an unavailable APIService": {
+			like: standInOptions{answers: func(w http.ResponseWriter, r *http.Request) bool {
+				return r.URL.Path == "/apis" && respond(w, http.StatusOK, json.RawMessage(`{"items":[
+					{"metadata":{"name":"apps"},"versions":[{"version":"v1","freshness":"Current"}]},
+					{"metadata":{"name":"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`))
+			}},
+			want: "stay Terminating while these APIServices are unavailable: v1beta1.metrics.k8s.io;", traffic: true,
+		},
+		"no cluster CIDR": {
+			like: standInOptions{proxySettings: `clusterCIDR: ""`},
+			want: "warning kube-proxy: expect proxy-external-local-from-cluster to fail", traffic: true,
+		},
+		"nodes of one IP family": {
+			like: standInOptions{cidrs: "10.96.0.0/16,fd00:10:96::/112"},
+			want: "warning network: some checks will be unknown, because node node-1 has no IPv6 address", traffic: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.like.cidrs = cmp.Or(c.like.cidrs, "10.96.0.0/16")
+			cluster, findings := examine(t, startStandIn(t, c.like), c.flags...)
+			if !strings.Contains(findings, c.want) || c.traffic != (sendsTraffic(cluster) && !strings.Contains(findings, "problem")) {
+				t.Errorf("want %q, and traffic %t:\n%s", c.want, c.traffic, findings)
+			}
+		})
+	}
+}
+
+func TestARunSurvivesATunnelThatLosesRequests(t *testing.T) {
+	t.Parallel()
+	var seen sync.Map
+	c, findings := examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", givesUp: func(r *http.Request) bool {
+		_, again := seen.LoadOrStore(r.URL.Path, true) // the first request of each kind to each pod
+		return !again && strings.Contains(r.URL.Path, "/proxy/") && !strings.Contains(r.URL.Path, "/again/")
+	}}))
+	if !allOK(findings) || !sendsTraffic(c) {
+		t.Error(findings)
+	}
+}
+
+func TestChecksLearnWhichProtocolsAFirewallBlocks(t *testing.T) {
+	t.Parallel()
+	for closed, want := range map[uint16][]string{1: nil, 8080: {"TCP", "UDP"}} {
+		c, findings := examine(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", closed: func(port uint16) bool { return port == closed }}))
+		if got := c.Describe().BlockedProtocols; !slices.Equal(got, want) {
+			t.Errorf("port %d: %v\n%s", closed, got, findings)
+		}
+	}
+}
