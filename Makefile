@@ -189,7 +189,7 @@ three-servers: build
 	hack/three-servers/run.sh "$$($(BIN) lab build | sed -n '$$s/^[^:]*: //p')" --suite allocation --report-dir $(REPORT_DIR)/three-servers
 
 ## distributions: run --quick on a kind cluster like each of DISTRIBUTIONS (needs Docker, kind, kubectl and jq)
-DISTRIBUTIONS ?= eks gke aks openshift k3s
+DISTRIBUTIONS ?= eks gke aks openshift k3s platforms
 distributions: distribution-controller
 	for d in $(DISTRIBUTIONS); do NODE_IMAGE=$(NODE_IMAGE) hack/distributions/kind.sh $$d || exit $$?; done
 

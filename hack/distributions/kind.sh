@@ -6,9 +6,15 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 . hack/distributions/habits.sh
 habits_of "${1-}"
-name=like-$1 work=$(mktemp -d)
+distribution=$1 name=like-$1
 shift
-[ $# -gt 0 ] || set -- bin/conformance run --tier cluster --quick --report-dir "conformance-report/$name"
+[ $# -gt 0 ] || set -- bin/conformance run --tier cluster --quick --report-dir "conformance-report/$name" "${flags[@]}"
+if [ -n "${KEEP-}" ]; then
+  mkdir "$KEEP" # it must be new
+  work=$(cd "$KEEP" && pwd)
+else
+  work=$(mktemp -d)
+fi
 export KUBECONFIG=$work/admin.kubeconfig
 
 two_zones() {
@@ -37,6 +43,24 @@ operated_dns() {
   kubectl -n openshift-dns rollout status deployment/coredns --timeout=5m
 }
 
+# awslabs/amazon-eks-ami#152.
+no_cluster_cidr() {
+  kubectl -n kube-system get configmap/kube-proxy -o json |
+    jq '.data["config.conf"] |= sub("clusterCIDR: [^\n]*"; "clusterCIDR: \"\"")' | kubectl replace -f -
+  kubectl -n kube-system rollout restart daemonset/kube-proxy
+  kubectl -n kube-system rollout status daemonset/kube-proxy --timeout=5m
+}
+
+finish() {
+  jobs -p | xargs -r kill || true
+  if [ -n "${KEEP-}" ]; then
+    echo "kept: use --kubeconfig $work/kubeconfig, and end with: kind delete cluster --name $name" >&2
+  else
+    kind delete cluster --quiet --name "$name"
+    rm -rf "$work"
+  fi
+}
+
 trap 'rm -rf "$work"' EXIT
 kind create cluster --quiet --name "$name" ${NODE_IMAGE:+--image "$NODE_IMAGE"} --config - <<END
 kind: Cluster
@@ -56,12 +80,13 @@ containerdConfigPatches:
   stats_collect_period = "1h"
   stats_retention_period = "2h"
 END
-trap 'jobs -p | xargs -r kill; kind delete cluster --quiet --name "$name"; rm -rf "$work"' EXIT
+trap finish EXIT
 {
   [ -z "${IMAGE_ARCHIVE-}" ] || kind load image-archive --name "$name" "$IMAGE_ARCHIVE"
   kubectl wait --for=condition=Ready nodes --all --timeout=5m
   kubectl -n kube-system rollout status deployment/coredns --timeout=5m
   for setting in "${settings[@]}"; do "$setting"; done
+  [ -z "${BINARIES-}" ] || hack/distributions/binaries.sh "$distribution" "$BINARIES"
 } >/dev/null
 imitate
 status=0
