@@ -45,7 +45,7 @@ func TestSendFromOutsideGoesToItsAgent(t *testing.T) {
 			http.Error(w, "token", http.StatusUnauthorized)
 			return
 		}
-		asked = append(asked, r.URL.RequestURI())
+		asked = append(asked, r.URL.Path+"?lease="+r.URL.Query().Get("lease"))
 		if r.URL.Path == agent.PathProbe {
 			_ = json.NewEncoder(w).Encode([][]candidate.Outcome{{{Result: candidate.Refused}}})
 			return
