@@ -28,6 +28,9 @@ type casePoller struct {
 	stages []pollStage
 	// someNodeLags cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
 	someNodeLags func() bool
+	// elapsed is how long the wait had lasted when the current poll began. firewallTried is set by verifyKnownFirewall.
+	elapsed       time.Duration
+	firewallTried bool
 	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll with full samples.
 	sent                   []Case
 	outcomes, fullOutcomes [][]candidate.Outcome
@@ -95,13 +98,13 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	}
 	clock, stop := n.clock(ctx)
 	defer stop()
-	var fullPollDue, lastPoll time.Duration
+	var fullPollDue time.Duration
 	r := w.Until(clock, func(decisive bool) bool {
 		if !decisive && p.someNodeLags != nil && clock.Elapsed() < fullPollDue && p.someNodeLags() {
 			return false
 		}
 		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
-		lastPoll = clock.Elapsed()
+		p.elapsed = clock.Elapsed()
 		defer func() { fullPollDue = clock.Elapsed() + fullPollInterval }()
 		return superseded || p.poll(ctx, decisive)
 	})
@@ -111,7 +114,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		recordConvergence(what, lastPoll) // lastPoll is when the last poll began: its own duration is not convergence time
+		recordConvergence(what, p.elapsed) // the duration of the last poll is not convergence time
 	}
 	n.verifySilentClients(ctx, cases)
 	n.noteServed(cases)
@@ -128,6 +131,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 		p.advanceStage(stageScouted, open, unmet)
 		if len(unmet) > 0 && !decisive {
 			p.timedOutScouts = silent
+			p.verifyKnownFirewall(ctx)
 			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
 			return false
 		}

@@ -38,6 +38,24 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 	}
 }
 
+// verifyKnownFirewall runs verifyNoFirewall after a tenth of the wait, for scouts that timed out with a protocol that the network
+// was found to block before the run. It saves the rest of a wait that would end with the same control.
+func (p *casePoller) verifyKnownFirewall(ctx context.Context) {
+	ginkgo.GinkgoHelper()
+	if p.firewallTried || p.elapsed < p.within/10 {
+		return
+	}
+	var cases []Case
+	var outcomes [][]candidate.Outcome
+	for i := range p.cases {
+		if p.timedOutScouts[i] != nil && slices.Contains(p.description.BlockedProtocols, string(p.probes[i].Protocol)) {
+			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.timedOutScouts[i])
+		}
+	}
+	p.firewallTried = len(cases) > 0
+	p.verifyNoFirewall(ctx, cases, outcomes)
+}
+
 // noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. A later control request cannot always prove that:
 // it relies on an ICMP error, and failing probes use up the one per second that Linux sends to each client (net.ipv4.icmp_ratelimit).
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {

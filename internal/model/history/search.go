@@ -98,7 +98,9 @@ func (s *search) shortestViolation(operations []Operation) *Unexplained {
 	last := slices.IndexFunc(operations, func(o Operation) bool { return o.End == moment })
 	end := operations[last]
 	operations = shrink.Minimize(operations, func(all []Operation) [][]Operation { return s.smallerHistories(all, &end) },
-		func(part []Operation) ([]Operation, bool) { return part, s.checkUntil(part, moment) == porcupine.Illegal })
+		func(part []Operation) ([]Operation, bool) {
+			return part, s.checkUntil(part, moment) == porcupine.Illegal
+		})
 	e := end.effectOn(s.register)
 	return &Unexplained{
 		Register: s.register, Last: &end, Operations: operations, Why: s.describeViolation(&end),
