@@ -23,13 +23,39 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 	for _, v := range writes.Held(after) {
 		t.expectHeld(ctx, v, after)
 	}
-	done := writes.Held(after)
+	var released []writes.Value
 	for _, v := range append(writes.Held(before), t.requested...) {
-		if !slices.Contains(done, v) {
-			done = append(done, v)
+		if !slices.Contains(writes.Held(after), v) && !slices.Contains(released, v) {
+			released = append(released, v)
+		}
+	}
+	granted := t.requestTogether(ctx, released)
+	for _, v := range released {
+		if !slices.Contains(granted, v) {
 			t.expectFree(ctx, v, before, after)
 		}
 	}
+}
+
+// requestTogether saves requests by having one rival ask for several released values, and returns those that it got. A rejection
+// is no violation, because it does not show which value is taken. A thorough trial asks for each value separately.
+func (t *trial) requestTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
+	if t.thorough {
+		return nil
+	}
+	values = slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return !t.supports(plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]) })
+	manifest := plan.RequestingAll(values, t.env)
+	if len(writes.Held(manifest)) < 2 || len(manifest.Spec.ClusterIPs) == 2 && !t.supports(plan.Case{Kind: plan.DualStack, Change: plan.AddLabel}) {
+		return nil
+	}
+	t.rivals++
+	defer t.deleteFrom(ctx, len(t.created))
+	manifest.Name = t.cp.Name("rival")
+	t.cp.Unlisted(func() { granted = writes.Held(t.create(ctx, manifest, plan.Create).Service) })
+	if slices.ContainsFunc(granted, func(v writes.Value) bool { return v.IP.IsValid() && slices.Contains(values, v) }) {
+		check.ShownFree()
+	}
+	return granted
 }
 
 type rival struct {

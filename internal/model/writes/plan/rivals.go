@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -44,6 +45,28 @@ func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 		way(OtherFamily, withClusterIP, Create), way(ClusterIP, UpgradeRequested, MergePatch), way(NodePort, UpgradeRequested, Update),
 		way(ExternalName, change(ToRequestedIP.Name, fromExternalName, always, toClusterIP, families(1), requestClusterIP).dualStack(), Update),
 	}
+}
+
+// RequestingAll returns a Service that requests all node ports among values, and the first cluster IP of each family.
+func RequestingAll(values []writes.Value, e *Env) *corev1.Service {
+	s := ClusterIP.Manifest(e)
+	var ports []corev1.ServicePort
+	for _, v := range values {
+		family := writes.FamilyOf(v.IP.String())
+		if family == "" {
+			ports = append(ports, corev1.ServicePort{Name: fmt.Sprint("port-", v.Port), Port: v.Port, NodePort: v.Port})
+		} else if !slices.Contains(s.Spec.IPFamilies, family) {
+			s.Spec.IPFamilies, s.Spec.ClusterIPs = append(s.Spec.IPFamilies, family), append(s.Spec.ClusterIPs, v.IP.String())
+			s.Spec.ClusterIP = s.Spec.ClusterIPs[0]
+		}
+	}
+	if len(ports) > 0 {
+		s.Spec.Type, s.Spec.Ports = corev1.ServiceTypeNodePort, ports
+	}
+	if len(s.Spec.ClusterIPs) == 2 {
+		requireDualStack(s, e)
+	}
+	return s
 }
 
 // Pool is a range that the server allocates from.
