@@ -123,7 +123,7 @@ func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pa
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	batches := map[candidate.Client][]int{}
 	for i, p := range probes {
-		if !p.To.Addr().IsValid() && d.cluster.MissingAddress() != nil {
+		if p.To.Port() != 0 && !p.To.Addr().IsValid() && d.cluster.MissingAddress() != nil { // a port on an address that a node lacks
 			return nil, d.cluster.MissingAddress()
 		}
 		batches[p.From] = append(batches[p.From], i)

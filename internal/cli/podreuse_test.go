@@ -102,7 +102,7 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 	var ended []string
 	r.mu.Lock()
 	for _, request := range r.sent {
-		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") { // "none" only tests the route
+		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.Contains(request.URI, "lease=none") { // "none" only tests the route
 			ended = append(ended, strings.Split(request.URI, ":")[1])
 		}
 	}
