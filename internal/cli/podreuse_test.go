@@ -104,7 +104,7 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 	r.mu.Lock()
 	for _, request := range r.requests {
 		// A request that ends the lease "none" only tests that the agent is reachable.
-		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.HasSuffix(request.URI, "=none") {
+		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.Contains(request.URI, "lease=none") {
 			ended = append(ended, strings.Split(request.URI, ":")[1])
 		}
 	}
