@@ -17,20 +17,21 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// The API server authorizes every request to pods/proxy, and reads the pod from etcd. After an upgrade it only copies bytes.
+// Upgraded connections are cheaper: the API server authorizes each pods/proxy request and reads the pod from etcd, but after an upgrade it only
+// copies bytes.
 
 var errNoUpgrade = errors.New("the connection was not upgraded")
 
-// agentConnections is how many idle connections to one agent are kept. Concurrent checks share client pods.
-const agentConnections = 16
+// maxIdleAgentConnections is how many idle connections to one agent are kept. Concurrent checks share client pods.
+const maxIdleAgentConnections = 16
 
-// connectedAgent returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade
+// agentOverUpgradedConnections returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade
 // fails, as with an older agent image, it uses fallback.
-func connectedAgent(config *rest.Config, proxyURL, token string, fallback *agent.Client) *agent.Client {
+func agentOverUpgradedConnections(config *rest.Config, proxyURL, token string, fallback *agent.Client) *agent.Client {
 	connected := httpAgent(&http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 2 * time.Minute, // shorter than the agent's idle timeout
+		MaxIdleConnsPerHost: maxIdleAgentConnections, IdleConnTimeout: 2 * time.Minute, // shorter than the agent's idle timeout
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := upgrade(ctx, config, proxyURL+agent.PathConnect, token)
+			conn, err := dialUpgraded(ctx, config, proxyURL+agent.PathConnect, token)
 			if err != nil {
 				return nil, errors.Join(errNoUpgrade, err)
 			}
@@ -40,17 +41,17 @@ func connectedAgent(config *rest.Config, proxyURL, token string, fallback *agent
 	var unsupported atomic.Bool
 	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 		if !unsupported.Load() {
-			if answer, err := connected.Do(ctx, method, path, query, body); !errors.Is(err, errNoUpgrade) {
-				return answer, err
+			if response, err := connected.Do(ctx, method, path, query, body); !errors.Is(err, errNoUpgrade) {
+				return response, err
 			}
 		}
-		answer, err := fallback.Do(ctx, method, path, query, body)
+		response, err := fallback.Do(ctx, method, path, query, body)
 		unsupported.Store(err == nil)
-		return answer, err
+		return response, err
 	}}
 }
 
-func upgrade(ctx context.Context, config *rest.Config, at, token string) (net.Conn, error) {
+func dialUpgraded(ctx context.Context, config *rest.Config, at, token string) (net.Conn, error) {
 	config = rest.CopyConfig(config)
 	config.NextProtos = []string{"http/1.1"}
 	transport, err := rest.TransportFor(config)
@@ -73,5 +74,5 @@ func upgrade(ctx context.Context, config *rest.Config, at, token string) (net.Co
 	if _, upgraded := response.Body.(io.Writer); !upgraded {
 		return nil, errors.Join(fmt.Errorf("status %s", response.Status), response.Body.Close())
 	}
-	return conn, nil // the body has buffered nothing, because the agent waits for a command
+	return conn, nil // no data is lost in the response buffer, because the agent sends nothing before the first command
 }

@@ -33,7 +33,7 @@ func TestCommandsShareOneProxiedRequest(t *testing.T) {
 		}))
 		t.Cleanup(proxy.Close)
 		connect := func(token string) *agent.Client {
-			return connectedAgent(&rest.Config{}, proxy.URL, token, httpAgent(proxy.Client(), proxy.URL, token))
+			return agentOverUpgradedConnections(&rest.Config{}, proxy.URL, token, httpAgent(proxy.Client(), proxy.URL, token))
 		}
 		client := connect("token")
 		for range 5 {

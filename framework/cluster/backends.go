@@ -17,23 +17,23 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// A pod is cheap to keep but slow to start. So a lease can borrow a namespace with the pods that earlier leases started
-// there. Services select pods by label, and labels can be changed.
+// A pod is cheap to keep but slow to start. So a check can borrow a namespace together with the pods that earlier checks started there. The pods
+// can be reused because Services select them by labels, which can be changed.
 
-// backends is the pool of namespaces that leases borrow in turn, and of the idle pods in them.
+// backends is the pool of reusable namespaces and of the idle backend pods in them.
 type backends struct {
 	namespaces namespacePool
 	pods       candidate.IdlePods[*pod] // by namespace and node
 
-	sized sync.Once
-	room  *semaphore.Weighted // see reserveBackends
+	initCapacity sync.Once
+	room         *semaphore.Weighted // limits the backend pods per node; see reserveBackends
 }
 
-// lentLabel marks the pooled pods, which stay when their namespace is cleaned.
-const lentLabel = "service-conformance/lent"
+// pooledPodLabel marks the pooled pods, which stay when their namespace is cleaned.
+const pooledPodLabel = "service-conformance/lent"
 
-// cleanNamespace removes what a lease has left, and returns its pods to the pool. The check has already deleted its
-// Services. The pods lose their labels, so that no Service of a later lease selects them by accident.
+// cleanNamespace deletes the objects that a check has left in a pooled namespace, and returns the given pods to the pool. The check has already
+// deleted its Services. The pods lose their labels, so that no Service of a later check selects them by accident.
 func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) error {
 	zero := int64(0)
 	now := metav1.DeleteOptions{GracePeriodSeconds: &zero}
@@ -44,12 +44,12 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 	}
 	for i, remove := range []func() error{
 		func() error {
-			return c.client.CoreV1().Pods(name).DeleteCollection(ctx, now, metav1.ListOptions{LabelSelector: "!" + lentLabel})
+			return c.client.CoreV1().Pods(name).DeleteCollection(ctx, now, metav1.ListOptions{LabelSelector: "!" + pooledPodLabel})
 		},
 		func() error {
 			return c.client.CoreV1().Endpoints(name).DeleteCollection(ctx, now, metav1.ListOptions{})
 		},
-		func() error { return c.withoutServices(ctx, name) },
+		func() error { return c.ensureNoServices(ctx, name) },
 		func() error { return c.deleteAllSlices(ctx, name) },
 	} {
 		done.Go(func() { errs[len(pods)+i] = remove() })
@@ -59,13 +59,13 @@ func (c *Cluster) cleanNamespace(ctx context.Context, name string, pods []*pod) 
 		return err
 	}
 	for _, p := range pods {
-		if p.readyAgain(ctx) != nil {
+		if p.restoreReadiness(ctx) != nil {
 			_ = p.remove(ctx) // a pod that does not become ready is not reused
 			continue
 		}
 		c.backends.pods.Return(name+"/"+p.Node, p)
 	}
-	c.removeSurplus(ctx, name)
+	c.removeSurplusBackends(ctx, name)
 	return nil
 }
 
@@ -92,7 +92,7 @@ func (c *Cluster) deleteAllSlices(ctx context.Context, name string) error {
 	}
 }
 
-// lendBackend returns a pooled pod of the lease's namespace, set up as requested but under its own name. It starts one if none is idle.
+// lendBackend returns an idle pooled pod that is configured like want, except for its name. It starts a new pod if none is idle.
 func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candidate.Pod, error) {
 	key := want.Namespace + "/" + want.Node
 	for {
@@ -111,7 +111,7 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 			}
 			err := p.start(ctx)
 			if err == nil && want.Unready {
-				err = p.become(ctx, &want)
+				err = p.reconfigure(ctx, &want)
 			}
 			p.ended.Store(err != nil)
 			return p.Pod, err
@@ -120,18 +120,18 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 			d.cluster.backends.pods.Return(key, p)
 			return candidate.Pod{}, err
 		}
-		if p.become(ctx, &want) == nil {
+		if p.reconfigure(ctx, &want) == nil {
 			return p.Pod, nil
 		}
-		d.pods.Forget(p.PodName) // something else has stopped it
+		d.pods.Forget(p.PodName) // the pooled pod no longer works, so try the next one
 		_ = p.remove(ctx)
 	}
 }
 
-// become gives a ready pod without labels the requested ports, readiness and labels. The labels come last, so that no
-// Service sees an intermediate state. Connections of earlier leases are reset.
-func (p *pod) become(ctx context.Context, want *candidate.Pod) error {
-	asking, cancel := context.WithTimeout(ctx, answerTimeout)
+// reconfigure gives a ready pod without labels the requested ports, readiness and labels. The labels come last, so that no
+// Service sees an intermediate state. Connections of earlier checks are reset.
+func (p *pod) reconfigure(ctx context.Context, want *candidate.Pod) error {
+	asking, cancel := context.WithTimeout(ctx, agentResponseTimeout)
 	defer cancel()
 	if err := p.agent.Listen(asking, want.Ports); err != nil {
 		return err
@@ -148,7 +148,7 @@ func (p *pod) become(ctx context.Context, want *candidate.Pod) error {
 // relabel replaces the labels that earlier checks gave a pooled pod.
 func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 	all := p.cluster.objectLabels()
-	all[lentLabel] = "true"
+	all[pooledPodLabel] = "true"
 	maps.Copy(all, labels)
 	value, err := json.Marshal([]map[string]any{{"op": "replace", "path": "/metadata/labels", "value": all}})
 	if err != nil {
@@ -157,8 +157,8 @@ func (p *pod) relabel(ctx context.Context, labels map[string]string) error {
 	return candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.JSONPatchType, string(value))
 }
 
-// removeShared deletes a namespace that leases share, and its pods. It deletes the namespace even if deleting the pods fails.
-func (c *Cluster) removeShared(ctx context.Context, name string) error {
+// deleteNamespaceAndPods deletes the pods in a namespace, and then the namespace, even if deleting the pods fails.
+func (c *Cluster) deleteNamespaceAndPods(ctx context.Context, name string) error {
 	zero := int64(0)
 	remove := func(what string, request func() error) error {
 		if err := candidate.Insist(ctx, func(bool) error { return request() }); err != nil && !apierrors.IsNotFound(err) {

@@ -22,17 +22,17 @@ const (
 	canaryPort, canaryTargetPort = 80, 8080
 
 	canaryInterval = time.Second
-	// canaryOutage is how long the fixed port may fail, and canaryLag how long a change may take.
-	canaryOutage = 10 * time.Second
-	canaryLag    = 90 * time.Second
+	// maxCanaryOutage is how long the fixed port may be unreachable. maxCanaryLag is how long the proxy may take to apply a change.
+	maxCanaryOutage = 10 * time.Second
+	maxCanaryLag    = 90 * time.Second
 )
 
 // Canary is an ordinary Service that stands in for the workloads of a cluster in use.
 type Canary struct {
-	// reaches reports whether a client pod reaches the backend through a port of the Service.
-	reaches func(ctx context.Context, port int32) (bool, error)
-	move    func(ctx context.Context, port int32) error
-	// renew returns a new canary if a disturbance explains the state of this one, and otherwise nil. It may itself be nil.
+	// reachesBackend reports whether a client pod reaches the backend through a port of the Service.
+	reachesBackend  func(ctx context.Context, port int32) (bool, error)
+	setChangingPort func(ctx context.Context, port int32) error
+	// renew starts a new canary if a node drain or a deletion explains the failure, and otherwise returns nil. The field is optional.
 	renew func(ctx context.Context) (*Canary, error)
 }
 
@@ -46,7 +46,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 		return nil, err
 	}
 	began := time.Now()
-	client, err := c.resolver(ctx)
+	client, err := c.dnsClientAgent(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -70,22 +70,22 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 		return nil, err
 	}
 	canary := &Canary{
-		reaches: func(ctx context.Context, port int32) (bool, error) {
+		reachesBackend: func(ctx context.Context, port int32) (bool, error) {
 			outcomes, err := client.Probe(ctx, name, []candidate.Probe{{To: netip.AddrPortFrom(address, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: 2 * time.Second}})
 			return len(outcomes) == 1 && len(outcomes[0]) == 1 && outcomes[0][0].Pod.Name == name, err
 		},
-		move: func(ctx context.Context, port int32) error {
+		setChangingPort: func(ctx context.Context, port int32) error {
 			return candidate.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
 		},
 		renew: func(ctx context.Context) (*Canary, error) {
-			c.lookForLosses(ctx)
+			c.detectLostNodesAndObjects(ctx)
 			if c.drains.since(began)+c.deletions.since(began) == "" {
 				return nil, nil
 			}
 			return c.StartCanary(ctx)
 		},
 	}
-	if err := wait.PollUntilContextTimeout(ctx, canaryInterval, 3*canaryOutage, true, func(ctx context.Context) (bool, error) { return canary.reaches(ctx, canaryPort) }); err != nil {
+	if err := wait.PollUntilContextTimeout(ctx, canaryInterval, 3*maxCanaryOutage, true, func(ctx context.Context) (bool, error) { return canary.reachesBackend(ctx, canaryPort) }); err != nil {
 		return nil, fmt.Errorf("a pod cannot reach a new Service: %w", err)
 	}
 	return canary, nil
@@ -123,24 +123,24 @@ func (c *Canary) watch(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
-		switch ok, err := c.reaches(ctx, canaryPort); {
+		switch ok, err := c.reachesBackend(ctx, canaryPort); {
 		case err != nil:
 			return errCanaryUnobserved
 		case ok:
 			served = time.Now()
-		case time.Since(served) > canaryOutage:
-			return fmt.Errorf("the canary Service has not responded for %s", canaryOutage)
+		case time.Since(served) > maxCanaryOutage:
+			return fmt.Errorf("the canary Service has not responded for %s", maxCanaryOutage)
 		}
-		if time.Since(changed) < canaryOutage {
+		if time.Since(changed) < maxCanaryOutage {
 			continue
 		}
-		ok, err := c.reaches(ctx, port)
+		ok, err := c.reachesBackend(ctx, port)
 		if ok {
 			port, changed = port+1, time.Now()
-		} else if err == nil && time.Since(changed) > canaryLag {
-			return fmt.Errorf("the service proxy has not applied a change to the canary Service for %s", canaryLag)
+		} else if err == nil && time.Since(changed) > maxCanaryLag {
+			return fmt.Errorf("the service proxy has not applied a change to the canary Service for %s", maxCanaryLag)
 		}
-		if c.move(ctx, port) != nil { // repeated until it takes effect, in case a request was lost
+		if c.setChangingPort(ctx, port) != nil { // repeated until it takes effect, in case a request was lost
 			changed = time.Now()
 		}
 	}

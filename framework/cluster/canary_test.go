@@ -12,8 +12,8 @@ import (
 
 func TestTheCanaryNoticesOutagesAndAStuckProxy(t *testing.T) {
 	for name, c := range map[string]struct {
-		reaches func(since time.Duration, port int32) (bool, error)
-		want    string
+		reachesBackend func(since time.Duration, port int32) (bool, error)
+		want           string
 	}{
 		"healthy":         {func(time.Duration, int32) (bool, error) { return true, nil }, "<nil>"},
 		"brief losses":    {func(since time.Duration, _ int32) (bool, error) { return since%time.Minute > 3*time.Second, nil }, "<nil>"},
@@ -26,8 +26,8 @@ func TestTheCanaryNoticesOutagesAndAStuckProxy(t *testing.T) {
 			defer cancel()
 			start := time.Now()
 			canary := &Canary{
-				reaches: func(_ context.Context, port int32) (bool, error) { return c.reaches(time.Since(start), port) },
-				move:    func(context.Context, int32) error { return nil },
+				reachesBackend:  func(_ context.Context, port int32) (bool, error) { return c.reachesBackend(time.Since(start), port) },
+				setChangingPort: func(context.Context, int32) error { return nil },
 			}
 			if got := fmt.Sprint(canary.Watch(ctx)); !strings.Contains(got, c.want) {
 				t.Errorf("%s: %s, want %s", name, got, c.want)
@@ -43,9 +43,9 @@ func TestAnEvictedCanaryIsReplacedAndItsSuccessorStillNoticesHarm(t *testing.T) 
 			defer cancel()
 			canary := func(answers bool, successor *Canary) *Canary {
 				return &Canary{
-					reaches: func(context.Context, int32) (bool, error) { return answers, nil },
-					move:    func(context.Context, int32) error { return nil },
-					renew:   func(context.Context) (*Canary, error) { return successor, nil },
+					reachesBackend:  func(context.Context, int32) (bool, error) { return answers, nil },
+					setChangingPort: func(context.Context, int32) error { return nil },
+					renew:           func(context.Context) (*Canary, error) { return successor, nil },
 				}
 			}
 			if got := fmt.Sprint(canary(false, canary(healthy, nil)).Watch(ctx)); !strings.Contains(got, want) {

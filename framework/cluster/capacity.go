@@ -21,16 +21,16 @@ import (
 )
 
 const (
-	// sharedPods is how many pods a run keeps on a node: the source of the agent, a host-network pod, and the clients.
-	sharedPods = 2 + candidate.MostClients
-	// podsNeeded is how many more pods each node must admit for every check to run.
-	podsNeeded = sharedPods + candidate.MostBackends
-	// unlimited stands in for the capacity of nodes that publish no pod limit.
-	unlimited = 1 << 10
+	// sharedPodsPerNode counts the pods that stay on a node for the whole run: one that serves the agent binary, one in the host network, and the clients.
+	sharedPodsPerNode = 2 + candidate.MostClients
+	// podsNeededPerNode is how many more pods each node must admit for every check to run.
+	podsNeededPerNode = sharedPodsPerNode + candidate.MostBackends
+	// unlimitedPodCapacity stands in for the capacity of nodes that publish no pod limit.
+	unlimitedPodCapacity = 1 << 10
 )
 
 // measureCapacity finds out how many more pods the nodes admit, and drops nearly full nodes if there are enough others. Test pods are bound
-// to their node, so no scheduler or autoscaler helps when it is full. The same list of pods shows the CNI plugin and the pod IPs.
+// to their node, so no scheduler or autoscaler helps when it is full. It also records the CNI plugin and the pod IPs.
 func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) error {
 	free, limited, cni := map[string]int{}, map[string]bool{}, cniPlugins{}
 	for _, n := range nodes.Items {
@@ -41,7 +41,7 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 	c.podIPs = nil
 	for page := (metav1.ListOptions{Limit: 500}); ; {
 		pods, err := c.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, page)
-		if refused(err) {
+		if isAPIRejection(err) {
 			break
 		}
 		if err != nil {
@@ -64,8 +64,8 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 		}
 	}
 	c.cni = cni.String()
-	full := func(n candidate.Node) bool { return limited[n.Name] && free[n.Name] < podsNeeded }
-	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), full); len(roomy) >= nodesNeeded {
+	full := func(n candidate.Node) bool { return limited[n.Name] && free[n.Name] < podsNeededPerNode }
+	if roomy := slices.DeleteFunc(slices.Clone(c.nodes), full); len(roomy) >= nodesForAllChecks {
 		c.fullNodes, c.nodes = len(c.nodes)-len(roomy), roomy
 	}
 	for _, n := range c.nodes {
@@ -76,35 +76,35 @@ func (c *Cluster) measureCapacity(ctx context.Context, nodes *corev1.NodeList) e
 	return nil
 }
 
-// backendRoom is how many backends the checks of this run may have on each node at a time.
-func (c *Cluster) backendRoom() int {
-	room := ptr.Deref(c.freePods, unlimited)/max(1, c.options.Shard.Of) - sharedPods
+// maxBackendsPerNode is how many backends the checks of this run may have on each node at a time.
+func (c *Cluster) maxBackendsPerNode() int {
+	room := ptr.Deref(c.freePods, unlimitedPodCapacity)/max(1, c.options.Shard.Of) - sharedPodsPerNode
 	if !c.options.Disposable {
-		room-- // for the canary
+		room-- // reserve one pod for the canary Service's backend
 	}
 	return max(candidate.UsualBackends, room)
 }
 
-// reserveBackends waits until a check's pods fit beside those of the running checks. A check too large to fit runs alone.
+// reserveBackends waits until the nodes have capacity for n more backend pods. If n exceeds the total capacity, it reserves all of it.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
-	c.backends.sized.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.backendRoom())) })
-	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.backendRoom()))
+	c.backends.initCapacity.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
+	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.maxBackendsPerNode()))
 	if err := c.backends.room.Acquire(ctx, weight); err != nil {
 		return nil, fmt.Errorf("wait for room for test pods: %w", err)
 	}
 	return sync.OnceFunc(func() { c.backends.room.Release(weight) }), nil
 }
 
-// TrafficWorkers is how many checks should run at a time if some send traffic. Traffic checks take turns if the nodes are nearly full.
+// TrafficWorkers returns how many checks should run in parallel if some of them send traffic. It is lower if the nodes are nearly full.
 func (c *Cluster) TrafficWorkers() int {
 	const maxWorkers = 8 // the workers mostly wait for pods
-	return min(cmp.Or(c.options.MaxTrafficWorkers, maxWorkers), c.backendRoom())
+	return min(cmp.Or(c.options.MaxTrafficWorkers, maxWorkers), c.maxBackendsPerNode())
 }
 
 // Shortages says which limits of the cluster keep some checks from running, and how to lift each. Call it after TryObjects.
 func (c *Cluster) Shortages(ctx context.Context) (all []string) {
-	if free := ptr.Deref(c.freePods, unlimited); free < podsNeeded {
-		all = append(all, fmt.Sprintf("a node has room for %d more pods, and some checks need %d; remove pods, or choose other nodes with --node-selector", free, podsNeeded))
+	if free := ptr.Deref(c.freePods, unlimitedPodCapacity); free < podsNeededPerNode {
+		all = append(all, fmt.Sprintf("a node has room for %d more pods, and some checks need %d; remove pods, or choose other nodes with --node-selector", free, podsNeededPerNode))
 	}
 	needed := map[corev1.ResourceName]int{corev1.ResourceServices: candidate.ServicesPerNamespace, "count/services": candidate.ServicesPerNamespace, corev1.ResourcePods: 2 * candidate.MostBackends}
 	if c.options.Disposable {
@@ -122,21 +122,21 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 	return all
 }
 
-// removeSurplus deletes the idle backends of a namespace that most checks would not need. Node agents spend CPU time on every pod.
-func (c *Cluster) removeSurplus(ctx context.Context, namespace string) {
+// removeSurplusBackends deletes a namespace's idle pods beyond UsualBackends per node, because every pod costs the node CPU time.
+func (c *Cluster) removeSurplusBackends(ctx context.Context, namespace string) {
 	for _, n := range c.nodes {
 		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, candidate.UsualBackends) {
-			_ = p.remove(ctx) // on an error, it is deleted with its namespace
+			_ = p.remove(ctx) // if this fails, deleting the namespace removes the object
 		}
 	}
 }
 
-// makeRoom deletes the idle backends that one namespace has on a node.
-func (c *Cluster) makeRoom(ctx context.Context, node string) {
+// freePodCapacity deletes idle backend pods on the node, from the first pooled namespace that has any there.
+func (c *Cluster) freePodCapacity(ctx context.Context, node string) {
 	for _, namespace := range c.backends.namespaces.names() {
 		idle := c.backends.pods.Trim(namespace+"/"+node, 0)
 		for _, p := range idle {
-			_ = p.remove(ctx) // on an error, it is deleted with its namespace
+			_ = p.remove(ctx) // if this fails, deleting the namespace removes the object
 		}
 		if len(idle) > 0 {
 			return
@@ -154,7 +154,7 @@ var (
 func (p *pod) start(ctx context.Context) (err error) {
 	waited := wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(context.Context) (bool, error) {
 		if err = p.createWithAgent(ctx); errors.Is(err, errNodeFull) || errors.Is(err, errOverQuota) {
-			p.cluster.makeRoom(ctx, p.Node)
+			p.cluster.freePodCapacity(ctx, p.Node)
 			return false, p.remove(ctx)
 		}
 		return true, nil

@@ -47,9 +47,9 @@ func newClient(config *rest.Config) (apiclient.Interface, error) {
 	return apiclient.NewFor(config, client)
 }
 
-// Cleanup removes what killed runs have left and is at least as old as older: their namespaces, IPAddresses and ServiceCIDRs. It also
-// restores the DNS Service. It waits until the namespaces are gone or ctx ends. It returns the names of the deleted namespaces, and the
-// error names the others. A concurrent run loses its objects too, unless they are younger.
+// Cleanup deletes the namespaces, IPAddresses and ServiceCIDRs that killed runs have left, and restores the DNS Service. The parameter older is
+// the minimum age of an object to delete; objects of a running test are deleted too if they are that old. Cleanup waits until the namespaces are
+// gone or ctx ends. It returns the names of the deleted namespaces, and the error lists those that remain.
 func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duration) (removed []string, err error) {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
@@ -71,12 +71,12 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 			removed = append(removed, ns.Name)
 		}
 	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // a slow provider must not keep the DNS Service from being restored
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // restore the DNS Service even if slow load balancer deletion used up the deadline
 		var cancel func()
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), reachTimeout)
 		defer cancel()
 	}
-	return removed, errors.Join(append(errs, leftovers{client: client, older: older}.remove(ctx))...)
+	return removed, errors.Join(append(errs, leftoverCleaner{client: client, older: older}.remove(ctx))...)
 }
 
 // RemoveRun deletes the objects of a run that could not clean up, without waiting. The error names what it could not delete.
@@ -99,7 +99,7 @@ func RemoveRun(ctx context.Context, client apiclient.Interface, id string) error
 		})
 	}
 	done.Wait()
-	return errors.Join(append(errs, leftovers{client: client, run: id}.remove(ctx))...)
+	return errors.Join(append(errs, leftoverCleaner{client: client, run: id}.remove(ctx))...)
 }
 
 // removeNamespace deletes a namespace, waits until it is gone, and updates ns to its last known state. It deletes the
@@ -160,8 +160,8 @@ func emptyNamespace(ctx context.Context, client apiclient.Interface, name string
 	return nil
 }
 
-// isKept reports whether a failed check has kept its namespace for inspection, so that its pods must stay too.
-func (c *Cluster) isKept(ctx context.Context, namespace string) bool {
+// isKeptForInspection reports whether a failed check has kept its namespace for inspection, so that its pods must stay too.
+func (c *Cluster) isKeptForInspection(ctx context.Context, namespace string) bool {
 	if !c.options.KeepPods {
 		return false
 	}

@@ -19,26 +19,26 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// leftovers removes what runs have created or changed outside their namespaces. A run that was not allowed to list a
+// leftoverCleaner removes what runs have created or changed outside their namespaces. A run that was not allowed to list a
 // kind of object has created none, so a forbidden list is not an error.
-type leftovers struct {
+type leftoverCleaner struct {
 	client apiclient.Interface
-	// run selects one run, or all if it is empty. older spares younger objects.
+	// run is the ID of the run to clean up, or empty for all runs. older is the minimum age of an object to delete.
 	run   string
 	older time.Duration
 }
 
-func (l leftovers) selects(object metav1.Object) bool {
+func (l leftoverCleaner) selects(object metav1.Object) bool {
 	run := object.GetLabels()[candidate.RunLabel]
 	return run != "" && cmp.Or(l.run, run) == run && oldEnough(object, l.older)
 }
 
-// oldEnough is true of every object for an age of 0, even if the server's clock is ahead.
+// oldEnough reports whether the object has at least the given age. An age of 0 always matches, even if the server's clock is ahead.
 func oldEnough(object metav1.Object, age time.Duration) bool {
 	return age == 0 || time.Since(object.GetCreationTimestamp().Time) >= age
 }
 
-func ignoreAbsent(err error) error {
+func ignoreNotFoundOrForbidden(err error) error {
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return nil
 	}
@@ -52,19 +52,19 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// remove must follow the deletion of the Services, which may hold the address of the DNS Service or keep a ServiceCIDR.
-func (l leftovers) remove(ctx context.Context) error {
-	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.includeNodes(ctx), l.removeServiceCIDRs(ctx))
+// remove deletes the leftovers. Delete the test Services first: they may hold the DNS Service's IP or block a ServiceCIDR's deletion.
+func (l leftoverCleaner) remove(ctx context.Context) error {
+	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.removeLoadBalancerExclusions(ctx), l.removeServiceCIDRs(ctx))
 }
 
-// includeNodes removes the label with which a check excluded nodes from load balancers.
-func (l leftovers) includeNodes(ctx context.Context) error {
-	if l.older > 0 { // a label has no age
+// removeLoadBalancerExclusions removes the label with which a check excluded nodes from load balancers.
+func (l leftoverCleaner) removeLoadBalancerExclusions(ctx context.Context) error {
+	if l.older > 0 { // a label has no timestamp to compare with the minimum age
 		return nil
 	}
 	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "," + corev1.LabelNodeExcludeBalancers})
 	if err != nil {
-		return ignoreAbsent(err)
+		return ignoreNotFoundOrForbidden(err)
 	}
 	for i := range list.Items {
 		if node := &list.Items[i]; l.selects(node) {
@@ -74,11 +74,11 @@ func (l leftovers) includeNodes(ctx context.Context) error {
 	return err
 }
 
-func (l leftovers) removeIPAddresses(ctx context.Context) error {
+func (l leftoverCleaner) removeIPAddresses(ctx context.Context) error {
 	addresses := l.client.NetworkingV1().IPAddresses()
 	list, err := addresses.List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
-		return ignoreAbsent(err)
+		return ignoreNotFoundOrForbidden(err)
 	}
 	var deleting errgroup.Group
 	deleting.SetLimit(8)
@@ -94,12 +94,12 @@ func (l leftovers) removeIPAddresses(ctx context.Context) error {
 }
 
 // removeServiceCIDRs deletes the ServiceCIDRs that checks added, and removes a check's finalizer from the default one.
-func (l leftovers) removeServiceCIDRs(ctx context.Context) error {
+func (l leftoverCleaner) removeServiceCIDRs(ctx context.Context) error {
 	cidrs := l.client.NetworkingV1().ServiceCIDRs()
 	err := wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		list, err := cidrs.List(ctx, metav1.ListOptions{})
 		if err != nil {
-			return true, ignoreAbsent(err)
+			return true, ignoreNotFoundOrForbidden(err)
 		}
 		gone := true
 		for i := range list.Items {
@@ -114,7 +114,7 @@ func (l leftovers) removeServiceCIDRs(ctx context.Context) error {
 				return false, err
 			}
 		}
-		return gone || l.run != "", nil // a stopped run has no time to wait
+		return gone || l.run != "", nil // do not wait for the deletion when cleaning up a single interrupted run
 	})
 	if err != nil {
 		return fmt.Errorf("delete the ServiceCIDRs labeled %s, which stay while a Service has one of their addresses: %w", candidate.RunLabel, err)

@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-type clientCounts struct {
+type clientPodCounts struct {
 	mu     sync.Mutex
 	byNode map[string]int
 }
 
-func (c *clientCounts) next(node string) int {
+func (c *clientPodCounts) next(node string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byNode == nil {
@@ -28,9 +28,9 @@ func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod
 	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", shortName(node), number)}, Node: node, Ports: ports}
 }
 
-// LendPod implements candidate.DataPlane. All leases share their first client on a node, their second, and so on, as
-// they share the node itself. Their traffic stays apart because each has its own Services and backends, and the agent
-// keeps connections by lease. The pods end with the run.
+// LendPod implements candidate.DataPlane. Client pods are shared: every check gets the same pod as its nth client on a node. The traffic of checks
+// stays separate because each has its own Services and backends, and the agent tracks connections by lease ID. The pods are deleted when the run
+// ends.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	client := clientPod(node, d.clients.next(node), ports)
 	for {
@@ -41,7 +41,7 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 		if err != nil {
 			return candidate.Pod{}, err
 		}
-		if isNew || p.stillAnswers(ctx) {
+		if isNew || p.stillResponds(ctx) {
 			return p.Pod, d.pods.AddLent(p.PodName, p)
 		}
 		if ctx.Err() == nil { // a canceled check must not delete a pod that others use
@@ -50,10 +50,10 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 	}
 }
 
-func (p *pod) stillAnswers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func (p *pod) stillResponds(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout)
 	defer cancel()
 	return p.agent.Ready(ctx, true) == nil
 }
 
-const answerTimeout = 10 * time.Second
+const agentResponseTimeout = 10 * time.Second

@@ -14,7 +14,7 @@ import (
 // cniPlugins collects hints at the cluster's CNI plugins, because no API names them.
 type cniPlugins map[string]bool
 
-// addPod notes the DaemonSet and the image of a pod that mounts its node's CNI configuration or binaries.
+// addPod records the DaemonSet and the image of a pod that mounts its node's CNI configuration or binaries.
 func (found cniPlugins) addPod(p *corev1.Pod) {
 	owner := metav1.GetControllerOf(p)
 	if owner == nil || owner.Kind != "DaemonSet" || len(p.Spec.Containers) == 0 {
@@ -28,7 +28,7 @@ func (found cniPlugins) addPod(p *corev1.Pod) {
 	}
 }
 
-// addNode notes flannel, which k3s runs without pods.
+// addNode detects flannel from a node annotation, because k3s runs flannel without pods.
 func (found cniPlugins) addNode(n *corev1.Node) {
 	if backend := n.Annotations["flannel.alpha.coreos.com/backend-type"]; backend != "" {
 		found["flannel with "+backend] = true

@@ -65,7 +65,7 @@ func (c *Cluster) WatchComponents(ctx context.Context) (*Components, error) {
 			ObjectType: &corev1.Pod{}, ListerWatcher: listWatch(pods, func(o *metav1.ListOptions) { o.LabelSelector = selector }),
 			Handler: cache.ResourceEventHandlerFuncs{UpdateFunc: func(old, updated any) {
 				if p := updated.(*corev1.Pod); !unhealthy[p.UID] {
-					w.observe(old.(*corev1.Pod), p)
+					w.recordCrash(old.(*corev1.Pod), p)
 				}
 			}},
 		})
@@ -94,8 +94,8 @@ func listWatch(pods apiclient.Pods, narrow func(*metav1.ListOptions)) *cache.Lis
 	}
 }
 
-// observe records a container that has exited between two states of a pod.
-func (w *Components) observe(old, p *corev1.Pod) {
+// recordCrash compares the old and new state of a pod, and records a crash if a container has exited unexpectedly.
+func (w *Components) recordCrash(old, p *corev1.Pod) {
 	if p.DeletionTimestamp != nil || old.UID != p.UID {
 		return
 	}
@@ -105,9 +105,9 @@ func (w *Components) observe(old, p *corev1.Pod) {
 		if exit == nil || was.State.Running == nil || s.State.Running != nil && s.RestartCount == was.RestartCount {
 			continue
 		}
-		// A controller exits when it cannot renew its lease, and a drained node may reboot.
+		// Ignore expected exits: a controller loses its leader lease during an API server outage, and a drained node may reboot.
 		_, drained := w.cluster.drained.Load(p.Spec.NodeName)
-		if drained || w.cluster.outages.since(exit.FinishedAt.Add(-recovery)) != "" || w.cluster.options.Disposable && stoppedOnPurpose(s.Name, exit.ExitCode) {
+		if drained || w.cluster.outages.since(exit.FinishedAt.Add(-recoveryDelay)) != "" || w.cluster.options.Disposable && isExitCausedByCheck(s.Name, exit.ExitCode) {
 			continue
 		}
 		w.mu.Lock()
@@ -117,8 +117,8 @@ func (w *Components) observe(old, p *corev1.Pod) {
 	}
 }
 
-// stoppedOnPurpose recognizes the exits that checks cause in a test cluster: by a signal, or by a lost leader election.
-func stoppedOnPurpose(container string, code int32) bool {
+// isExitCausedByCheck recognizes the exits that checks cause in a test cluster: by a signal, or by a lost leader election.
+func isExitCausedByCheck(container string, code int32) bool {
 	const sigkill, sigterm = 128 + 9, 128 + 15
 	return code == 0 || code == sigkill || code == sigterm || code == 1 && container == "kube-controller-manager"
 }

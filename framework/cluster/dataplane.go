@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// nodesNeeded is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
-const nodesNeeded = 3
+// nodesForAllChecks is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
+const nodesForAllChecks = 3
 
 // withoutDataPlane returns why the cluster offers no data plane, or nil if it offers one.
 func (c *Cluster) withoutDataPlane() error {
@@ -60,7 +60,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	if err != nil {
 		return nil, err
 	}
-	releaseShare, err := c.admit(ctx, request.LoadBalancers)
+	releaseShare, err := c.acquireSharedAccess(ctx, request.LoadBalancers)
 	if err != nil {
 		lent.release()
 		return nil, err
@@ -71,7 +71,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		lent.release()
 		return nil, err
 	}
-	end := c.activity.begin(idleAfter, c.removeIdlePods)
+	end := c.activity.begin(idleBackendTimeout, c.removeIdlePods)
 	unlock := func() {
 		end()
 		releaseRoom()
@@ -99,7 +99,7 @@ type dataPlane struct {
 	nodes     []candidate.Node
 	addresses []netip.Addr
 	pods      candidate.LeasedPods[*pod]
-	clients   clientCounts
+	clients   clientPodCounts
 	stopped   stoppedProxies
 	direct    traffic.Prober // sends from this machine
 	lent      *lentNodes     // the lease's spare nodes, or nil
@@ -113,13 +113,13 @@ var _ candidate.DataPlane = (*dataPlane)(nil)
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.nodes) }
 
-// ExternalAddresses implements candidate.DataPlane. There are none if the cluster uses those ranges itself.
+// ExternalAddresses implements candidate.DataPlane. It returns none if the cluster's own IPs overlap the ranges for test external IPs.
 func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
 
-// Pass implements candidate.DataPlane.
+// Pass implements candidate.DataPlane. It sleeps for the duration t.
 func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pause(ctx, t) }
 
-// Send implements candidate.DataPlane. It sends each agent all the probes of its client in one request.
+// Send implements candidate.DataPlane. It groups the probes by client, and sends one request to each client's agent.
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	batches := map[candidate.Client][]int{}
 	for i, p := range probes {
@@ -151,7 +151,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		})
 	}
 	sent.Wait()
-	// An UnavailableError takes precedence over failures.
+	// If any batch cannot be sent on this cluster (UnavailableError), return only that error.
 	if i := slices.IndexFunc(errs, candidate.IsUnavailable); i >= 0 {
 		return nil, errs[i]
 	}
@@ -190,7 +190,7 @@ func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.C
 		}
 		return d.cluster.options.Outside.agent(), nil
 	case from.Node != "":
-		return d.cluster.host(ctx, from.Node)
+		return d.cluster.hostNetworkAgent(ctx, from.Node)
 	}
 	p, err := d.pods.Sender(from.Pod)
 	if err != nil {
@@ -240,8 +240,8 @@ func conditionsText(ready, serving, terminating *bool) string {
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
 	d.direct.Close()
-	d.startStopped()
-	starting, cancel := context.WithTimeout(context.Background(), startWithin)
+	d.restartStoppedProxies()
+	starting, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
 	_ = d.StartControllers(starting) // an error is tolerable on a disposable cluster
 	pods, _ := d.pods.Release()
@@ -257,26 +257,26 @@ func (d *dataPlane) Release() {
 			continue
 		}
 		cleanup.Go(func() {
-			if !d.cluster.isKept(ctx, p.Namespace) {
-				_ = p.remove(ctx) // on an error, it goes when its namespace is deleted or cleaned
+			if !d.cluster.isKeptForInspection(ctx, p.Namespace) {
+				_ = p.remove(ctx) // if this fails, the cleanup of the namespace removes the pod
 			}
 		})
 	}
 	for _, a := range agents {
 		cleanup.Go(func() { d.closeConnections(ctx, a) })
 	}
-	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // it may also have backends of the lease
+	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // the external agent may also host backends of this lease
 		cleanup.Go(func() { _ = o.agent().End(ctx, d.id) })
 	}
 	cleanup.Wait()
 	if d.namespace != "" {
-		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.unlessSpoiled(func(ctx context.Context) error {
+		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.cleanIfReusable(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, pooled)
 		}))
 	}
 }
 
-// closeConnections closes the lease's connections in a pod that outlives the lease, if the lease has sent from there.
+// closeConnections tells the agent of a shared or pooled pod to close this lease's connections, if the lease has sent probes from it.
 func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
 	if _, sent := d.senders.Load(a); sent {
 		_ = a.End(ctx, d.id) // connections that stay open do no harm

@@ -21,8 +21,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// proxyServer answers for the agents of pods as the API server's pod proxy does, and counts the requests to each pod.
-func proxyServer(t *testing.T, token string) (apiclient.Interface, map[string]int) {
+// fakePodProxy imitates the API server's pod proxy and the agents behind it. It returns a client and the request counts by pod name.
+func fakePodProxy(t *testing.T, token string) (apiclient.Interface, map[string]int) {
 	t.Helper()
 	var mu sync.Mutex
 	requests := map[string]int{}
@@ -57,13 +57,13 @@ func proxyServer(t *testing.T, token string) (apiclient.Interface, map[string]in
 
 // All probes of a client must go in one request, and the outcomes must come back in the order of the probes.
 func TestSendAsksEachClientOnce(t *testing.T) {
-	client, requests := proxyServer(t, "secret")
+	client, requests := fakePodProxy(t, "secret")
 	c := &Cluster{client: client, token: "secret"}
 	d := &dataPlane{controlPlane: controlPlane{cluster: c}, id: "1"}
 	var probes []candidate.Probe
 	for i, name := range []string{"a", "b", "a", "b", "a"} {
 		pn := candidate.PodName{Namespace: "ns", Name: name}
-		if err := d.pods.AddOwn(pn, &pod{Pod: candidate.Pod{PodName: pn}, cluster: c, agent: c.proxyTo(pn, controlPort)}); err != nil {
+		if err := d.pods.AddOwn(pn, &pod{Pod: candidate.Pod{PodName: pn}, cluster: c, agent: c.proxiedAgentClient(pn, controlPort)}); err != nil {
 			t.Fatal(err)
 		}
 		probes = append(probes, candidate.Probe{From: candidate.Client{Pod: pn}, To: netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1)), Protocol: corev1.ProtocolTCP})
@@ -95,7 +95,7 @@ func TestATerminatingPodExitsWhenItIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	c, name := &Cluster{client: client}, candidate.PodName{Namespace: "ns", Name: "a"}
-	d, p := &dataPlane{controlPlane: controlPlane{cluster: c}}, &pod{Pod: candidate.Pod{PodName: name}, cluster: c, agent: c.proxyTo(name, controlPort)}
+	d, p := &dataPlane{controlPlane: controlPlane{cluster: c}}, &pod{Pod: candidate.Pod{PodName: name}, cluster: c, agent: c.proxiedAgentClient(name, controlPort)}
 	err = errors.Join(d.pods.AddOwn(name, p), d.Terminate(t.Context(), name), p.remove(t.Context()))
 	if got := strings.Join(requests, ", "); err != nil || got != "DELETE /a, POST /exit, DELETE /a" {
 		t.Errorf("%s: %v", got, err)
@@ -103,7 +103,7 @@ func TestATerminatingPodExitsWhenItIsRemoved(t *testing.T) {
 }
 
 func TestSendFromOutsideIsUnavailable(t *testing.T) {
-	client, _ := proxyServer(t, "")
+	client, _ := fakePodProxy(t, "")
 	d := &dataPlane{controlPlane: controlPlane{cluster: &Cluster{client: client}}}
 	_, err := d.Send(context.Background(), []candidate.Probe{{From: candidate.Client{Gateway: "node-1"}}})
 	if !candidate.IsUnavailable(err) {
@@ -125,7 +125,7 @@ func TestNodesThatMayNotStayAreLeftOut(t *testing.T) {
 	}
 	control := node("control", corev1.ConditionTrue, map[string]string{"node-role.kubernetes.io/control-plane": ""})
 	control.Spec.Taints = []corev1.Taint{{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule}}
-	nodes := nodesOf(&corev1.NodeList{Items: []corev1.Node{
+	nodes := usableNodes(&corev1.NodeList{Items: []corev1.Node{
 		control,
 		with(corev1.NodeSpec{Unschedulable: true}),
 		with(corev1.NodeSpec{Taints: []corev1.Taint{{Key: "ToBeDeletedByClusterAutoscaler", Effect: corev1.TaintEffectNoSchedule}}}),

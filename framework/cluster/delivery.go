@@ -21,8 +21,8 @@ import (
 // DefaultBaseImage is the BusyBox image of the Kubernetes 1.37 e2e tests, which many registry mirrors have.
 const DefaultBaseImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
 
-// Without an agent image, each node gets one source pod, from whose pod IP that node's test pods download the agent. So the agent crosses
-// the API server once per node, and no download depends on a Service, on DNS or on the network between nodes.
+// agentDir is where pods store the agent binary if there is no agent image. Each node then gets a "source pod", from which its test pods download
+// the agent by pod IP. So the binary crosses the API server once per node, and downloads need no Service, DNS or inter-node network.
 
 const agentDir = "/agent"
 
@@ -37,34 +37,34 @@ type sources struct {
 	started   atomic.Int64
 
 	packing  sync.Mutex
-	payloads map[string]packed // by architecture
+	payloads map[string]packedAgent // by architecture
 }
 
-// packed is the compressed agent for an architecture, or the error from building it.
-type packed struct {
+// packedAgent is the compressed agent for an architecture, or the error from building it.
+type packedAgent struct {
 	payload *delivery.Payload
 	err     error
 }
 
 type nodeSource struct {
-	busy chan struct{} // a lock that a canceled check does not wait for
+	busy chan struct{} // a mutex, as a channel so that waiting for it can be canceled
 	pod  *pod          // nil if there is none
 }
 
-func (c *Cluster) delivers() bool {
+func (c *Cluster) deliversAgent() bool {
 	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
 }
 
 // image returns the image of test pods, or "" if the run starts none.
 func (c *Cluster) image() string {
-	if c.delivers() {
+	if c.deliversAgent() {
 		return c.options.Pods.BaseImage
 	}
 	return c.options.AgentImage
 }
 
-// sourceNamespace returns the namespace of the source pods. It has no test pods, so the very first download shows
-// whether a network policy isolates the namespaces of the run.
+// sourceNamespace returns the namespace of the pods that serve the agent binary. It has no test pods, so the very first download shows whether a
+// network policy blocks traffic between the run's namespaces.
 func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(c, "sources") }
 
 // payloadFor returns the agent for a node. The first call for an architecture may compile it.
@@ -81,7 +81,7 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 		p.payload, p.err = delivery.Pack(binary)
 	}
 	if s.payloads == nil {
-		s.payloads = map[string]packed{}
+		s.payloads = map[string]packedAgent{}
 	}
 	if ctx.Err() == nil {
 		s.payloads[architecture] = p
@@ -89,8 +89,8 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourceOn returns the source pod of a node. It starts one if there is none, or if the current one is lost.
-func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, error) {
+// sourcePodOn returns the pod that serves the agent binary on a node. It starts one if there is none, or to replace the pod passed as lost.
+func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod, error) {
 	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{busy: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)
 	select {
@@ -103,7 +103,7 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 		return s.pod, nil
 	}
 	if s.pod != nil {
-		_ = s.pod.remove(ctx) // on an error, it is deleted with its namespace
+		_ = s.pod.remove(ctx) // if this fails, deleting the namespace removes the object
 		s.pod = nil
 	}
 	payload, err := c.payloadFor(ctx, node)
@@ -119,37 +119,37 @@ func (c *Cluster) sourceOn(ctx context.Context, node string, lost *pod) (*pod, e
 		err = p.upload(ctx, payload.Compressed)
 	}
 	if err != nil {
-		_ = p.remove(ctx) // the first error matters
+		_ = p.remove(ctx) // err is the more useful error to report
 		return nil, err
 	}
 	s.pod = p
 	return p, nil
 }
 
-// upload sends the agent to a source pod. Without a body, it only asks whether the pod has it.
+// upload sends the agent binary to the pod that will serve it. With a nil body, it only checks that the pod already has the binary.
 func (p *pod) upload(ctx context.Context, body []byte) error {
-	answer, err := agent.Repeat(ctx, func(bool) ([]byte, error) { return p.agent.Do(ctx, http.MethodPost, delivery.UploadPath, nil, body) })
+	response, err := agent.Repeat(ctx, func(bool) ([]byte, error) { return p.agent.Do(ctx, http.MethodPost, delivery.UploadPath, nil, body) })
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", errUnreachable, err)
-	case string(answer) != delivery.Stored:
-		return fmt.Errorf("upload the agent to pod %s: %.200s", p.PodName, strings.TrimSpace(string(answer)))
+	case string(response) != delivery.Stored:
+		return fmt.Errorf("upload the agent to pod %s: %.200s", p.PodName, strings.TrimSpace(string(response)))
 	}
 	return nil
 }
 
-// createWithAgent is create for a pod that may have to download the agent. It replaces a source that has been lost.
+// createWithAgent creates the pod. If the pod cannot download the agent because the source pod has failed, it replaces that pod and retries.
 func (p *pod) createWithAgent(ctx context.Context) (err error) {
-	if !p.cluster.delivers() || p.serves != nil {
+	if !p.cluster.deliversAgent() || p.serves != nil {
 		return p.create(ctx)
 	}
-	if p.source, err = p.cluster.sourceOn(ctx, p.Node, nil); err != nil {
+	if p.source, err = p.cluster.sourcePodOn(ctx, p.Node, nil); err != nil {
 		return err
 	}
-	if err = p.create(ctx); !errors.Is(err, errNoAgent) || p.source.stillServes(ctx) {
+	if err = p.create(ctx); !errors.Is(err, errNoAgent) || p.source.stillServesAgent(ctx) {
 		return err
 	}
-	if p.source, err = p.cluster.sourceOn(ctx, p.Node, p.source); err != nil {
+	if p.source, err = p.cluster.sourcePodOn(ctx, p.Node, p.source); err != nil {
 		return err
 	}
 	if err := p.remove(ctx); err != nil {
@@ -158,15 +158,15 @@ func (p *pod) createWithAgent(ctx context.Context) (err error) {
 	return p.create(ctx)
 }
 
-func (p *pod) stillServes(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+func (p *pod) stillServesAgent(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout)
 	defer cancel()
 	return p.upload(ctx, nil) == nil
 }
 
-// addDelivery turns the spec of a pod with an agent image into that of a source, or of a pod that downloads the agent.
-// It needs no init container, which would add a second or two to the start of each pod.
-func (p *pod) addDelivery(spec *corev1.PodSpec) {
+// addAgentDelivery changes the pod spec so that the pod either serves the agent binary or downloads it, if the run has no agent image. It uses no
+// init container, which would add a second or two to the start of each pod.
+func (p *pod) addAgentDelivery(spec *corev1.PodSpec) {
 	container := &spec.Containers[0]
 	switch {
 	case p.serves != nil:

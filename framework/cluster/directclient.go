@@ -22,7 +22,7 @@ import (
 // directClient is an external client without routes into the cluster: this machine, or an agent. It sends only to the
 // addresses of the nodes, and to those that the implementation has assigned to load balancers.
 type directClient struct {
-	// sources are its addresses as the nodes see them, one per IP family. They are empty if it cannot reach the nodes.
+	// sources are the client's IPs as the nodes see them, one per IP family. The list is empty if the client cannot reach the nodes.
 	sources []netip.Addr
 	ports   traffic.Ports
 	// assigned is the set of load balancer IPs that Services have had.
@@ -31,8 +31,8 @@ type directClient struct {
 
 const directTimeout = 3 * time.Second
 
-// largeHostBits is the size of a /20, which has room for a thousand Services three times over.
-const largeHostBits = 12
+// largeCIDRHostBits is the number of host bits of a /20, which has more than three times the addresses that 1,000 Services need.
+const largeCIDRHostBits = 12
 
 // describePaths sets the capabilities that depend on the number of nodes, the external client and the Service CIDR.
 func (c *Cluster) describePaths(nodes *corev1.NodeList) {
@@ -40,14 +40,14 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	d.Lacks = nil
 	for capability, has := range map[spec.Capability]bool{
 		spec.TwoNodes: len(c.nodes) >= 2, spec.ThreeNodes: len(c.nodes) >= 3, spec.ExternalClient: c.options.Outside.routed(), spec.RoutedClient: c.options.Outside.routed(),
-		spec.LargeServiceCIDR: c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() >= largeHostBits,
+		spec.LargeServiceCIDR: c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() >= largeCIDRHostBits,
 	} {
 		if !has {
 			d.Lacks = append(d.Lacks, capability)
 		}
 	}
 	slices.Sort(d.Lacks)
-	// Without an external client that routes them, pods and nodes still reach external IPs.
+	// Even without an external client, external IPs can be tested from pods and nodes, unless they overlap the cluster's own IPs.
 	c.offersExternalIPs = c.options.Outside.routed() || !c.usesExternalRanges(nodes)
 	if c.offersExternalIPs {
 		d.Capabilities = append(d.Capabilities, spec.LoadBalancer)
@@ -58,7 +58,7 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 	own := slices.Clone(c.cidrs)
 	for i := range nodes.Items {
-		for _, a := range addressesOf(&nodes.Items[i]) {
+		for _, a := range nodeAddresses(&nodes.Items[i]) {
 			own = append(own, netip.PrefixFrom(a, a.BitLen()))
 		}
 		for _, text := range nodes.Items[i].Spec.PodCIDRs {
@@ -72,9 +72,9 @@ func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 	})
 }
 
-// FindExternalClient makes this machine the external client, if there is no other and it reaches the nodes' node ports
-// over TCP and UDP. It returns its addresses as the nodes see them, or why it cannot be that client. The test does not
-// depend on the service proxy. Call it after TryAgent, and before any check runs.
+// FindExternalClient makes this machine the external client, if none is configured and this machine reaches the node ports over TCP and UDP. It
+// returns the machine's IPs as the nodes see them, or an error that says why it is unsuitable. The reachability test does not depend on the
+// service proxy. Call it after TryAgent, and before any check runs.
 func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) {
 	if err := c.withoutDataPlane(); err != nil || c.options.Outside.routed() {
 		return nil, err
@@ -93,7 +93,7 @@ func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) 
 	if err := reaching.Wait(); err != nil {
 		return nil, err
 	}
-	sources, err := c.directSources(ctx, &prober)
+	sources, err := c.directClientSourceIPs(ctx, &prober)
 	if err != nil {
 		return nil, err
 	}
@@ -102,8 +102,8 @@ func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) 
 	return sources, nil
 }
 
-// testedAddresses returns the address of a node in each IP family of the Services.
-func (c *Cluster) testedAddresses(node candidate.Node) (all []netip.Addr) {
+// addressPerServiceFamily returns the address of a node in each IP family of the Services.
+func (c *Cluster) addressPerServiceFamily(node candidate.Node) (all []netip.Addr) {
 	for _, cidr := range c.cidrs {
 		if i := slices.IndexFunc(node.Addresses, func(a netip.Addr) bool { return a.Is4() == cidr.Addr().Is4() }); i >= 0 {
 			all = append(all, node.Addresses[i])
@@ -113,7 +113,7 @@ func (c *Cluster) testedAddresses(node candidate.Node) (all []netip.Addr) {
 }
 
 func (c *Cluster) reachesNodePorts(ctx context.Context, prober *traffic.Prober, node candidate.Node) error {
-	addresses := c.testedAddresses(node)
+	addresses := c.addressPerServiceFamily(node)
 	if len(addresses) < len(c.cidrs) || slices.ContainsFunc(addresses, netip.Addr.IsLoopback) {
 		return fmt.Errorf("node %s lacks an InternalIP that another machine could reach", node.Name)
 	}
@@ -137,9 +137,9 @@ func resultText(o candidate.Outcome) string {
 	return string(o.Result)
 }
 
-// directSources returns the client's addresses as the nodes see them, which must agree. To find out, it starts a
-// backend on an unused node port in the host network of the first three nodes.
-func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]netip.Addr, error) {
+// directClientSourceIPs returns the external client's IPs as the nodes see them, or an error if the nodes see different ones. To find out, it
+// starts a backend on an unused node port in the host network of the first three nodes.
+func (c *Cluster) directClientSourceIPs(ctx context.Context, prober *traffic.Prober) ([]netip.Addr, error) {
 	port, err := c.unusedNodePort(ctx)
 	if err == nil {
 		err = c.ensureHostNamespace(ctx)
@@ -148,14 +148,14 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 		return nil, err
 	}
 	if c.description.Admission.Restricts(candidate.NoHostNetwork) {
-		return c.sourcesByService(ctx, prober, port)
+		return c.sourceIPsViaService(ctx, prober, port)
 	}
-	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
+	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]
 	seen := make([][]netip.Addr, len(nodes))
 	var asking errgroup.Group
 	for i, node := range nodes {
 		asking.Go(func() (err error) {
-			seen[i], err = c.sourcesSeenBy(ctx, prober, node, port)
+			seen[i], err = c.sourceIPsSeenBy(ctx, prober, node, port)
 			return err
 		})
 	}
@@ -165,16 +165,16 @@ func (c *Cluster) directSources(ctx context.Context, prober *traffic.Prober) ([]
 	if slices.ContainsFunc(seen, func(other []netip.Addr) bool { return !slices.Equal(other, seen[0]) }) {
 		return nil, fmt.Errorf("the nodes see the client at different addresses, %v", seen)
 	}
-	return seen[0], c.outsideOfCluster(ctx, seen[0])
+	return seen[0], c.verifyOutsideCluster(ctx, seen[0])
 }
 
-func (c *Cluster) sourcesSeenBy(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
-	p := c.listener("reach-", node.Name, true, port)
+func (c *Cluster) sourceIPsSeenBy(ctx context.Context, prober *traffic.Prober, node candidate.Node, port int) (sources []netip.Addr, err error) {
+	p := c.newListenerPod("reach-", node.Name, true, port)
 	defer p.discard(ctx)
 	if err := p.start(ctx); err != nil {
 		return nil, fmt.Errorf("a test pod in the host network does not start: %w", err)
 	}
-	for _, a := range c.testedAddresses(node) {
+	for _, a := range c.addressPerServiceFamily(node) {
 		var source netip.Addr
 		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 			probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: protocol, Timeout: directTimeout, Repeats: 2}
@@ -196,7 +196,7 @@ func (c *Cluster) sourcesSeenBy(ctx context.Context, prober *traffic.Prober, nod
 	return sources, nil
 }
 
-func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) error {
+func (c *Cluster) verifyOutsideCluster(ctx context.Context, addresses []netip.Addr) error {
 	nodes, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return err
@@ -205,7 +205,7 @@ func (c *Cluster) outsideOfCluster(ctx context.Context, addresses []netip.Addr) 
 		for i := range nodes.Items {
 			node := &nodes.Items[i]
 			inPodCIDR := func(text string) bool { p, err := netip.ParsePrefix(text); return err == nil && p.Contains(a) }
-			if slices.Contains(addressesOf(node), a) || slices.ContainsFunc(node.Spec.PodCIDRs, inPodCIDR) {
+			if slices.Contains(nodeAddresses(node), a) || slices.ContainsFunc(node.Spec.PodCIDRs, inPodCIDR) {
 				return fmt.Errorf("the nodes see the client at %s, an address of node %s or its pods", a, node.Name)
 			}
 		}
@@ -234,10 +234,10 @@ func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	return 0, errors.New("every node port is in use")
 }
 
-// sendDirect sends probes from the direct client, unless one of their destinations is off limits for it.
+// sendDirect sends probes from the direct client, unless one of their destinations is one that this client may not send to.
 func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	for _, p := range probes {
-		if allowed, err := d.cluster.allowsDirect(ctx, &p); err != nil {
+		if allowed, err := d.cluster.directClientMaySend(ctx, &p); err != nil {
 			return nil, err
 		} else if !allowed {
 			return nil, candidate.UnavailableHere("--outside", "no external client can send to %s", p.To.Addr())
@@ -246,7 +246,7 @@ func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([
 	return d.cluster.sendAll(ctx, &d.direct, d.id, probes...)
 }
 
-func (c *Cluster) allowsDirect(ctx context.Context, p *candidate.Probe) (bool, error) {
+func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (bool, error) {
 	to := p.To.Addr()
 	if !p.From.Balanced {
 		ofNode := slices.ContainsFunc(c.nodes, func(n candidate.Node) bool { return slices.Contains(n.Addresses, to) })

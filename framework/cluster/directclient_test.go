@@ -29,7 +29,7 @@ func TestThisMachineSendsOnlyToNodesAndAssignedAddresses(t *testing.T) {
 		"a load balancer":              {balanced, assigned, true},
 		"a made-up load balancer IP":   {balanced, candidate.Witness(false), false},
 	} {
-		if got, err := c.allowsDirect(t.Context(), &candidate.Probe{From: test.from, To: netip.AddrPortFrom(test.to, 80)}); got != test.want || err != nil {
+		if got, err := c.directClientMaySend(t.Context(), &candidate.Probe{From: test.from, To: netip.AddrPortFrom(test.to, 80)}); got != test.want || err != nil {
 			t.Errorf("%s: allowed %t, error %v", name, got, err)
 		}
 	}

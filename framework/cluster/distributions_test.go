@@ -39,11 +39,11 @@ func TestTheProxyModeIsReadWhereThePodReadsIt(t *testing.T) {
 }
 
 func TestTrafficSettingsAreReadFromFlags(t *testing.T) {
-	got := configurationOfFlags("kube-proxy --cluster-cidr=10.4.0.0/14 --masquerade-all --detect-local-mode NodeCIDR").Traffic
+	got := configurationFromFlags("kube-proxy --cluster-cidr=10.4.0.0/14 --masquerade-all --detect-local-mode NodeCIDR").Traffic
 	if got.ClusterCIDR != "10.4.0.0/14" || got.DetectLocalMode != "NodeCIDR" || !got.IPTables.MasqueradeAll {
 		t.Errorf("got %+v", got)
 	}
-	if got := configurationOfFlags(`kube-proxy --cluster-cidr="" --masquerade-all=false`).Traffic; got.ClusterCIDR != "" || got.IPTables.MasqueradeAll {
+	if got := configurationFromFlags(`kube-proxy --cluster-cidr="" --masquerade-all=false`).Traffic; got.ClusterCIDR != "" || got.IPTables.MasqueradeAll {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -66,8 +66,8 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 		c.nodes = append(c.nodes, candidate.Node{Name: name})
 		list.Items = append(list.Items, corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{Allocatable: corev1.ResourceList{corev1.ResourcePods: resource.MustParse(limit)}}})
 	}
-	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.backendRoom() != 11 {
-		t.Fatalf("%d nodes, room for %d backends, error %v", len(c.nodes), c.backendRoom(), err)
+	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 3 || c.maxBackendsPerNode() != 11 {
+		t.Fatalf("%d nodes, room for %d backends, error %v", len(c.nodes), c.maxBackendsPerNode(), err)
 	}
 	release, _ := c.reserveBackends(t.Context(), candidate.MostBackends)
 	if c.backends.room.TryAcquire(5) {
@@ -115,7 +115,7 @@ func TestAVClusterIsNotDisposable(t *testing.T) {
 }
 
 func TestHostPortsAvoidThoseOfTheNodes(t *testing.T) {
-	if got, want := longestRun(spec.PortRange{First: 29000, Last: 29255}, []int{29103, 29105}), (spec.PortRange{First: 29106, Last: 29255}); got != want {
+	if got, want := longestFreeRange(spec.PortRange{First: 29000, Last: 29255}, []int{29103, 29105}), (spec.PortRange{First: 29106, Last: 29255}); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

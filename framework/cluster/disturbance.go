@@ -16,9 +16,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// recovery is how long checks that send traffic wait after an outage or a drain. Proxies reconnect within the 30 seconds of
+// recoveryDelay is how long checks that send traffic wait after an outage or a drain. Proxies reconnect within the 30 seconds of
 // client-go's longest backoff, and evicted DNS pods are replaced.
-const recovery = 30 * time.Second
+const recoveryDelay = 30 * time.Second
 
 type lastEvent struct{ atomic.Pointer[event] }
 
@@ -27,7 +27,7 @@ type event struct {
 	text string
 }
 
-// since describes the event if it came after t.
+// since returns the description of the last event if it happened after t, and otherwise "".
 func (l *lastEvent) since(t time.Time) string {
 	if e := l.Load(); e != nil && e.at.After(t) {
 		return e.text
@@ -77,18 +77,18 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 // Disturbance implements candidate.Disturbable.
 func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
 	evidence, err := d.controlPlane.Disturbance(ctx, use)
-	if use.Failed { // a faulty proxy may keep state by Service name, and later checks reuse the names
+	if use.Failed { // do not reuse the namespace: a faulty proxy may keep state by Service name, and later checks use the same names
 		d.spoiled.Store(true)
 	}
 	if c := d.cluster; use.Failed && c.server != nil {
-		c.lookForLosses(ctx)
+		c.detectLostNodesAndObjects(ctx)
 		evidence = cmp.Or(evidence, c.drains.since(d.began), c.deletions.since(d.began))
 	}
 	return evidence, err
 }
 
 func (c *Cluster) isDeleted(ctx context.Context, namespace string) (deleted bool) {
-	_ = c.throughOutages(ctx, func() error { // any other error is no evidence
+	_ = c.throughOutages(ctx, func() error { // only NotFound proves a deletion, so other errors are ignored
 		ns, err := c.client.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
 		deleted = apierrors.IsNotFound(err) || err == nil && ns.DeletionTimestamp != nil
 		return ignoreNotFound(err)
@@ -96,11 +96,11 @@ func (c *Cluster) isDeleted(ctx context.Context, namespace string) (deleted bool
 	return deleted
 }
 
-// lookForLosses records drained nodes and deleted shared objects. Later leases do without the nodes, and get new objects.
-func (c *Cluster) lookForLosses(ctx context.Context) {
+// detectLostNodesAndObjects records drained nodes and deleted shared objects. Later checks avoid those nodes, and the objects are recreated.
+func (c *Cluster) detectLostNodesAndObjects(ctx context.Context) {
 	c.looking.Lock()
 	defer c.looking.Unlock()
-	c.lookForDrains(ctx, false)
+	c.detectDrainedNodes(ctx, false)
 	if name := c.sources.namespace.renewIfDeleted(ctx, c); name != "" {
 		c.sources.nodes.Clear()
 		c.recordDisturbance(&c.deletions, "someone else deleted namespace %s", name)
@@ -113,8 +113,8 @@ func (c *Cluster) lookForLosses(ctx context.Context) {
 	}
 }
 
-// lookForDrains updates the set of drained nodes. With cordonedOnly it makes a cheap request, and only adds to the set.
-func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
+// detectDrainedNodes updates the set of drained nodes. With cordonedOnly it makes a cheap request, and only adds to the set.
+func (c *Cluster) detectDrainedNodes(ctx context.Context, cordonedOnly bool) {
 	var options metav1.ListOptions
 	if cordonedOnly {
 		options = metav1.ListOptions{FieldSelector: "spec.unschedulable=true", ResourceVersion: "0"}
@@ -126,7 +126,7 @@ func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 	for _, node := range c.nodes {
 		i, why := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }), beingDrained
 		if i >= 0 {
-			why = whyLost(&list.Items[i])
+			why = whyNodeIsLost(&list.Items[i])
 		}
 		switch {
 		case why != "" && (i >= 0 || !cordonedOnly):
@@ -134,13 +134,13 @@ func (c *Cluster) lookForDrains(ctx context.Context, cordonedOnly bool) {
 				c.sources.nodes.Delete(node.Name)
 				c.recordDisturbance(&c.drains, "node %s %s; continuing without it", node.Name, why)
 			}
-		case i >= 0 && usable(&list.Items[i]):
+		case i >= 0 && isUsableNode(&list.Items[i]):
 			c.drained.Delete(node.Name)
 		}
 	}
 }
 
-func (c *Cluster) nodesLeft() []candidate.Node {
+func (c *Cluster) undrainedNodes() []candidate.Node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { _, drained := c.drained.Load(n.Name); return drained })
 }
 
@@ -150,30 +150,30 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 		return c.nodes, nil
 	}
 	for waited := false; ; waited = true {
-		// Nobody cordons the nodes of a disposable kind cluster, and a failed check still looks for lost ones.
-		if enough := len(c.nodesLeft()) >= min(2, len(c.nodes)); !enough || !c.options.Fenced || !c.options.Disposable {
-			c.lookForDrains(ctx, enough)
+		// Skip the request on a disposable kind cluster with enough nodes: nobody cordons them, and lost nodes are detected when a check fails.
+		if enough := len(c.undrainedNodes()) >= min(2, len(c.nodes)); !enough || !c.options.Fenced || !c.options.Disposable {
+			c.detectDrainedNodes(ctx, enough)
 		}
-		nodes, now := c.nodesLeft(), time.Now()
+		nodes, now := c.undrainedNodes(), time.Now()
 		switch {
-		case c.outages.since(now.Add(-recovery)) != "", c.drains.since(now.Add(-recovery)) != "":
+		case c.outages.since(now.Add(-recoveryDelay)) != "", c.drains.since(now.Add(-recoveryDelay)) != "":
 		case len(nodes) < min(2, len(c.nodes)) && c.drains.since(now.Add(-OutageLimit)) != "":
 		case len(nodes) == 0:
 			return nil, errors.New("every node of the run has been drained or is not ready")
 		default:
 			if waited {
-				c.lookForLosses(ctx)
+				c.detectLostNodesAndObjects(ctx)
 			}
 			c.nodeCounts.Store(len(nodes), true)
 			return nodes, nil
 		}
-		if err := pause(ctx, heartbeat); err != nil {
+		if err := pause(ctx, serverProbeInterval); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// NoteDrains limits a description to the smallest number of nodes that any check has had.
+// NoteDrains lowers the node count in the description to the fewest nodes that any check had available.
 func (c *Cluster) NoteDrains(what *candidate.Description) {
 	for n := range c.nodeCounts.Range {
 		what.LimitNodes(n.(int))

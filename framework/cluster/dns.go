@@ -41,7 +41,7 @@ func (d *dataPlane) Resolve(ctx context.Context, questions []candidate.Question)
 
 func (d *dataPlane) resolverFor(ctx context.Context, pod candidate.PodName) (*agent.Client, error) {
 	if pod.Name == "" {
-		return d.cluster.resolver(ctx)
+		return d.cluster.dnsClientAgent(ctx)
 	}
 	return d.client(ctx, candidate.Client{Pod: pod})
 }
@@ -51,7 +51,7 @@ func (d *dataPlane) resolverFor(ctx context.Context, pod candidate.PodName) (*ag
 func (c *Cluster) findDNS(ctx context.Context) (*corev1.Service, error) {
 	for _, namespace := range []string{metav1.NamespaceSystem, "openshift-dns"} {
 		list, err := c.client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
-		if refused(err) {
+		if isAPIRejection(err) {
 			continue
 		}
 		if err != nil {

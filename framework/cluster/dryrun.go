@@ -17,7 +17,7 @@ import (
 type Refusal struct {
 	Kind string
 	Err  error
-	// Fix says what to do about it.
+	// Fix tells the user how to get the object admitted.
 	Fix string
 }
 
@@ -26,9 +26,9 @@ type Refusal struct {
 // the checks will find out whether the API server is at fault.
 func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	try := func(kind string, create func() error) bool {
-		err := whenPrepared(ctx, create)
+		err := retryUntilNamespaceReady(ctx, create)
 		if RefusedByPolicy(err) {
-			refusals = append(refusals, Refusal{Kind: kind, Err: err, Fix: remedy(kind, err)})
+			refusals = append(refusals, Refusal{Kind: kind, Err: err, Fix: suggestFix(kind, err)})
 		}
 		return err == nil
 	}
@@ -49,14 +49,13 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 	}))
 	try("Endpoints", dryRun(ctx, c.client.CoreV1().Endpoints(namespace).Create, &corev1.Endpoints{ObjectMeta: meta}))
 	if c.options.Disposable {
-		c.tryRemovingDNS(ctx)
+		c.checkDNSCanBeRecreated(ctx)
 	}
 	return refusals
 }
 
-// TryEqualSelectors finds out whether a policy forbids two Services with the same selector, which many traffic checks create. A dry run
-// shows that only beside a stored Service, once the policy engine has seen it. So it calls meanwhile between the two requests.
-// Call it after TryObjects.
+// TryEqualSelectors finds out whether a policy forbids two Services with the same selector, which many traffic checks create. It creates one
+// Service, calls the meanwhile callback to give the policy engine time to see it, and then dry-runs a second Service. Call it after TryObjects.
 func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refusal {
 	services := c.client.CoreV1().Services(c.trialNamespace.name)
 	svc := &corev1.Service{ // headless, so that it takes no address
@@ -68,17 +67,17 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 	if err != nil {
 		return nil // the checks will find out why
 	}
-	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // on an error, it is deleted with its namespace
+	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // if this fails, deleting the namespace removes the object
 	second := svc.DeepCopy()
 	second.Name = "second"
 	if err := dryRun(ctx, services.Create, second)(); refusedForContent(err) {
-		return &Refusal{Kind: "Service", Err: err, Fix: exempt}
+		return &Refusal{Kind: "Service", Err: err, Fix: exemptionAdvice}
 	}
 	return nil
 }
 
-// tryRemovingDNS finds out whether the DNS Service could be created again.
-func (c *Cluster) tryRemovingDNS(ctx context.Context) {
+// checkDNSCanBeRecreated records the ManagedDNS restriction if a check could not delete and recreate the DNS Service.
+func (c *Cluster) checkDNSCanBeRecreated(ctx context.Context) {
 	svc, _ := c.findDNS(ctx) // on an error, there is nothing to remove
 	if svc == nil {
 		return
@@ -87,7 +86,7 @@ func (c *Cluster) tryRemovingDNS(ctx context.Context) {
 		c.description.Admission.Restrict(candidate.ManagedDNS, "an operator manages "+svc.Namespace+"/"+svc.Name)
 		return
 	}
-	// Admission comes before the conflict over the name, which keeps even a server that ignores dry runs from storing anything.
+	// Reusing the existing name is safe even if the server ignores dryRun: admission runs first, and then the name conflict rejects the request.
 	namesake := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: svc.Name, Labels: svc.Labels}, Spec: corev1.ServiceSpec{Ports: svc.Spec.Ports}}
 	if err := dryRun(ctx, c.client.CoreV1().Services(svc.Namespace).Create, namesake)(); RefusedByPolicy(err) {
 		c.description.Admission.Restrict(candidate.ManagedDNS, err.Error())
@@ -109,10 +108,10 @@ func RefusedByPolicy(err error) bool {
 	return apierrors.IsForbidden(err) || strings.Contains(err.Error(), `admission webhook "`) || strings.Contains(err.Error(), "ValidatingAdmissionPolicy '")
 }
 
-const exempt = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
+const exemptionAdvice = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
 
-// remedy says how to get past the refusal of an object. Policies word their refusals freely, so it goes by keywords.
-func remedy(kind string, refusal error) string {
+// suggestFix tells the user how to get a rejected object admitted. Policy messages have no fixed format, so it matches keywords.
+func suggestFix(kind string, refusal error) string {
 	text := strings.ToLower(refusal.Error())
 	mentions := func(words ...string) bool {
 		for _, word := range words {
@@ -134,13 +133,13 @@ func remedy(kind string, refusal error) string {
 	case mentions("error looking up service account"):
 		return "check that the ServiceAccount controller is running"
 	case mentions("podsecurity", "hostnetwork", "security context constraint"):
-		return exempt + " (on OpenShift, grant an SCC that allows hostNetwork)"
+		return exemptionAdvice + " (on OpenShift, grant an SCC that allows hostNetwork)"
 	case mentions("label"):
-		return "add the label with --object-label KEY=VALUE, or " + exempt
+		return "add the label with --object-label KEY=VALUE, or " + exemptionAdvice
 	case kind == "Pod" && mentions("quota", "cpu", "memory", "limits"):
-		return "change the requests and limits with --pod-resources, or " + exempt
+		return "change the requests and limits with --pod-resources, or " + exemptionAdvice
 	case kind == "Pod" && mentions("image", "registr"):
 		return "name an image that the policy allows with --base-image or --agent-image"
 	}
-	return exempt + "; --namespace-label and --object-label add labels that it may look for"
+	return exemptionAdvice + "; --namespace-label and --object-label add labels that it may look for"
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// TryPaths sends TCP and UDP between the nodes without any Service: from pods and the host network to a pod, to both ends of
-// the host ports for backends, and to a node port. It returns a line for each kind of path that is blocked, and records its
-// protocol in the description. Call it after TryAgent.
+// TryPaths tests TCP and UDP connectivity between nodes, without any Service. It sends from pods and from the host network to a pod, to the first
+// and last host port for backends, and to a node port. It returns a line for each kind of blocked path, and records the blocked protocols in the
+// cluster's description. Call it after TryAgent.
 func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
-	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
-	if len(nodes) < 2 || c.options.Shard.Of > 0 { // other shards use those ports
+	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]
+	if len(nodes) < 2 || c.options.Shard.Of > 0 { // in a sharded run, the other shards may be using the same ports
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
@@ -33,9 +33,9 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	names := map[int]string{canaryTargetPort: "pods", backends.First: hostPorts, backends.Last: hostPorts, nodePort: "the node ports " + c.nodePorts.String()}
 	var pods []*pod
 	for _, node := range nodes {
-		pods = append(pods, c.listener("path-", node.Name, false, canaryTargetPort))
+		pods = append(pods, c.newListenerPod("path-", node.Name, false, canaryTargetPort))
 		if c.hostNetworkError == nil {
-			pods = append(pods, c.listener("host-path-", node.Name, true, backends.First, backends.Last, nodePort))
+			pods = append(pods, c.newListenerPod("host-path-", node.Name, true, backends.First, backends.Last, nodePort))
 		}
 	}
 	var work errgroup.Group
@@ -65,7 +65,7 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(found...)))), err
 }
 
-func (c *Cluster) listener(prefix, node string, hostNetwork bool, ports ...int) *pod {
+func (c *Cluster) newListenerPod(prefix, node string, hostNetwork bool, ports ...int) *pod {
 	p := &pod{cluster: c, readyBy: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + shortName(node)}, Node: node, HostNetwork: hostNetwork}}
 	for _, port := range slices.Compact(ports) {
 		p.Ports = append(p.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: port}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: port})
@@ -83,10 +83,10 @@ func (p *pod) discard(ctx context.Context) {
 
 func (p *pod) probesTo(others []*pod) (probes []candidate.Probe) {
 	for _, to := range others {
-		for _, a := range p.cluster.testedAddresses(candidate.Node{Addresses: to.Addresses}) {
+		for _, a := range p.cluster.addressPerServiceFamily(candidate.Node{Addresses: to.Addresses}) {
 			for _, port := range to.Ports {
 				if to.Node != p.Node {
-					probes = append(probes, candidate.Probe{To: netip.AddrPortFrom(a, uint16(port.Number)), Protocol: port.Protocol, Timeout: answerTimeout, Repeats: 5})
+					probes = append(probes, candidate.Probe{To: netip.AddrPortFrom(a, uint16(port.Number)), Protocol: port.Protocol, Timeout: agentResponseTimeout, Repeats: 5})
 				}
 			}
 		}

@@ -21,15 +21,15 @@ import (
 // How many ports a run tries for the control servers of its agents, and for backends.
 const triedControlPorts, triedBackendPorts = 96, 256
 
-// ownPorts returns the first ports of this shard's share of a range.
-func (c *Cluster) ownPorts(all spec.PortRange, limit int) spec.PortRange {
+// shardPorts returns the part of the port range that belongs to this shard, cut to at most limit ports.
+func (c *Cluster) shardPorts(all spec.PortRange, limit int) spec.PortRange {
 	first, size := c.options.Shard.Share(all.Size())
 	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}
 }
 
 func (c *Cluster) nextHostPort() int {
 	control, _ := c.description.SplitHostPorts()
-	ports := cmp.Or(c.controlPorts, c.ownPorts(control, control.Size()))
+	ports := cmp.Or(c.controlPorts, c.shardPorts(control, control.Size()))
 	return ports.First + int(c.hostPort.Add(1))%ports.Size()
 }
 
@@ -37,8 +37,8 @@ func (c *Cluster) nextHostPort() int {
 // ones that none of these nodes uses or blocks.
 func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	control, backends := c.description.SplitHostPorts()
-	control, backends = c.ownPorts(control, triedControlPorts), c.ownPorts(backends, triedBackendPorts)
-	nodes := c.nodes[:min(len(c.nodes), nodesNeeded)]
+	control, backends = c.shardPorts(control, triedControlPorts), c.shardPorts(backends, triedBackendPorts)
+	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]
 	unusable := make([][]int, len(nodes))
 	var trials errgroup.Group
 	for i, node := range nodes {
@@ -56,7 +56,7 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 		c.description.Admission.Restrict(candidate.NoHostNetwork, refusal.Error())
 		return candidate.NoHostNetwork.Err()
 	}
-	c.controlPorts, c.description.BackendPorts = longestRun(control, slices.Concat(unusable...)), longestRun(backends, slices.Concat(unusable...))
+	c.controlPorts, c.description.BackendPorts = longestFreeRange(control, slices.Concat(unusable...)), longestFreeRange(backends, slices.Concat(unusable...))
 	return err
 }
 
@@ -107,8 +107,8 @@ func unusablePorts(ctx context.Context, host *agent.Client, own netip.Addr, port
 	return unusable
 }
 
-// longestRun returns the longest part of ports that contains no port of without, or the zero value.
-func longestRun(ports spec.PortRange, without []int) (longest spec.PortRange) {
+// longestFreeRange returns the longest contiguous subrange of ports that has none of the listed port numbers, or the zero value.
+func longestFreeRange(ports spec.PortRange, without []int) (longest spec.PortRange) {
 	for first, last := ports.First, ports.First; last <= ports.Last; last++ {
 		if slices.Contains(without, last) {
 			first = last + 1

@@ -30,7 +30,7 @@ type podStart struct {
 
 func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "hosts") }
 
-func (c *Cluster) host(ctx context.Context, node string) (*agent.Client, error) {
+func (c *Cluster) hostNetworkAgent(ctx context.Context, node string) (*agent.Client, error) {
 	return c.sharedAgent(ctx, hostPod(node))
 }
 
@@ -38,9 +38,9 @@ func hostPod(node string) candidate.Pod {
 	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + shortName(node)}, Node: node, HostNetwork: true}
 }
 
-// resolver returns the agent that sends DNS queries, which is the first client pod.
-func (c *Cluster) resolver(ctx context.Context) (*agent.Client, error) {
-	return c.sharedAgent(ctx, clientPod(append(c.nodesLeft(), c.nodes[0])[0].Name, 1, candidate.ReusablePorts()[:2]))
+// dnsClientAgent returns the agent that sends DNS queries, which runs in the first client pod.
+func (c *Cluster) dnsClientAgent(ctx context.Context) (*agent.Client, error) {
+	return c.sharedAgent(ctx, clientPod(append(c.undrainedNodes(), c.nodes[0])[0].Name, 1, candidate.ReusablePorts()[:2]))
 }
 
 func (c *Cluster) sharedAgent(ctx context.Context, want candidate.Pod) (*agent.Client, error) {

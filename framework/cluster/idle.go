@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// idleAfter is how long unused backends stay while no check sends traffic. The container runtime polls each of them, which
-// on a small machine halves the rate at which other checks create Services.
-const idleAfter = 8 * time.Second
+// idleBackendTimeout is how long idle backend pods are kept while no check sends traffic. The container runtime polls every pod, and on a small
+// machine that load halves the rate at which other checks create Services.
+const idleBackendTimeout = 8 * time.Second
 
 // activity counts the data plane leases, and notices when there has been none for a while.
 type activity struct {
@@ -17,7 +17,7 @@ type activity struct {
 	timer  *time.Timer
 }
 
-// begin counts a lease. Once the last one has ended and no other begins within the delay, onIdle runs.
+// begin registers a lease until end is called. onIdle runs once there has been no lease for the given delay.
 func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -38,6 +38,6 @@ func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 // removeIdlePods deletes the backends that no lease is using. Later leases start new ones.
 func (c *Cluster) removeIdlePods() {
 	for _, p := range c.backends.pods.TakeAll() {
-		_ = p.remove(context.Background()) // on an error, it is deleted with its namespace
+		_ = p.remove(context.Background()) // if this fails, deleting the namespace removes the object
 	}
 }

@@ -11,7 +11,7 @@ func TestPodsAreIdleOnlyAfterAPauseWithoutLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var a activity
 		var idle atomic.Int32
-		begin := func() func() { return a.begin(idleAfter, func() { idle.Add(1) }) }
+		begin := func() func() { return a.begin(idleBackendTimeout, func() { idle.Add(1) }) }
 		after := func(d time.Duration, want int32) {
 			t.Helper()
 			time.Sleep(d)
@@ -22,12 +22,12 @@ func TestPodsAreIdleOnlyAfterAPauseWithoutLeases(t *testing.T) {
 		}
 		first, second := begin(), begin()
 		first()
-		after(2*idleAfter, 0)
+		after(2*idleBackendTimeout, 0)
 		second()
-		after(idleAfter/2, 0)
+		after(idleBackendTimeout/2, 0)
 		third := begin()
-		after(2*idleAfter, 0)
+		after(2*idleBackendTimeout, 0)
 		third()
-		after(2*idleAfter, 1)
+		after(2*idleBackendTimeout, 1)
 	})
 }

@@ -24,8 +24,8 @@ func loadServiceAccount() (*rest.Config, error) {
 	return config, nil
 }
 
-// load reads the kubeconfig, or without one the pod's service account, and returns how checks reach the same server.
-// They read the token of a service account from its file, because it is rotated while they run.
+// load reads the kubeconfig, or without one the pod's service account. It also returns the Access with which checks reach the same server. Checks
+// read a service account token from its file, because the token is rotated during the run.
 func load(files, contextName string) (*rest.Config, candidate.Access, error) {
 	if files == "" {
 		config, err := loadServiceAccount()
@@ -41,7 +41,7 @@ func load(files, contextName string) (*rest.Config, candidate.Access, error) {
 	return config, candidate.Access{URL: config.Host, Kubeconfig: pinned.Files, Context: pinned.Context}, nil
 }
 
-// source names where a configuration is from, for errors.
+// source describes where the client configuration comes from, for error messages.
 func source(files string) string {
 	if files == "" {
 		return "service account of this pod"

@@ -14,8 +14,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// inPod makes the in-cluster configuration return config and err until the test ends.
-func inPod(t *testing.T, config *rest.Config, err error) {
+// stubInClusterConfig makes the in-cluster configuration return config and err until the test ends.
+func stubInClusterConfig(t *testing.T, config *rest.Config, err error) {
 	t.Helper()
 	real := inClusterConfig
 	inClusterConfig = func() (*rest.Config, error) { return config, err }
@@ -42,7 +42,7 @@ func TestWithoutAKubeconfigTheServiceAccountIsUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	inPod(t, &rest.Config{Host: server.URL, TLSClientConfig: rest.TLSClientConfig{CAFile: ca}, BearerToken: "of yesterday", BearerTokenFile: token}, nil)
+	stubInClusterConfig(t, &rest.Config{Host: server.URL, TLSClientConfig: rest.TLSClientConfig{CAFile: ca}, BearerToken: "of yesterday", BearerTokenFile: token}, nil)
 	c, err := Open(t.Context(), Options{ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}})
 	if err != nil {
 		t.Fatal(err)
@@ -54,14 +54,14 @@ func TestWithoutAKubeconfigTheServiceAccountIsUsed(t *testing.T) {
 }
 
 func TestAPodWithoutATokenIsToldWhatToDo(t *testing.T) {
-	inPod(t, nil, errors.New("no token"))
+	stubInClusterConfig(t, nil, errors.New("no token"))
 	if _, err := Open(t.Context(), Options{}); err == nil || !strings.Contains(err.Error(), "automountServiceAccountToken") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestErrorsNameTheServiceAccount(t *testing.T) {
-	inPod(t, &rest.Config{Host: "http://127.0.0.1:1"}, nil)
+	stubInClusterConfig(t, &rest.Config{Host: "http://127.0.0.1:1"}, nil)
 	if _, err := Open(t.Context(), Options{}); err == nil || !strings.Contains(err.Error(), "at http://127.0.0.1:1 (service account of this pod)") {
 		t.Errorf("got %v", err)
 	}

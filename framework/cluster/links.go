@@ -14,7 +14,7 @@ type Links interface {
 	Narrow(ctx context.Context, node string, pod []netip.Addr, mtu int) error
 }
 
-func (d *dataPlane) narrow(ctx context.Context, p *pod) error {
+func (d *dataPlane) lowerLinkMTU(ctx context.Context, p *pod) error {
 	links := d.cluster.options.Links
 	if links == nil {
 		return candidate.UnavailableHere("--tier lab or kind", "checks cannot lower link MTUs in this cluster")

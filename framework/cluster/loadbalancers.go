@@ -16,11 +16,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// loadBalancerDeletion is how long a provider gets to delete a load balancer before the run stops waiting for it.
-const loadBalancerDeletion = 5 * time.Minute
+// loadBalancerDeletionTimeout is how long a provider gets to delete a load balancer before the run stops waiting for it.
+const loadBalancerDeletionTimeout = 5 * time.Minute
 
-// admit waits until a check may share the cluster and request this many load balancers. release may be called more than once.
-func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(), err error) {
+// acquireSharedAccess waits until a check may run alongside others and create the given number of load balancers. release is idempotent.
+func (c *Cluster) acquireSharedAccess(ctx context.Context, loadBalancers int) (release func(), err error) {
 	if loadBalancers <= 0 {
 		return c.turn.share(ctx)
 	}
@@ -28,7 +28,7 @@ func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(),
 	if err := c.loadBalancers.Acquire(ctx, n); err != nil {
 		return nil, fmt.Errorf("wait for the load balancers of other checks: %w", err)
 	}
-	c.awaitTeardown(ctx)
+	c.awaitLoadBalancerDeletion(ctx)
 	releaseTurn, err := c.turn.share(ctx)
 	if err != nil {
 		c.loadBalancers.Release(n)
@@ -40,22 +40,22 @@ func (c *Cluster) admit(ctx context.Context, loadBalancers int) (release func(),
 	}), nil
 }
 
-// awaitTeardown waits for load balancer providers to finish with deleted test Services. The checks report a provider that never does.
-func (c *Cluster) awaitTeardown(ctx context.Context) {
-	_ = wait.PollUntilContextTimeout(ctx, time.Second, loadBalancerDeletion, true, func(ctx context.Context) (bool, error) {
-		return !tearingDown(ctx, c.client), nil
+// awaitLoadBalancerDeletion waits for load balancer providers to finish with deleted test Services. The checks report a provider that never does.
+func (c *Cluster) awaitLoadBalancerDeletion(ctx context.Context) {
+	_ = wait.PollUntilContextTimeout(ctx, time.Second, loadBalancerDeletionTimeout, true, func(ctx context.Context) (bool, error) {
+		return !loadBalancerDeletionPending(ctx, c.client), nil
 	})
 }
 
-// tearingDown reports whether a controller holds a deleted test Service, and still has time to release it.
-func tearingDown(ctx context.Context, client apiclient.Interface) bool {
-	return slices.ContainsFunc(heldByOthers(ctx, client, metav1.NamespaceAll), func(svc corev1.Service) bool {
-		return svc.DeletionTimestamp != nil && time.Since(svc.DeletionTimestamp.Time) < loadBalancerDeletion
+// loadBalancerDeletionPending reports whether another controller's finalizer holds a test Service that was deleted within the timeout.
+func loadBalancerDeletionPending(ctx context.Context, client apiclient.Interface) bool {
+	return slices.ContainsFunc(servicesWithForeignFinalizers(ctx, client, metav1.NamespaceAll), func(svc corev1.Service) bool {
+		return svc.DeletionTimestamp != nil && time.Since(svc.DeletionTimestamp.Time) < loadBalancerDeletionTimeout
 	})
 }
 
-// heldByOthers returns the test Services with finalizers that the run has not added, and leaves out the run's own finalizers.
-func heldByOthers(ctx context.Context, client apiclient.Interface, namespace string) (held []corev1.Service) {
+// servicesWithForeignFinalizers returns the test Services that have finalizers of other controllers. The copies omit the run's finalizers.
+func servicesWithForeignFinalizers(ctx context.Context, client apiclient.Interface, namespace string) (held []corev1.Service) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // it must also work after a wait has timed out
 	defer cancel()
 	list, err := client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
@@ -71,9 +71,10 @@ func heldByOthers(ctx context.Context, client apiclient.Interface, namespace str
 	return held
 }
 
-// HeldServices names the test Services in a namespace, or in all, that wait for another controller, and says what they may cost.
+// HeldServices returns a line for each test Service that has another controller's finalizer, with the resources that it still uses. namespace may
+// be NamespaceAll.
 func HeldServices(ctx context.Context, client apiclient.Interface, namespace string) (lines []string) {
-	for _, svc := range heldByOthers(ctx, client, namespace) {
+	for _, svc := range servicesWithForeignFinalizers(ctx, client, namespace) {
 		cost := "it keeps its cluster IP and node ports"
 		if candidate.NeedsProvider(&svc.Spec) || slices.Contains(svc.Finalizers, candidate.BalancerCleanup) {
 			cost = "its load balancer may be billed"

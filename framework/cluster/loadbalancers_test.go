@@ -18,7 +18,7 @@ func TestACheckWaitsUntilEarlierLoadBalancersAreGone(t *testing.T) {
 		ctx, client := t.Context(), fake.NewClientset()
 		c := &Cluster{client: fromclientset.Of(client), loadBalancers: semaphore.NewWeighted(candidate.MaxLoadBalancers)}
 		admit := func(n int) func() {
-			release, err := c.admit(ctx, n)
+			release, err := c.acquireSharedAccess(ctx, n)
 			if err != nil {
 				t.Error(err)
 			}

@@ -16,12 +16,12 @@ import (
 
 // namespacePool lends namespaces to one lease after another. The zero value is ready for use.
 type namespacePool struct {
-	mu      sync.Mutex
-	changed chan struct{} // closed when a cleaning ends
-	idle    []string
-	busy    int      // how many namespaces are being cleaned
-	serial  int      // the number in the most recent name
-	made    []string // every namespace that may exist
+	mu            sync.Mutex
+	changed       chan struct{} // closed when a cleaning ends
+	idle          []string
+	cleaningCount int      // how many namespaces are being cleaned
+	serial        int      // the number in the most recent name
+	allNames      []string // every namespace that may exist
 
 	cleaning sync.WaitGroup
 }
@@ -29,11 +29,11 @@ type namespacePool struct {
 // cleanTimeout bounds the cleaning of a namespace. If that takes longer, the namespace is deleted.
 const cleanTimeout = 20 * time.Second
 
-// take returns an idle namespace, or creates one from object, with infix in its name. It prefers to wait for a
-// namespace that is being cleaned, because a new one needs new pods. Consecutive leases get the same namespace.
+// take returns an idle namespace, or creates the one that the object callback builds, with infix in its name. It prefers to wait for a namespace
+// that is being cleaned, because a new one needs new pods. Consecutive checks get the same namespace.
 func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
 	p.mu.Lock()
-	for ; p.busy > 0 && (len(p.idle) == 0 || len(p.idle)+p.busy == len(p.made)); p.mu.Lock() {
+	for ; p.cleaningCount > 0 && (len(p.idle) == 0 || len(p.idle)+p.cleaningCount == len(p.allNames)); p.mu.Lock() {
 		if p.changed == nil {
 			p.changed = make(chan struct{})
 		}
@@ -53,7 +53,7 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 	}
 	p.serial++
 	name := fmt.Sprintf("conformance-%s-%s-%d", c.runID, infix, p.serial)
-	p.made = append(p.made, name) // record it first, so that remove deletes it even if the request seems to fail
+	p.allNames = append(p.allNames, name) // record it first, so that remove deletes it even if the request seems to fail
 	p.mu.Unlock()
 	if err := c.createNamespace(ctx, object(name)); err != nil {
 		return "", err
@@ -64,7 +64,7 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 // giveBack cleans a namespace in the background, and lends it again. If clean fails, the namespace is deleted instead.
 func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Context) error) {
 	p.mu.Lock()
-	p.busy++
+	p.cleaningCount++
 	p.mu.Unlock()
 	p.cleaning.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
@@ -72,15 +72,15 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 		reusable := clean(ctx) == nil
 		ctx, cancel = context.WithTimeout(context.Background(), candidate.InsistTimeout) // the cleaning may have timed out
 		defer cancel()
-		deleted := !reusable && c.removeShared(ctx, name) == nil
+		deleted := !reusable && c.deleteNamespaceAndPods(ctx, name) == nil
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.busy--
+		p.cleaningCount--
 		if reusable {
 			p.idle = append(p.idle, name)
 		}
 		if deleted {
-			p.made = slices.DeleteFunc(p.made, func(other string) bool { return other == name })
+			p.allNames = slices.DeleteFunc(p.allNames, func(other string) bool { return other == name })
 		}
 		if p.changed != nil {
 			close(p.changed)
@@ -92,24 +92,24 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 func (p *namespacePool) names() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Clone(p.made)
+	return slices.Clone(p.allNames)
 }
 
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
 	defer p.cleaning.Wait() // wait last: cleaning may wait for pods, and an interrupted run has little time
-	made := p.names()
-	errs := make([]error, len(made))
+	allNames := p.names()
+	errs := make([]error, len(allNames))
 	var done sync.WaitGroup
-	for i, name := range made {
-		done.Go(func() { errs[i] = c.removeShared(ctx, name) })
+	for i, name := range allNames {
+		done.Go(func() { errs[i] = c.deleteNamespaceAndPods(ctx, name) })
 	}
 	done.Wait()
 	return errors.Join(errs...)
 }
 
-// lendNamespace adds a namespace to a lease without pods. Deleting a namespace takes the namespace controller two
-// requests for every kind of resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1), which costs
-// the cluster more than most API checks do.
+// lendNamespace gives a pooled namespace to a lease that starts no pods. Namespaces are reused because deleting one takes the namespace controller
+// two requests for every kind of resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1), which costs the cluster more than most
+// API checks do.
 func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error {
 	name, err := c.apiNamespaces.take(ctx, c, "api", c.plainNamespace)
 	if err != nil {
@@ -117,14 +117,14 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, lease.unlessSpoiled(func(ctx context.Context) error { return c.withoutServices(ctx, name) }))
+		c.apiNamespaces.giveBack(c, name, lease.cleanIfReusable(func(ctx context.Context) error { return c.ensureNoServices(ctx, name) }))
 		release()
 	})
 	return nil
 }
 
-// withoutServices returns an error if a finalizer still holds a Service in a namespace, because a later check may need its name.
-func (c *Cluster) withoutServices(ctx context.Context, name string) error {
+// ensureNoServices returns an error if a finalizer still holds a Service in a namespace, because a later check may need its name.
+func (c *Cluster) ensureNoServices(ctx context.Context, name string) error {
 	list, err := c.client.CoreV1().Services(name).List(ctx, metav1.ListOptions{})
 	if err == nil && len(list.Items) > 0 {
 		err = fmt.Errorf("namespace %s has Services", name)
@@ -132,8 +132,8 @@ func (c *Cluster) withoutServices(ctx context.Context, name string) error {
 	return err
 }
 
-// unlessSpoiled returns clean, or a function that fails if the check was disturbed or failed, so that its namespace is not reused.
-func (cp *controlPlane) unlessSpoiled(clean func(context.Context) error) func(context.Context) error {
+// cleanIfReusable returns clean, or, if the check failed or was disturbed, a function that fails so that the namespace is not reused.
+func (cp *controlPlane) cleanIfReusable(clean func(context.Context) error) func(context.Context) error {
 	if cp.spoiled.Load() {
 		return func(context.Context) error { return errors.New("its check was disturbed or failed") }
 	}

@@ -54,7 +54,7 @@ func (c *Cluster) metadata() candidate.Metadata {
 	return m
 }
 
-// objectLabels returns the labels of the tier's own objects, other than namespaces.
+// objectLabels returns the labels for the objects that this package creates, other than namespaces.
 func (c *Cluster) objectLabels() map[string]string {
 	labels := map[string]string{}
 	maps.Copy(labels, c.options.Metadata.ObjectLabels)
@@ -65,12 +65,12 @@ func (c *Cluster) objectLabels() map[string]string {
 // sharedNamespace is a namespace that is created when it is first needed, and lasts until the run ends.
 type sharedNamespace struct {
 	mu       sync.Mutex
-	name     string // set once it may exist
+	name     string // set before the create request, so that cleanup covers a request that only seemed to fail
 	created  bool
 	renewals atomic.Int64
 }
 
-// nameFor returns the current name of the namespace, which changes with each renewal.
+// nameFor returns the current name of the namespace, which changes whenever a deleted namespace is replaced.
 func (n *sharedNamespace) nameFor(c *Cluster, purpose string) string {
 	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewals.Load()), "-0")
 }
@@ -107,5 +107,5 @@ func (n *sharedNamespace) remove(ctx context.Context, c *Cluster) error {
 	if n.name == "" {
 		return nil
 	}
-	return c.removeShared(ctx, n.name)
+	return c.deleteNamespaceAndPods(ctx, n.name)
 }

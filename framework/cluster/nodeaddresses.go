@@ -13,9 +13,9 @@ import (
 // The Node API promises neither an InternalIP, nor an address in each IP family of the Services, nor that two nodes have
 // different addresses, nor that pods get their addresses from spec.podCIDRs.
 
-// addressesOf returns the InternalIPs of a node. For an IP family without one it returns the first ExternalIP, which kube-proxy then
+// nodeAddresses returns the InternalIPs of a node. For an IP family without one it returns the first ExternalIP, which kube-proxy then
 // takes for the primary IP (GetNodeHostIPs in pkg/util/node/node.go, v1.37.1).
-func addressesOf(n *corev1.Node) (all []netip.Addr) {
+func nodeAddresses(n *corev1.Node) (all []netip.Addr) {
 	for _, kind := range []corev1.NodeAddressType{corev1.NodeInternalIP, corev1.NodeExternalIP} {
 		for _, a := range n.Status.Addresses {
 			if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == kind && (kind == corev1.NodeInternalIP || !hasFamily(all, ip)) {
@@ -40,12 +40,12 @@ func (c *Cluster) missingFamily(node candidate.Node) string {
 	return ""
 }
 
-// leaveOutByAddress leaves out the nodes whose node ports cannot be told from those of another. It also leaves out those that lack an
-// address, if enough others remain for every check. Otherwise they still serve the checks that do not send to them; see MissingAddress.
-func (c *Cluster) leaveOutByAddress(nodes []candidate.Node) {
+// excludeNodesByAddress excludes a node that has the same IP as another, because their node ports are indistinguishable. It also excludes nodes
+// that lack an IP family, if enough others remain. Otherwise those are kept for checks that do not send to them; see MissingAddress.
+func (c *Cluster) excludeNodesByAddress(nodes []candidate.Node) {
 	owners, complete := map[netip.Addr]string{}, 0
 	for _, n := range nodes {
-		addresses := c.testedAddresses(n)
+		addresses := c.addressPerServiceFamily(n)
 		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return owners[a] != "" }); i >= 0 {
 			c.selection.leaveOut(n.Name, fmt.Sprintf("its address %s is also that of node %s; set the kubelet's --node-ip", addresses[i], owners[addresses[i]]))
 			continue
@@ -58,7 +58,7 @@ func (c *Cluster) leaveOutByAddress(nodes []candidate.Node) {
 		}
 	}
 	for _, n := range nodes {
-		if family := c.missingFamily(n); family != "" && complete >= nodesNeeded {
+		if family := c.missingFamily(n); family != "" && complete >= nodesForAllChecks {
 			c.selection.leaveOut(n.Name, "no "+family+" address in status.addresses")
 		}
 	}
@@ -74,12 +74,12 @@ func (c *Cluster) MissingAddress() error {
 	return nil
 }
 
-// nobodyIn returns an unassigned address of each IP family that is routed within the cluster: the end of the last node's pod CIDRs.
-// Most network plugins assign addresses from the start, and a node runs too few pods to reach the end. Not all do, so it skips a
-// node if podIPs has that address. It returns none if nodes have no pod CIDRs.
+// nobodyIn returns, for each IP family, an address that is routed within the cluster but belongs to no pod: the end of the last usable node's pod
+// CIDR. Most network plugins assign addresses from the start of the range, and a node runs too few pods to reach the end. If podIPs has that
+// address anyway, it tries the previous node. It returns nil if the nodes have no pod CIDRs.
 func nobodyIn(list *corev1.NodeList, podIPs ...netip.Addr) (unassigned []netip.Addr) {
 	for i := len(list.Items) - 1; i >= 0 && len(unassigned) == 0; i-- {
-		if !usable(&list.Items[i]) {
+		if !isUsableNode(&list.Items[i]) {
 			continue
 		}
 		for _, text := range list.Items[i].Spec.PodCIDRs {

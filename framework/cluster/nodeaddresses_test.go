@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// nodesAt returns the nodes a, b and so on. An address that begins with + is an ExternalIP.
-func nodesAt(addresses ...string) (nodes []corev1.Node) {
+// nodesWithAddresses returns a node (a, b, ...) for each space-separated list of IPs. The prefix + marks an ExternalIP.
+func nodesWithAddresses(addresses ...string) (nodes []corev1.Node) {
 	for i, list := range addresses {
 		n := readyNode(string(rune('a'+i)), nil)
 		for text := range strings.FieldsSeq(list) {
@@ -30,7 +30,7 @@ func nodesAt(addresses ...string) (nodes []corev1.Node) {
 }
 
 func TestAnExternalIPStandsInForAMissingInternalIP(t *testing.T) {
-	if got := fmt.Sprint(addressesOf(&nodesAt("+192.0.2.1 +2001:db8::1 +2001:db8::2 10.0.0.1")[0])); got != "[10.0.0.1 2001:db8::1]" {
+	if got := fmt.Sprint(nodeAddresses(&nodesWithAddresses("+192.0.2.1 +2001:db8::1 +2001:db8::2 10.0.0.1")[0])); got != "[10.0.0.1 2001:db8::1]" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -40,13 +40,13 @@ func TestANodeWithoutAnAddressOfItsOwnIsNamed(t *testing.T) {
 		nodes                  []corev1.Node
 		used, leftOut, missing string
 	}{
-		{nodesAt("10.0.0.1", "+192.0.2.2"), "a b", "[]", "<nil>"},
-		{nodesAt("10.0.0.1", "10.0.0.1", "10.0.0.3"), "a c", "b: its address 10.0.0.1 is also that of node a", "<nil>"},
-		{nodesAt("fd00::1", "10.0.0.2", "10.0.0.3", "10.0.0.4"), "b c d", "a: no IPv4 address", "<nil>"},
-		{nodesAt("10.0.0.1", ""), "a b", "[]", "node b has no IPv4 address"},
+		{nodesWithAddresses("10.0.0.1", "+192.0.2.2"), "a b", "[]", "<nil>"},
+		{nodesWithAddresses("10.0.0.1", "10.0.0.1", "10.0.0.3"), "a c", "b: its address 10.0.0.1 is also that of node a", "<nil>"},
+		{nodesWithAddresses("fd00::1", "10.0.0.2", "10.0.0.3", "10.0.0.4"), "b c d", "a: no IPv4 address", "<nil>"},
+		{nodesWithAddresses("10.0.0.1", ""), "a b", "[]", "node b has no IPv4 address"},
 	} {
-		cluster := disposable(t)
-		used := selected(t, cluster, c.nodes)
+		cluster := disposableCluster(t)
+		used := selectedNodeNames(t, cluster, c.nodes)
 		cluster.nodes, _ = cluster.selectNodes(&corev1.NodeList{Items: c.nodes})
 		leftOut, missing := fmt.Sprint(cluster.NodesLeftOut()), fmt.Sprint(cluster.MissingAddress())
 		if used != c.used || !strings.Contains(leftOut, c.leftOut) || !strings.Contains(missing, c.missing) {
@@ -62,10 +62,10 @@ func TestANodeWithoutAnAddressOfItsOwnIsNamed(t *testing.T) {
 }
 
 func TestANodeNeedsNoLabelsAndNoPodLimit(t *testing.T) {
-	nodes := nodesAt("10.0.0.1", "10.0.0.2", "10.0.0.3")
+	nodes := nodesWithAddresses("10.0.0.1", "10.0.0.2", "10.0.0.3")
 	nodes[1].Status.Allocatable = corev1.ResourceList{corev1.ResourcePods: resource.MustParse("17")}
 	nodes[2].Status.NodeInfo.OperatingSystem = "windows"
-	c, list := disposable(t), &corev1.NodeList{Items: nodes}
+	c, list := disposableCluster(t), &corev1.NodeList{Items: nodes}
 	c.nodes, _ = c.selectNodes(list)
 	if err := c.measureCapacity(t.Context(), list); err != nil || len(c.nodes) != 2 || c.freePods == nil || *c.freePods != 17 {
 		t.Errorf("nodes %v, room %v, error %v", c.nodes, c.freePods, err)
@@ -73,9 +73,9 @@ func TestANodeNeedsNoLabelsAndNoPodLimit(t *testing.T) {
 }
 
 func TestAnAddressThatAPodHasIsNotUnassigned(t *testing.T) {
-	nodes := nodesAt("", "")
+	nodes := nodesWithAddresses("", "")
 	nodes[0].Spec.PodCIDRs, nodes[1].Spec.PodCIDRs = []string{"10.244.0.0/24"}, []string{"10.244.1.0/24"}
-	c, list := disposable(t, &corev1.Pod{Status: corev1.PodStatus{PodIPs: []corev1.PodIP{{IP: "10.244.1.254"}}}}), &corev1.NodeList{Items: nodes}
+	c, list := disposableCluster(t, &corev1.Pod{Status: corev1.PodStatus{PodIPs: []corev1.PodIP{{IP: "10.244.1.254"}}}}), &corev1.NodeList{Items: nodes}
 	if err := c.measureCapacity(t.Context(), list); err != nil || fmt.Sprint(nobodyIn(list, c.podIPs...)) != "[10.244.0.254]" {
 		t.Errorf("got %v, %v", nobodyIn(list, c.podIPs...), err)
 	}

@@ -30,7 +30,7 @@ func (c *Cluster) discoverNodePorts(ctx context.Context, client apiclient.Interf
 		}
 		_ = temporary.remove(ctx, c) // if it stays, the end of the run reports it
 	}
-	if err != nil && !refused(err) {
+	if err != nil && !isAPIRejection(err) {
 		return fmt.Errorf("discover the node port range: %w", err)
 	}
 	c.nodePorts = cmp.Or(reported, given, spec.DefaultNodePorts)
@@ -58,8 +58,8 @@ func (c *Cluster) safeNodePorts() spec.PortRange {
 // portRangeInMessage finds the range in the rejection of a node port, such as kube-apiserver's "The range of valid ports is 30000-32767".
 var portRangeInMessage = regexp.MustCompile(`(?i)range[^0-9"]*([0-9]+-[0-9]+)`)
 
-// probeNodePorts reads the range from the rejection of a Service that no server can store. That is not a dry run, for which
-// kube-apiserver does not consult the range. If the message has no range, it returns the ports that a dry run allocates.
+// probeNodePorts creates a Service with an invalid node port, and parses the range from the error. It cannot use a dry run, for which
+// kube-apiserver does not check the range. If the error has no range, it returns the ports that a dry run allocates as a sample.
 func (c *Cluster) probeNodePorts(ctx context.Context, client apiclient.Interface, namespace string) (reported spec.PortRange, sample []corev1.ServicePort, err error) {
 	services := client.CoreV1().Services(namespace)
 	svc := &corev1.Service{
@@ -70,7 +70,7 @@ func (c *Cluster) probeNodePorts(ctx context.Context, client apiclient.Interface
 	if err == nil {
 		return reported, nil, services.Delete(ctx, stored.Name, metav1.DeleteOptions{})
 	}
-	if !refused(err) || apierrors.IsForbidden(err) {
+	if !isAPIRejection(err) || apierrors.IsForbidden(err) {
 		return reported, nil, err
 	}
 	if found := portRangeInMessage.FindStringSubmatch(err.Error()); found != nil {

@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// mostSources is the most nodes that a run uses if it has to upload the agent to each.
-const mostSources = 10
+// maxSourcePods is the most nodes that a run uses if it has to upload the agent to each.
+const maxSourcePods = 10
 
-// nodeSelection is what is known about the nodes beyond candidate.Node.
+// nodeSelection holds the node details that candidate.Node lacks. Its maps are keyed by node name.
 type nodeSelection struct {
 	architectures map[string]string
 	podCIDRs      map[string][]string
@@ -51,29 +51,29 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 		n := &list.Items[i]
 		s.architectures[n.Name] = cmp.Or(n.Status.NodeInfo.Architecture, n.Labels[corev1.LabelArchStable])
 		s.podCIDRs[n.Name] = n.Spec.PodCIDRs
-		switch taint := untolerated(n, c.options.Pods.Tolerations); {
-		case !usable(n):
+		switch taint := firstUntoleratedTaint(n, c.options.Pods.Tolerations); {
+		case !isUsableNode(n):
 		case !selector.Matches(labels.Set(n.Labels)):
 			s.leaveOut(n.Name, "not matched by --node-selector")
-		case virtual(n):
+		case isVirtualNode(n):
 			s.leaveOut(n.Name, "a virtual node")
 		case taint != nil:
 			s.leaveOut(n.Name, "tainted; to use it, pass --toleration "+taint.ToString())
 		}
 	}
 	isLeftOut := func(n candidate.Node) bool { return s.leftOut[n.Name] != "" }
-	nodes := slices.DeleteFunc(nodesOf(list), isLeftOut)
-	c.leaveOutByAddress(nodes)
+	nodes := slices.DeleteFunc(usableNodes(list), isLeftOut)
+	c.excludeNodesByAddress(nodes)
 	nodes = slices.DeleteFunc(nodes, isLeftOut)
-	if c.delivers() && len(nodes) > mostSources {
-		for _, n := range acrossZones(nodes)[mostSources:] {
-			s.leaveOut(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", mostSources))
+	if c.deliversAgent() && len(nodes) > maxSourcePods {
+		for _, n := range interleaveZones(nodes)[maxSourcePods:] {
+			s.leaveOut(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", maxSourcePods))
 		}
 	}
 	return slices.DeleteFunc(nodes, isLeftOut), nil
 }
 
-// shortName returns the name of a node as part of the name of a pod. A node's name can take up all 253 characters that a pod's may have.
+// shortName shortens a node name to 63 characters for use within a pod name, because a node name alone can reach the limit of 253.
 func shortName(node string) string {
 	const limit, hashBytes = 63, 4
 	if len(node) <= limit {
@@ -83,8 +83,8 @@ func shortName(node string) string {
 	return fmt.Sprintf("%s-%x", strings.TrimRight(node[:limit-2*hashBytes-1], ".-"), hash[:hashBytes])
 }
 
-// acrossZones orders nodes so that each zone contributes two in turn, which is what checks of topology need.
-func acrossZones(nodes []candidate.Node) []candidate.Node {
+// interleaveZones orders the nodes round-robin by zone, two from each zone at a time, as the topology checks need.
+func interleaveZones(nodes []candidate.Node) []candidate.Node {
 	turn, seen := map[string]int{}, map[string]int{}
 	for _, n := range nodes {
 		turn[n.Name] = seen[n.Zone] / 2
@@ -110,7 +110,7 @@ func (c *Cluster) NodesLeftOut() (lines []string) {
 	return lines
 }
 
-func untolerated(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint {
+func firstUntoleratedTaint(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint {
 	for _, taint := range n.Spec.Taints {
 		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(logr.Discard(), &taint, false) }
 		if taint.Effect != corev1.TaintEffectPreferNoSchedule && !slices.ContainsFunc(tolerations, tolerates) {
@@ -120,8 +120,8 @@ func untolerated(n *corev1.Node, tolerations []corev1.Toleration) *corev1.Taint 
 	return nil
 }
 
-// virtual reports whether a Node stands for something other than a machine with a kubelet and a service proxy.
-func virtual(n *corev1.Node) bool {
+// isVirtualNode reports whether a Node stands for something other than a machine with a kubelet and a service proxy.
+func isVirtualNode(n *corev1.Node) bool {
 	return n.Labels["type"] == "virtual-kubelet" || n.Labels["eks.amazonaws.com/compute-type"] == "fargate" || n.Annotations["kwok.x-k8s.io/node"] == "fake" ||
 		n.Labels[vclusterFakeNode] == "true"
 }
@@ -136,7 +136,7 @@ var ErrSharedRanges = errors.New("this is a vcluster, whose cluster IPs and node
 func (c *Cluster) ownsRanges(ctx context.Context) error {
 	list, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return ignoreAbsent(err)
+		return ignoreNotFoundOrForbidden(err)
 	}
 	if slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return n.Labels[vclusterFakeNode]+n.Labels[vclusterSyncedNode] != "" }) {
 		return ErrSharedRanges
@@ -144,14 +144,14 @@ func (c *Cluster) ownsRanges(ctx context.Context) error {
 	return nil
 }
 
-// nodesOf returns the nodes that are ready and schedulable, those that run no control plane first.
-func nodesOf(list *corev1.NodeList) []candidate.Node {
+// usableNodes returns the nodes that are ready and schedulable, those that run no control plane first.
+func usableNodes(list *corev1.NodeList) []candidate.Node {
 	var workers, others []candidate.Node
 	for _, n := range list.Items {
-		if !usable(&n) {
+		if !isUsableNode(&n) {
 			continue
 		}
-		node := candidate.Node{Name: n.Name, Zone: n.Labels[corev1.LabelTopologyZone], Addresses: addressesOf(&n)}
+		node := candidate.Node{Name: n.Name, Zone: n.Labels[corev1.LabelTopologyZone], Addresses: nodeAddresses(&n)}
 		if _, control := n.Labels["node-role.kubernetes.io/control-plane"]; control {
 			others = append(others, node)
 		} else {
@@ -161,10 +161,10 @@ func nodesOf(list *corev1.NodeList) []candidate.Node {
 	return append(workers, others...)
 }
 
-// usable reports whether a node is ready, is not leaving, and is neither a spare node nor a Windows node.
-func usable(n *corev1.Node) bool {
+// isUsableNode reports whether a node is ready, is not leaving, and is neither a spare node nor a Windows node.
+func isUsableNode(n *corev1.Node) bool {
 	_, spare := n.Labels[candidate.SpareLabel]
-	return nodeIsReady(n) && !spare && !leaving(n) && cmp.Or(n.Status.NodeInfo.OperatingSystem, n.Labels[corev1.LabelOSStable]) != "windows"
+	return nodeIsReady(n) && !spare && !isBeingDrained(n) && cmp.Or(n.Status.NodeInfo.OperatingSystem, n.Labels[corev1.LabelOSStable]) != "windows"
 }
 
 func nodeIsReady(n *corev1.Node) bool {
@@ -173,11 +173,11 @@ func nodeIsReady(n *corev1.Node) bool {
 	})
 }
 
-// whyLost says why a run cannot go on using a node, or returns "". Kubernetes does not cordon a node that has failed. It has
-// already waited for the node's heartbeats, and a node that is ready again after the recovery time is taken back.
-func whyLost(n *corev1.Node) string {
+// whyNodeIsLost returns why the run must stop using a node, or "". Readiness is tested too, because Kubernetes does not cordon a failed node. No
+// grace period is needed: Kubernetes has already waited for heartbeats, and a node that becomes ready again is used again.
+func whyNodeIsLost(n *corev1.Node) string {
 	switch {
-	case leaving(n):
+	case isBeingDrained(n):
 		return beingDrained
 	case !nodeIsReady(n):
 		return "is not ready"
@@ -187,7 +187,7 @@ func whyLost(n *corev1.Node) string {
 
 const beingDrained = "is being drained"
 
-func leaving(n *corev1.Node) bool {
+func isBeingDrained(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })
 }
 

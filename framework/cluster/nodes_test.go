@@ -19,7 +19,7 @@ func readyNode(name string, labels map[string]string, taints ...corev1.Taint) co
 	}
 }
 
-func selected(t *testing.T, c *Cluster, nodes []corev1.Node) string {
+func selectedNodeNames(t *testing.T, c *Cluster, nodes []corev1.Node) string {
 	t.Helper()
 	chosen, err := c.selectNodes(&corev1.NodeList{Items: nodes})
 	if err != nil {
@@ -53,7 +53,7 @@ func TestNodesAreSelectedAsByTheScheduler(t *testing.T) {
 		{PodOptions{NodeSelector: "pool in (test)"}, "plain", "control and 4 more: not matched by --node-selector"},
 	} {
 		cluster := &Cluster{options: Options{Pods: c.options}}
-		if got := selected(t, cluster, nodes); got != c.want || !slices.Contains(cluster.NodesLeftOut(), c.leftOut) {
+		if got := selectedNodeNames(t, cluster, nodes); got != c.want || !slices.Contains(cluster.NodesLeftOut(), c.leftOut) {
 			t.Errorf("%+v: %s, want %s; left out: %q", c.options, got, c.want, cluster.NodesLeftOut())
 		}
 	}
@@ -66,19 +66,19 @@ func TestTheAgentIsUploadedToFewNodesOfALargeCluster(t *testing.T) {
 		nodes = append(nodes, readyNode(fmt.Sprint(zone, i%100), map[string]string{corev1.LabelTopologyZone: zone}))
 	}
 	c := &Cluster{options: Options{Pods: PodOptions{BaseImage: "busybox", AgentBinary: func(context.Context, string) ([]byte, error) { return nil, nil }}}}
-	if got, want := selected(t, c, nodes), "a0 a1 a2 a3 b0 b1 b2 b3 c0 c1"; got != want {
+	if got, want := selectedNodeNames(t, c, nodes), "a0 a1 a2 a3 b0 b1 b2 b3 c0 c1"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
 
 func TestANodeThatIsNotReadyIsLeftUntilItRecovers(t *testing.T) {
 	a, b := readyNode("a", nil), readyNode("b", nil)
-	c := disposable(t, &a, &b)
-	c.nodes = nodesOf(&corev1.NodeList{Items: []corev1.Node{a, b}})
+	c := disposableCluster(t, &a, &b)
+	c.nodes = usableNodes(&corev1.NodeList{Items: []corev1.Node{a, b}})
 	for _, step := range []struct {
 		status   corev1.ConditionStatus
 		left     int
-		evidence string // the disturbance that would excuse a failed check
+		evidence string // the disturbance that is recorded at this step
 	}{
 		{corev1.ConditionTrue, 2, ""},
 		{corev1.ConditionUnknown, 1, "node b is not ready; continuing without it"},
@@ -90,8 +90,8 @@ func TestANodeThatIsNotReadyIsLeftUntilItRecovers(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.drains.Store(nil)
-		c.lookForDrains(t.Context(), false)
-		if left, evidence := len(c.nodesLeft()), c.drains.since(time.Time{}); left != step.left || evidence != step.evidence {
+		c.detectDrainedNodes(t.Context(), false)
+		if left, evidence := len(c.undrainedNodes()), c.drains.since(time.Time{}); left != step.left || evidence != step.evidence {
 			t.Errorf("%+v: %d nodes are left, evidence %q", step, left, evidence)
 		}
 	}

@@ -18,12 +18,12 @@ import (
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
 const OutageLimit = 5 * time.Minute
 
-// maxOutages ends a run on a cluster in use, because many checks may send the kind of request that causes outages. It
-// is high enough to identify two such requests.
+// maxOutages is the number of API server outages that stops a run on a cluster with other users, because many checks may send the kind of request
+// that causes them. It is high enough to identify two such requests.
 const maxOutages = 5
 
-// heartbeat is the interval at which the API server is probed.
-const heartbeat = time.Second
+// serverProbeInterval is the interval at which the API server is probed.
+const serverProbeInterval = time.Second
 
 // serverWatch pauses a run while the API server is down, and ends the run if the server does not come back.
 type serverWatch struct {
@@ -32,7 +32,7 @@ type serverWatch struct {
 	// outages is the set of times at which outages were noticed.
 	outages sync.Map
 	err     atomic.Pointer[error]
-	// stopped ends with the run.
+	// stopped is canceled when the run ends.
 	stopped context.Context
 }
 
@@ -50,7 +50,7 @@ func (c *Cluster) WatchCredentials() func(context.Context) error {
 				return nil
 			case <-c.server.lost:
 				return *c.server.err.Load()
-			case <-time.After(heartbeat):
+			case <-time.After(serverProbeInterval):
 				c.server.asking.DoChan("", c.probeServer)
 			}
 		}
@@ -67,10 +67,10 @@ func (c *Cluster) Outages() (n int) {
 	return n
 }
 
-// outageAfter describes an outage that began right after a time, or returns "".
+// outageAfter describes an outage that began right after t, or returns "".
 func (w *serverWatch) outageAfter(t time.Time) string {
 	for began := range w.outages.Range {
-		if delay := began.(time.Time).Sub(t); delay > -heartbeat && delay < candidate.OutageDelay {
+		if delay := began.(time.Time).Sub(t); delay > -serverProbeInterval && delay < candidate.OutageDelay {
 			return "the API server went down"
 		}
 	}
@@ -96,7 +96,7 @@ func (c *Cluster) awaitServer(ctx context.Context) error {
 	return *w.err.Load()
 }
 
-// throughOutages repeats a request for as long as it fails because of an outage.
+// throughOutages retries the request for as long as it fails because the API server is down.
 func (c *Cluster) throughOutages(ctx context.Context, request func() error) error {
 	for {
 		began := time.Now()
@@ -116,7 +116,7 @@ func (c *Cluster) probeServer() (any, error) {
 	return nil, nil
 }
 
-// waitOutOutage returns when the API server answers, and records an outage if it did not at first.
+// waitOutOutage returns when the API server responds, and records an outage if it did not at first.
 func (c *Cluster) waitOutOutage(ctx context.Context) error {
 	// An authenticator behind the API server may fail for a moment.
 	const authenticatorLag = 1500 * time.Millisecond
@@ -148,7 +148,7 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 			down, path = true, "/readyz" // a starting server answers /version before it can authorize or allocate
 			c.recordDisturbance(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}
-		_ = pause(ctx, heartbeat/4)
+		_ = pause(ctx, serverProbeInterval/4)
 	}
 }
 

@@ -81,7 +81,7 @@ func (o *Outside) agent() *agent.Client { return httpAgent(outsideClient, o.URL,
 
 var outsideClient = &http.Client{Transport: &http.Transport{
 	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
-	MaxIdleConnsPerHost: agentConnections, IdleConnTimeout: 90 * time.Second,
+	MaxIdleConnsPerHost: maxIdleAgentConnections, IdleConnTimeout: 90 * time.Second,
 }}
 
 // routed reports whether an agent with routes through the nodes is configured, even if it failed to start.
@@ -99,10 +99,10 @@ func httpAgent(client *http.Client, base, token string) *agent.Client {
 			return nil, fmt.Errorf("call the agent: %w", err)
 		}
 		defer response.Body.Close()
-		answer, err := io.ReadAll(response.Body)
+		responseBody, err := io.ReadAll(response.Body)
 		if err == nil && response.StatusCode != http.StatusOK {
 			err = errors.New(response.Status)
 		}
-		return answer, err
+		return responseBody, err
 	}}
 }

@@ -37,7 +37,7 @@ func TestReadOutsideSaysWhatIsMissing(t *testing.T) {
 	}
 }
 
-// The probes of an external client, and the end of the lease, must reach the outside agent with its token and the lease ID.
+// Both the Probe and the End request must reach the external agent, with its token and the lease ID.
 func TestSendFromOutsideGoesToItsAgent(t *testing.T) {
 	var asked []string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +53,7 @@ func TestSendFromOutsideGoesToItsAgent(t *testing.T) {
 		_, _ = io.WriteString(w, "{}")
 	}))
 	defer server.Close()
-	c := &Cluster{runID: "run", cidrs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}, nodes: make([]candidate.Node, nodesNeeded), offersExternalIPs: true}
+	c := &Cluster{runID: "run", cidrs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}, nodes: make([]candidate.Node, nodesForAllChecks), offersExternalIPs: true}
 	c.options = Options{AgentImage: "agent:1", Outside: &Outside{URL: server.URL, Token: "secret", Gateways: []string{"node-1"}}}
 	d, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Plan describes what a run will do in the cluster, before anything is created. traffic is whether a selected check sends any.
+// Plan describes what a run will do in the cluster, before anything is created. Set traffic if any selected check sends traffic.
 func (c *Cluster) Plan(traffic bool) string {
 	var text strings.Builder
 	line := func(name, format string, args ...any) {
@@ -20,7 +20,7 @@ func (c *Cluster) Plan(traffic bool) string {
 	if len(c.description.FurtherServiceCIDRs) > 0 {
 		further = "; addresses come from " + strings.Join(c.description.FurtherServiceCIDRs, ", ") + " as well, so checks that assume a single Service CIDR are skipped"
 	}
-	line("Service CIDRs", "%s%s", families(c.cidrs), further)
+	line("Service CIDRs", "%s%s", describeServiceCIDRs(c.cidrs), further)
 	line("node ports", "%s", c.nodePortsText())
 	switch err := c.withoutDataPlane(); {
 	case !traffic:
@@ -28,9 +28,9 @@ func (c *Cluster) Plan(traffic bool) string {
 	case err != nil:
 		line("traffic", "none: %v", err)
 	default:
-		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.notKubeProxy()))
+		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.kubeProxyNotDetectedText()))
 		line("stray packets", "DNS queries, and packets to unserved cluster IPs or to addresses reserved for tests, can leave through the nodes' default route")
-		if c.delivers() {
+		if c.deliversAgent() {
 			line("test pods", "%s, with the agent delivered through the API server", c.image())
 		}
 		if c.freePods != nil {
@@ -50,13 +50,13 @@ func (c *Cluster) Plan(traffic bool) string {
 	return text.String()
 }
 
-// notKubeProxy says why only the behavior that all proxies share is tested.
-func (c *Cluster) notKubeProxy() string {
+// kubeProxyNotDetectedText tells the user why kube-proxy was not detected, and that only behavior common to all proxies is tested.
+func (c *Cluster) kubeProxyNotDetectedText() string {
 	return "not detected (" + cmp.Or(c.otherProxy, "unknown mode") + "), so only the behavior that all proxies share is tested; `conformance init` finds the rest"
 }
 
-// families describes the Service CIDRs with their IP families, and which family is primary.
-func families(ranges []netip.Prefix) string {
+// describeServiceCIDRs describes the Service CIDRs with their IP families, and which family is primary.
+func describeServiceCIDRs(ranges []netip.Prefix) string {
 	if len(ranges) == 2 {
 		return fmt.Sprintf("%s and %s: dual stack, %s first", ranges[0], ranges[1], familyName(ranges[0]))
 	}

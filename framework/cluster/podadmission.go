@@ -22,26 +22,26 @@ import (
 // namespaceSetupTimeout bounds the wait for the controllers that prepare a new namespace.
 const namespaceSetupTimeout = 30 * time.Second
 
-// whenPrepared repeats a request while it is refused only because its namespace is new: the default ServiceAccount does
+// retryUntilNamespaceReady repeats a request while it is refused only because its namespace is new: the default ServiceAccount does
 // not exist yet, or a ResourceQuota has no status. The texts are those of kube-apiserver's admission plugins.
-func whenPrepared(ctx context.Context, request func() error) (err error) {
+func retryUntilNamespaceReady(ctx context.Context, request func() error) (err error) {
 	_ = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, namespaceSetupTimeout, true, func(context.Context) (bool, error) {
 		err = request()
-		return !unprepared(err), nil
+		return !isNamespaceNotReady(err), nil
 	})
 	return err
 }
 
-func unprepared(err error) bool {
-	return forbiddenFor(err, "error looking up service account") || forbiddenFor(err, "status unknown for quota")
+func isNamespaceNotReady(err error) bool {
+	return isForbiddenWithText(err, "error looking up service account") || isForbiddenWithText(err, "status unknown for quota")
 }
 
-// refusedForContent reports whether a policy refused an object as such, and not because of the state of its namespace.
+// refusedForContent reports whether a policy rejected the object itself, rather than because the namespace is new or at its quota.
 func refusedForContent(err error) bool {
-	return RefusedByPolicy(err) && !unprepared(err) && !forbiddenFor(err, "exceeded quota")
+	return RefusedByPolicy(err) && !isNamespaceNotReady(err) && !isForbiddenWithText(err, "exceeded quota")
 }
 
-func forbiddenFor(err error, text string) bool {
+func isForbiddenWithText(err error, text string) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), text)
 }
 
@@ -64,12 +64,12 @@ func (c *Cluster) Adaptations() (all []string) {
 	return all
 }
 
-// submit creates a Pod. If a policy refuses it, submit adapts the object in ways that no check depends on, and later pods start
-// from what was admitted. The error is the last refusal, which names what is still in the way.
-func (c *Cluster) submit(ctx context.Context, object *corev1.Pod, port int) (stored *corev1.Pod, err error) {
+// createAdaptedPod creates a Pod. If a policy rejects it, it retries with changes that no check depends on, and remembers the successful changes
+// for later pods. The error is the last rejection.
+func (c *Cluster) createAdaptedPod(ctx context.Context, object *corev1.Pod, port int) (stored *corev1.Pod, err error) {
 	var tried []*atomic.Bool
 	for {
-		err = whenPrepared(ctx, func() (err error) {
+		err = retryUntilNamespaceReady(ctx, func() (err error) {
 			stored, err = candidate.Create(ctx, c.client.CoreV1().Pods(object.Namespace), object)
 			return err
 		})
@@ -80,7 +80,7 @@ func (c *Cluster) submit(ctx context.Context, object *corev1.Pod, port int) (sto
 			}
 			return stored, nil
 		// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
-		case spec.SecurityContext.RunAsUser != nil && forbiddenFor(err, "runAsUser"):
+		case spec.SecurityContext.RunAsUser != nil && isForbiddenWithText(err, "runAsUser"):
 			spec.SecurityContext.RunAsUser, tried = nil, append(tried, &c.adapted.noUserID)
 		case spec.Containers[0].LivenessProbe == nil && refusedForContent(err):
 			addRequiredProbes(&spec.Containers[0], port)
@@ -91,9 +91,9 @@ func (c *Cluster) submit(ctx context.Context, object *corev1.Pod, port int) (sto
 	}
 }
 
-// adopt updates the pod from the object that the server stored, so that checks expect what the kubelet was told. It returns
-// an error if admission has changed something that the check asked for.
-func (p *pod) adopt(stored *corev1.Pod) error {
+// syncFromStoredPod updates p from the Pod that the API server stored, so that checks account for changes by admission. It returns an error if
+// admission has changed something that the check asked for.
+func (p *pod) syncFromStoredPod(stored *corev1.Pod) error {
 	spec := &stored.Spec
 	variables := map[string]corev1.EnvVar{} // the last entry for a name wins
 	for _, container := range spec.Containers {
@@ -117,7 +117,7 @@ func (p *pod) adopt(stored *corev1.Pod) error {
 	}
 	maps.DeleteFunc(kept, func(_ string, same bool) bool { return same })
 	if len(kept) > 0 {
-		return fmt.Errorf("admission changed %s of pod %s; %s", strings.Join(slices.Sorted(maps.Keys(kept)), " and "), p.PodName, exempt)
+		return fmt.Errorf("admission changed %s of pod %s; %s", strings.Join(slices.Sorted(maps.Keys(kept)), " and "), p.PodName, exemptionAdvice)
 	}
 	p.WithoutServiceLinks = !ptr.Deref(spec.EnableServiceLinks, !p.WithoutServiceLinks)
 	p.Injected = slices.SortedFunc(maps.Values(variables), func(a, b corev1.EnvVar) int { return strings.Compare(a.Name, b.Name) })
@@ -147,7 +147,7 @@ func (c *Cluster) copyPullSecrets(ctx context.Context, namespace string) error {
 		return nil
 	}
 	for _, s := range c.pullSecrets {
-		err := whenPrepared(ctx, func() error {
+		err := retryUntilNamespaceReady(ctx, func() error {
 			return candidate.Insist(ctx, func(bool) error {
 				return c.client.CoreV1().RESTClient().Post().Namespace(namespace).Resource("secrets").Body(s.DeepCopy()).Do(ctx).Error()
 			})

@@ -68,7 +68,7 @@ func TestAPodIsWhatTheServerStored(t *testing.T) {
 		p := &pod{Pod: candidate.Pod{Node: "a", HostNetwork: true, Labels: map[string]string{"app": "web"}, Variables: map[string]string{"OWN": "mine"}}}
 		stored := (&Cluster{}).podObject(p, controlPort, "{}")
 		c.mutate(stored)
-		err := p.adopt(stored)
+		err := p.syncFromStoredPod(stored)
 		if (err == nil) != (c.failure == "") || !strings.Contains(fmt.Sprint(err), c.failure) || !slices.Equal(p.Injected, c.injected) || p.WithoutServiceLinks != c.noLinks {
 			t.Errorf("%s: injected %v, without links %t, error %v", name, p.Injected, p.WithoutServiceLinks, err)
 		}

@@ -31,11 +31,11 @@ const controlPort = 9599
 
 const agentContainer = "agent"
 
-// gracePeriod keeps a terminating pod running for longer than any check, in seconds.
-const gracePeriod = 3600
+// longGracePeriodSeconds keeps a terminating pod running for longer than any check lasts.
+const longGracePeriodSeconds = 3600
 
-// orphanGracePeriod is in seconds. An agent does not exit by itself, so a longer one would delay the deletion of a killed run's pods.
-const orphanGracePeriod = 1
+// defaultGracePeriodSeconds is short because the agent ignores SIGTERM: a longer period would delay the deletion of a killed run's pods.
+const defaultGracePeriodSeconds = 1
 
 // pod is a test pod, which runs the agent.
 type pod struct {
@@ -44,15 +44,15 @@ type pod struct {
 	agent   *agent.Client
 	tunnel  *tunnel
 	readyBy readyBy
-	// lent marks a pooled pod, which outlives its lease unless ended is set. touched is set if a check may have left it unready.
-	lent           bool
-	ended, touched atomic.Bool
+	// lent marks a pooled pod, which is reused unless ended is set. readinessChanged is set if a check may have left the pod unready.
+	lent                    bool
+	ended, readinessChanged atomic.Bool
 	// lease is the lease ID of a backend outside the cluster, which has no Pod object. It is empty for real pods.
 	lease string
-	// serves is set for a source pod, and source for a pod that downloads the agent from one.
+	// serves is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
 	serves *delivery.Payload
 	source *pod
-	// terminating is set once it has been deleted with gracePeriod.
+	// terminating is set once the pod has been deleted with longGracePeriodSeconds.
 	terminating atomic.Bool
 }
 
@@ -76,14 +76,14 @@ func (d *dataPlane) StartPod(ctx context.Context, want candidate.Pod) (_ candida
 		return candidate.Pod{}, err
 	}
 	if want.Narrow {
-		if err := d.narrow(ctx, p); err != nil {
+		if err := d.lowerLinkMTU(ctx, p); err != nil {
 			return candidate.Pod{}, err
 		}
 	}
 	return p.Pod, nil
 }
 
-// create creates the pod, and waits until its agent answers and its Ready condition is as requested.
+// create creates the pod, and waits until its agent responds and its Ready condition is as requested.
 func (p *pod) create(ctx context.Context) error {
 	port := controlPort
 	if p.HostNetwork {
@@ -98,21 +98,21 @@ func (p *pod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.agent = p.cluster.agentOf(p, port)
+	p.agent = p.cluster.newAgentClient(p, port)
 	if err := p.cluster.copyPullSecrets(ctx, p.Namespace); err != nil {
 		return err
 	}
-	stored, err := p.cluster.submit(ctx, p.cluster.podObject(p, port, string(config)), port)
+	stored, err := p.cluster.createAdaptedPod(ctx, p.cluster.podObject(p, port, string(config)), port)
 	switch {
-	case forbiddenFor(err, "exceeded quota"):
+	case isForbiddenWithText(err, "exceeded quota"):
 		return fmt.Errorf("%w: %w", errOverQuota, err)
 	case err != nil:
 		return fmt.Errorf("create pod %s: %w", p.PodName, err)
 	}
-	if err := p.adopt(stored); err != nil {
+	if err := p.syncFromStoredPod(stored); err != nil {
 		return err
 	}
-	if p.readyBy == readyByGate { // open the gate now; the startup probe keeps the pod unready until its agent answers
+	if p.readyBy == readyByGate { // set the readiness gate now; the startup probe keeps the pod unready until its agent responds
 		if err := p.setGate(ctx, true); err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (p *pod) awaitAgent(ctx context.Context) error {
 	}
 }
 
-// wait waits until the Pod object satisfies condition. what describes that state for the error.
+// wait waits until the Pod object satisfies condition. The parameter what names the awaited state in the error message.
 func (p *pod) wait(ctx context.Context, what string, condition func(*corev1.Pod) (bool, error)) (*corev1.Pod, error) {
 	pods := p.cluster.client.CoreV1().Pods(p.Namespace)
 	selector := fields.OneTermEqualSelector(metav1.ObjectNameField, p.Name).String()
@@ -191,7 +191,7 @@ func (p *pod) wait(ctx context.Context, what string, condition func(*corev1.Pod)
 
 // podObject returns the Pod for an agent. It meets the restricted Pod Security Standard, unless it needs the host network.
 func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
-	yes, no, grace := true, false, int64(orphanGracePeriod)
+	yes, no, grace := true, false, int64(defaultGracePeriodSeconds)
 	container := corev1.Container{
 		Name: agentContainer, Image: c.image(), Resources: c.options.Pods.resources(), Args: []string{"agent"}, Command: []string{"/conformance"}, ImagePullPolicy: corev1.PullIfNotPresent,
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
@@ -217,7 +217,7 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	links := !want.WithoutServiceLinks
 	labels := c.objectLabels()
 	if want.lent {
-		labels[lentLabel] = "true"
+		labels[pooledPodLabel] = "true"
 	}
 	maps.Copy(labels, want.Labels)
 	object := &corev1.Pod{
@@ -235,12 +235,12 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	for _, s := range c.pullSecrets {
 		object.Spec.ImagePullSecrets = append(object.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: s.Name})
 	}
-	want.addDelivery(&object.Spec)
+	want.addAgentDelivery(&object.Spec)
 	return object
 }
 
-// proxyTo returns the client of an agent that goes through the API server's proxy.
-func (c *Cluster) proxyTo(name candidate.PodName, port int) *agent.Client {
+// proxiedAgentClient returns the client of an agent that goes through the API server's proxy.
+func (c *Cluster) proxiedAgentClient(name candidate.PodName, port int) *agent.Client {
 	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 		request := c.client.CoreV1().RESTClient().Verb(method).Namespace(name.Namespace).Resource("pods").
 			Name(utilnet.JoinSchemeNamePort("http", name.Name, fmt.Sprint(port))).SubResource("proxy").Suffix(path).SetHeader(agent.TokenHeader, c.token)
@@ -249,11 +249,11 @@ func (c *Cluster) proxyTo(name candidate.PodName, port int) *agent.Client {
 				request.Param(key, v)
 			}
 		}
-		answer, err := request.Body(body).DoRaw(ctx)
+		response, err := request.Body(body).DoRaw(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("agent of pod %s: %w (%.200s)", name, err, answer)
+			return nil, fmt.Errorf("agent of pod %s: %w (%.200s)", name, err, response)
 		}
-		return answer, nil
+		return response, nil
 	}}
 }
 
@@ -274,7 +274,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 	}
 	p.ended.Store(true)
 	p.terminating.Store(true)
-	grace := int64(gracePeriod)
+	grace := int64(longGracePeriodSeconds)
 	err = candidate.Delete(ctx, d.cluster.client.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
 	if err != nil {
 		return fmt.Errorf("delete pod %s: %w", name, err)
@@ -318,9 +318,9 @@ func (p *pod) remove(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
 	if p.terminating.Load() { // the kubelet keeps waiting for the grace period of the first deletion, even once the Pod is gone
-		asking, cancel := context.WithTimeout(ctx, answerTimeout)
+		asking, cancel := context.WithTimeout(ctx, agentResponseTimeout)
 		defer cancel()
-		_ = p.agent.Exit(asking) // on an error, it stops at the end of that period
+		_ = p.agent.Exit(asking) // if this fails, the container stops at the end of that grace period
 	}
 	p.tunnel.close()
 	zero := int64(0)

@@ -24,7 +24,7 @@ func (p *pod) awaitStart(ctx context.Context) (*corev1.Pod, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	pulling := time.AfterFunc(pullTimeout, func() { giveUp(errPullTimeout) })
-	pulling.Stop() // it starts with the first failure
+	pulling.Stop() // the timer is restarted at the first failed pull
 	defer pulling.Stop()
 	var pullErr error
 	started, err := p.wait(ctx, "run", func(o *corev1.Pod) (bool, error) {
@@ -55,7 +55,7 @@ func retriesPull(o *corev1.Pod) bool {
 	})
 }
 
-// startError returns why a pod does not run, or nil if nothing has gone wrong. It is final unless retriesPull.
+// startError returns why a pod does not run, or nil if nothing has gone wrong. The error is permanent unless retriesPull is true.
 func startError(o *corev1.Pod) error {
 	for _, s := range o.Status.ContainerStatuses {
 		switch w, t := s.State.Waiting, s.State.Terminated; {

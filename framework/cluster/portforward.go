@@ -38,14 +38,14 @@ type route struct {
 // routeTimeout is how long the first request on a route may take.
 const routeTimeout = 5 * time.Second
 
-func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
+func (c *Cluster) newAgentClient(p *pod, port int) *agent.Client {
 	p.tunnel.close()
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
 	p.tunnel = t
-	proxied, forwarded := c.proxyTo(p.PodName, port), httpAgent(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
-	if c.options.Fenced && p.serves == nil { // on kind, no gateway drops idle connections
+	proxied, forwarded := c.proxiedAgentClient(p.PodName, port), httpAgent(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
+	if c.options.Fenced && p.serves == nil { // Fenced means a kind cluster, where no gateway drops idle connections
 		at := c.client.CoreV1().RESTClient().Post().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + t.port).SubResource("proxy").URL()
-		return connectedAgent(c.config, at.String(), c.token, proxied)
+		return agentOverUpgradedConnections(c.config, at.String(), c.token, proxied)
 	}
 	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
@@ -67,11 +67,11 @@ func (c *Cluster) agentOf(p *pod, port int) *agent.Client {
 		if forwards, _ := c.forwarded.Load(key); forwards != true {
 			return proxied.Do(ctx, method, path, query, body)
 		}
-		answer, err := forwarded.Do(ctx, method, path, query, body)
+		response, err := forwarded.Do(ctx, method, path, query, body)
 		if err != nil {
-			return nil, fmt.Errorf("agent of pod %s, by port forwarding: %w (%.200s)", t.pod, err, answer)
+			return nil, fmt.Errorf("agent of pod %s, by port forwarding: %w (%.200s)", t.pod, err, response)
 		}
-		return answer, nil
+		return response, nil
 	}}
 }
 
@@ -154,7 +154,7 @@ func overSPDY(ctx context.Context, config *rest.Config, at string) (httpstream.C
 	return session, err
 }
 
-// dial opens a connection to the port. The protocol takes a stream for errors and one for data.
+// dial opens a connection to the port. The port-forward protocol needs two streams, for errors and for data.
 func (t *tunnel) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

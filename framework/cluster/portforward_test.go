@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// gateway returns a handler that allows only one kind of upgrade, to a pod that echoes its input.
-func gateway(passes string) http.HandlerFunc {
+// fakeGateway returns a handler that allows only the given Upgrade protocol, and then acts as a pod that echoes its input.
+func fakeGateway(passes string) http.HandlerFunc {
 	echo := func(stream httpstream.Stream, replied <-chan struct{}) error {
 		if stream.Headers().Get(corev1.StreamType) == corev1.StreamTypeData {
 			go func() { <-replied; _, _ = io.Copy(stream, stream) }()
@@ -47,7 +47,7 @@ func gateway(passes string) http.HandlerFunc {
 func TestPortForwardingPassesEitherKindOfGateway(t *testing.T) {
 	for passes, want := range map[string]string{"websocket": "ping", "SPDY/3.1": "ping", "nothing": "upgrade refused; over SPDY: "} {
 		t.Run(passes, func(t *testing.T) {
-			server := httptest.NewServer(gateway(passes))
+			server := httptest.NewServer(fakeGateway(passes))
 			defer server.Close()
 			config := &rest.Config{Host: server.URL}
 			client, err := apiclient.New(config)
@@ -60,7 +60,7 @@ func TestPortForwardingPassesEitherKindOfGateway(t *testing.T) {
 			conn, err := tunnel.dial(t.Context(), "", "")
 			if err == nil {
 				defer conn.Close()
-				_, _ = io.WriteString(conn, "ping") // the read fails too
+				_, _ = io.WriteString(conn, "ping") // if the write fails, the read below reports an error
 				_, err = io.ReadFull(conn, got)
 			}
 			if err != nil {

@@ -21,23 +21,23 @@ import (
 )
 
 // Two runs on one cluster would request the same node ports and addresses. So each run keeps updating an annotation on
-// a headless Service. Another run can then tell it from the remains of a killed run, without comparing clocks.
+// a headless Service. Another run can then distinguish a live run from a killed one, without comparing clocks.
 const (
-	presenceLabel = "service-conformance/presence"
-	presenceBeat  = 2 * time.Second
-	// presenceLapse is how long the annotation must stay the same for the run to count as killed.
-	presenceLapse = 3 * presenceBeat
+	presenceLabel     = "service-conformance/presence"
+	heartbeatInterval = 2 * time.Second
+	// heartbeatTimeout is how long the annotation must stay the same for the run to count as killed.
+	heartbeatTimeout = 3 * heartbeatInterval
 )
 
 // ErrAnotherRun says that the cluster is being tested already.
 var ErrAnotherRun = errors.New("another run is testing this cluster")
 
-// beat is a run's heartbeat, which is the value of the annotation.
-type beat struct {
+// runHeartbeat is a run's heartbeat, which is the value of the annotation.
+type runHeartbeat struct {
 	Time     time.Time       `json:"time"`
 	Shard    candidate.Shard `json:"shard,omitzero"`
 	Starting bool            `json:"starting,omitempty"`
-	// Exclusive says that the run fills ranges, so that not even another shard can run beside it.
+	// Exclusive is true if the run exhausts IP or port ranges, so that not even another shard can run at the same time.
 	Exclusive bool `json:"exclusive,omitempty"`
 }
 
@@ -49,7 +49,7 @@ type presence struct {
 
 // claimCluster announces the run, and fails if another run is active. It does nothing if the cluster rejects the Service.
 func (c *Cluster) claimCluster(ctx context.Context) error {
-	first, killed := c.otherRuns(ctx, nil)
+	first, killed := c.findOtherRuns(ctx, nil)
 	if o := &c.options; first == "" && o.Shard.Of == 0 && (o.Resumes != "" && o.Resumes == c.Identity(ctx) || o.Disposable && len(killed) > 0) {
 		cleaning, cancel := context.WithTimeout(ctx, OutageLimit)
 		defer cancel()
@@ -57,16 +57,16 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 			return fmt.Errorf("remove what the last run left: %w", err)
 		}
 	}
-	if first == "" && c.announce(ctx) == nil {
+	if first == "" && c.writeHeartbeat(ctx) == nil {
 		beating, stop := context.WithCancel(context.WithoutCancel(ctx))
 		var done sync.WaitGroup
 		done.Go(func() {
-			for pause(beating, presenceBeat) == nil {
-				_ = c.announce(beating) // the next beat tries again
+			for pause(beating, heartbeatInterval) == nil {
+				_ = c.writeHeartbeat(beating) // the next heartbeat retries
 			}
 		})
 		c.presence.stop = func() { stop(); done.Wait() }
-		first, _ = c.otherRuns(ctx, killed) // look for runs that have started at the same time
+		first, _ = c.findOtherRuns(ctx, killed) // look for runs that have started at the same time
 		c.presence.running.Store(first == "")
 	}
 	if first != "" {
@@ -77,13 +77,13 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 
 func (c *Cluster) presenceNamespace() string { return c.presence.namespace.nameFor(c, "run") }
 
-func (c *Cluster) announce(ctx context.Context) error {
+func (c *Cluster) writeHeartbeat(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
 	if err := c.presence.namespace.ensure(ctx, c, c.plainNamespace(c.presenceNamespace())); err != nil {
 		return err
 	}
-	value, _ := json.Marshal(beat{time.Now(), c.options.Shard, !c.presence.running.Load(), c.options.Disposable}) // it always encodes
+	value, _ := json.Marshal(runHeartbeat{time.Now(), c.options.Shard, !c.presence.running.Load(), c.options.Disposable}) // marshaling this struct cannot fail
 	meta := metav1.ObjectMeta{Name: "presence", Labels: c.objectLabels(), Annotations: map[string]string{presenceLabel: string(value)}}
 	meta.Labels[presenceLabel] = "true"
 	services := c.client.CoreV1().Services(c.presenceNamespace())
@@ -91,13 +91,13 @@ func (c *Cluster) announce(ctx context.Context) error {
 	if apierrors.IsNotFound(err) && c.presence.namespace.renewIfDeleted(ctx, c) == "" {
 		_, err = services.Create(ctx, &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{ClusterIP: corev1.ClusterIPNone}}, metav1.CreateOptions{})
 	}
-	if err == nil && c.holdsAddress(ctx, meta.Name) { // a server that gets headless Services wrong must not fail other checks for it
+	if err == nil && c.presenceServiceHasClusterIP(ctx, meta.Name) { // delete the Service, so that a wrongly allocated cluster IP does not fail unrelated checks
 		return errors.Join(errors.New("the headless Service has a cluster IP"), services.Delete(ctx, meta.Name, metav1.DeleteOptions{}))
 	}
 	return err
 }
 
-func (c *Cluster) holdsAddress(ctx context.Context, name string) bool {
+func (c *Cluster) presenceServiceHasClusterIP(ctx context.Context, name string) bool {
 	if c.presence.running.Load() {
 		return false
 	}
@@ -105,11 +105,11 @@ func (c *Cluster) holdsAddress(ctx context.Context, name string) bool {
 	return err == nil && svc.Spec.ClusterIP != corev1.ClusterIPNone
 }
 
-// otherRuns returns the namespace of an active run that has priority over this one, and the namespaces of killed runs.
+// findOtherRuns returns the namespace of an active run that has priority over this one, and the namespaces of killed runs.
 // Of two runs that are starting, the lower name has priority.
-func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
+func (c *Cluster) findOtherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
 	before, mine := map[string]time.Time{}, c.options.Shard
-	_ = wait.PollUntilContextTimeout(ctx, presenceBeat/4, presenceLapse, true, func(ctx context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(ctx, heartbeatInterval/4, heartbeatTimeout, true, func(ctx context.Context) (bool, error) {
 		list, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: presenceLabel})
 		if err != nil {
 			return false, err
@@ -117,7 +117,7 @@ func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string
 		killed = nil
 		decided := true
 		for _, svc := range list.Items {
-			var b beat
+			var b runHeartbeat
 			if json.Unmarshal([]byte(svc.Annotations[presenceLabel]), &b) != nil || svc.Namespace == c.presenceNamespace() || slices.Contains(ignored, svc.Namespace) ||
 				b.Shard.Of == mine.Of && b.Shard.Index != mine.Index && !b.Exclusive && !c.options.Disposable {
 				continue
@@ -137,7 +137,7 @@ func (c *Cluster) otherRuns(ctx context.Context, ignored []string) (first string
 func (c *Cluster) endPresence(ctx context.Context) error {
 	if c.presence.stop != nil {
 		c.presence.stop()
-		_ = c.client.CoreV1().Services(c.presenceNamespace()).Delete(ctx, "presence", metav1.DeleteOptions{}) // on an error, it is deleted with its namespace
+		_ = c.client.CoreV1().Services(c.presenceNamespace()).Delete(ctx, "presence", metav1.DeleteOptions{}) // if this fails, deleting the namespace removes the object
 	}
 	return c.presence.namespace.remove(ctx, c)
 }

@@ -20,8 +20,8 @@ type Proxies interface {
 	Stop(ctx context.Context, node string) error
 }
 
-// otherProxies are the Proxies of a DaemonSet other than kube-proxy.
-type otherProxies interface {
+// customProxies is implemented by Proxies that control a service proxy other than kube-proxy.
+type customProxies interface {
 	Proxy() candidate.Implementation
 	Restart(ctx context.Context, node string) error
 }
@@ -31,7 +31,7 @@ const kubeProxyPods = "k8s-app=kube-proxy"
 
 // startProxy restarts a node's proxy. For kube-proxy it deletes the pod, which the DaemonSet then replaces.
 func (c *Cluster) startProxy(ctx context.Context, node string) error {
-	if other, ok := c.options.Proxies.(otherProxies); ok {
+	if other, ok := c.options.Proxies.(customProxies); ok {
 		return other.Restart(ctx, node)
 	}
 	pods := c.client.CoreV1().Pods(metav1.NamespaceSystem)
@@ -93,13 +93,13 @@ func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.Pro
 	return err
 }
 
-// startWithin bounds how long it may take to start what a check has left stopped.
-const startWithin = 3 * time.Minute
+// restartTimeout bounds the restart of proxies or controllers that a check has left stopped.
+const restartTimeout = 3 * time.Minute
 
-func (d *dataPlane) startStopped() {
+func (d *dataPlane) restartStoppedProxies() {
 	d.stopped.mu.Lock()
 	defer d.stopped.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), startWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
 	for _, node := range d.stopped.nodes {
 		_ = d.cluster.startProxy(ctx, node) // an error is tolerable on a disposable cluster

@@ -29,7 +29,7 @@ func TestAStoppedProxyIsStartedByTheEndOfTheLease(t *testing.T) {
 	if err := d.StopProxy(t.Context(), "one"); err != nil || !slices.Equal(proxies.stopped, []string{"one"}) {
 		t.Fatalf("stopped %v, error %v", proxies.stopped, err)
 	}
-	d.startStopped()
+	d.restartStoppedProxies()
 	left, err := client.CoreV1().Pods(metav1.NamespaceSystem).List(t.Context(), metav1.ListOptions{})
 	if err != nil || len(left.Items) != 1 || left.Items[0].Name != "coredns-x" {
 		t.Errorf("left %v, error %v", left.Items, err)

@@ -25,17 +25,17 @@ func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*c
 		}
 		line := strings.Join(slices.Concat(container.Command, container.Args), " ")
 		if file := flagValue(line, "config"); file != "" {
-			name, key = mountedFrom(p, &container, file)
+			name, key = configMapOfMountedFile(p, &container, file)
 		} else if strings.Contains(line, "--") {
-			return configurationOfFlags(line), nil
+			return configurationFromFlags(line), nil
 		}
 	}
 	if name == "" {
 		return nil, nil
 	}
 	stored, err := c.client.CoreV1().ConfigMaps(p.Namespace).Get(ctx, name, metav1.GetOptions{})
-	if refused(err) || err == nil && stored.Data[key] == "" {
-		return nil, nil // the proxy is then tested like any other
+	if isAPIRejection(err) || err == nil && stored.Data[key] == "" {
+		return nil, nil // without its configuration, kube-proxy is tested like an unknown proxy
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the kube-proxy configuration: %w", err)
@@ -54,7 +54,7 @@ func flagValue(line, name string) string {
 
 var masqueradeAllFlag = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
 
-func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
+func configurationFromFlags(line string) *candidate.KubeProxyConfiguration {
 	p := &candidate.KubeProxyConfiguration{
 		Mode: flagValue(line, "proxy-mode"), MetricsBindAddress: flagValue(line, "metrics-bind-address"), HealthzBindAddress: flagValue(line, "healthz-bind-address"),
 	}
@@ -76,8 +76,8 @@ func configurationOfFlags(line string) *candidate.KubeProxyConfiguration {
 	return p
 }
 
-// mountedFrom returns the ConfigMap and key behind a file of a container, or empty strings if it comes from elsewhere.
-func mountedFrom(p *corev1.Pod, container *corev1.Container, file string) (name, key string) {
+// configMapOfMountedFile returns the ConfigMap and key behind a file of a container, or empty strings if it comes from elsewhere.
+func configMapOfMountedFile(p *corev1.Pod, container *corev1.Container, file string) (name, key string) {
 	for _, mount := range container.VolumeMounts {
 		below, ok := strings.CutPrefix(path.Clean(file)+"/", path.Clean(mount.MountPath)+"/")
 		i := slices.IndexFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.ConfigMap != nil })

@@ -19,7 +19,7 @@ func TestMetricsProbesFollowTheBindAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := &Cluster{ipv6Metrics: metricsOnIPv6(configuration)}
-		if got := c.redirectMetrics(candidate.Probe{To: defaultMetrics}).To.String(); got != want {
+		if got := c.redirectMetrics(candidate.Probe{To: defaultMetricsAddress}).To.String(); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}

@@ -26,7 +26,7 @@ var ErrNoServiceCIDR = errors.New("cannot discover the Service CIDR of the clust
 // ErrWrongServiceCIDR says that Options.ServiceCIDRs are not those of the cluster.
 var ErrWrongServiceCIDR = errors.New("wrong Service CIDR")
 
-// discoverRanges finds the Service CIDRs, and verifies any that the user has named.
+// discoverRanges finds the Service CIDRs, and verifies any that the user has specified.
 func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface) error {
 	reported, further, err := serviceCIDRs(ctx, client)
 	switch {
@@ -76,17 +76,17 @@ func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []neti
 			cidrs = append(cidrs, p)
 		}
 	}
-	return cidrs, further, primaryFirst(ctx, client, cidrs)
+	return cidrs, further, sortPrimaryFamilyFirst(ctx, client, cidrs)
 }
 
-// primaryFirst puts the CIDR of the primary family first. Only the cluster IP of the "kubernetes" Service shows which that is.
-func primaryFirst(ctx context.Context, client apiclient.Interface, cidrs []netip.Prefix) error {
+// sortPrimaryFamilyFirst puts the CIDR of the primary family first. Only the cluster IP of the "kubernetes" Service shows which that is.
+func sortPrimaryFamilyFirst(ctx context.Context, client apiclient.Interface, cidrs []netip.Prefix) error {
 	if len(cidrs) != 2 {
 		return nil
 	}
 	svc, err := client.CoreV1().Services(corev1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 	if err != nil {
-		if refused(err) {
+		if isAPIRejection(err) {
 			return nil
 		}
 		return fmt.Errorf("read the Service kubernetes: %w", err)
@@ -97,22 +97,22 @@ func primaryFirst(ctx context.Context, client apiclient.Interface, cidrs []netip
 	return nil
 }
 
-// refused reports whether an error is a rejection by the API server, as opposed to a timeout, throttling or a lost connection.
-func refused(err error) bool {
+// isAPIRejection reports whether an error is a rejection by the API server, as opposed to a timeout, throttling or a lost connection.
+func isAPIRejection(err error) bool {
 	var refusal apierrors.APIStatus
 	return errors.As(err, &refusal) && !apierrors.IsTooManyRequests(err) && refusal.Status().Code <= http.StatusInternalServerError
 }
 
-// foreignAddresses are in no Service range: they are for documentation (RFC 5737, RFC 3849).
-var foreignAddresses = []string{"192.0.2.1", "2001:db8::1"}
+// outOfRangeAddresses are in no Service range: they are for documentation (RFC 5737, RFC 3849).
+var outOfRangeAddresses = []string{"192.0.2.1", "2001:db8::1"}
 
-// validRange matches the end of the rejection of an out-of-range clusterIP (ErrNotInRange in pkg/registry/core/service/ipallocator).
-var validRange = regexp.MustCompile(`The range of valid IPs is ([0-9a-fA-F.:]+/[0-9]+)`)
+// validRangeInMessage matches the end of the rejection of an out-of-range clusterIP (ErrNotInRange in pkg/registry/core/service/ipallocator).
+var validRangeInMessage = regexp.MustCompile(`The range of valid IPs is ([0-9a-fA-F.:]+/[0-9]+)`)
 
 // rangesFromRejections reads the Service CIDRs from the rejection of dry runs that request an out-of-range address of each family. For
-// a family that the cluster lacks, the message has no range. It returns an error only if the server does not answer.
+// a family that the cluster lacks, the message has no range. It returns an error only if the server does not respond.
 func rangesFromRejections(ctx context.Context, client apiclient.Interface) (cidrs []netip.Prefix, err error) {
-	for _, address := range foreignAddresses {
+	for _, address := range outOfRangeAddresses {
 		svc := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{GenerateName: "conformance-"},
 			Spec:       corev1.ServiceSpec{ClusterIP: address, Ports: []corev1.ServicePort{{Port: 80}}},
@@ -121,14 +121,14 @@ func rangesFromRejections(ctx context.Context, client apiclient.Interface) (cidr
 		if err == nil {
 			continue
 		}
-		if !refused(err) {
+		if !isAPIRejection(err) {
 			return nil, err
 		}
-		if found := validRange.FindStringSubmatch(err.Error()); found != nil {
+		if found := validRangeInMessage.FindStringSubmatch(err.Error()); found != nil {
 			if p, err := netip.ParsePrefix(found[1]); err == nil {
 				cidrs = append(cidrs, p.Masked())
 			}
 		}
 	}
-	return cidrs, primaryFirst(ctx, client, cidrs)
+	return cidrs, sortPrimaryFamilyFirst(ctx, client, cidrs)
 }

@@ -21,11 +21,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient/fromclientset"
 )
 
-// before133 returns a client of a cluster without ServiceCIDR objects, whose rejections are those of Kubernetes v1.31.
-// own is the cluster IP of the "kubernetes" Service.
-func before133(t *testing.T, own string, ranges ...string) *fake.Clientset {
+// clientWithoutServiceCIDRAPI returns a fake client without the ServiceCIDR API, with the error messages of Kubernetes v1.31.
+// apiServerIP is the cluster IP of the "kubernetes" Service.
+func clientWithoutServiceCIDRAPI(t *testing.T, apiServerIP string, ranges ...string) *fake.Clientset {
 	t.Helper()
-	client := fake.NewClientset(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Spec: corev1.ServiceSpec{ClusterIP: own}})
+	client := fake.NewClientset(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Spec: corev1.ServiceSpec{ClusterIP: apiServerIP}})
 	client.PrependReactor("*", "servicecidrs", func(clienttesting.Action) (bool, runtime.Object, error) {
 		return true, nil, apierrors.NewGenericServerResponse(http.StatusNotFound, "get", corev1.Resource("servicecidrs"), "", "the server could not find the requested resource", 0, true)
 	})
@@ -47,7 +47,7 @@ func before133(t *testing.T, own string, ranges ...string) *fake.Clientset {
 
 func TestRangesOfAClusterWithoutServiceCIDRObjects(t *testing.T) {
 	for name, c := range map[string]struct {
-		own          string
+		apiServerIP  string
 		ranges, want []string
 	}{
 		"IPv4":                   {"10.96.0.1", []string{"10.96.0.0/16"}, []string{"10.96.0.0/16"}},
@@ -57,7 +57,7 @@ func TestRangesOfAClusterWithoutServiceCIDRObjects(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := &Cluster{}
-			err := cluster.discoverRanges(t.Context(), fromclientset.Of(before133(t, c.own, c.ranges...)))
+			err := cluster.discoverRanges(t.Context(), fromclientset.Of(clientWithoutServiceCIDRAPI(t, c.apiServerIP, c.ranges...)))
 			var got []string
 			for _, p := range cluster.cidrs {
 				got = append(got, p.String())
@@ -72,7 +72,7 @@ func TestRangesOfAClusterWithoutServiceCIDRObjects(t *testing.T) {
 	}
 }
 
-// Even without ServiceCIDR objects, CIDRs that the user names must match the cluster's.
+// Even without ServiceCIDR objects, CIDRs that the user specifies must match the cluster's.
 func TestRangesThatWereNamedAreSeenToBeThose(t *testing.T) {
 	four, six, other := netip.MustParsePrefix("10.96.0.0/16"), netip.MustParsePrefix("fd00::/112"), netip.MustParsePrefix("10.97.0.0/16")
 	for _, c := range []struct {
@@ -80,7 +80,7 @@ func TestRangesThatWereNamedAreSeenToBeThose(t *testing.T) {
 		fits  bool
 	}{{[]netip.Prefix{four, six}, true}, {[]netip.Prefix{six, four}, false}, {[]netip.Prefix{four}, false}, {[]netip.Prefix{other, six}, false}} {
 		cluster := &Cluster{cidrs: c.named}
-		err := cluster.discoverRanges(t.Context(), fromclientset.Of(before133(t, "10.96.0.1", four.String(), six.String())))
+		err := cluster.discoverRanges(t.Context(), fromclientset.Of(clientWithoutServiceCIDRAPI(t, "10.96.0.1", four.String(), six.String())))
 		if (err == nil) != c.fits || !slices.Equal(cluster.cidrs, c.named) {
 			t.Errorf("named %v: error %v, ranges %v", c.named, err, cluster.cidrs)
 		}
@@ -88,12 +88,12 @@ func TestRangesThatWereNamedAreSeenToBeThose(t *testing.T) {
 }
 
 func TestRangesThatNobodyTells(t *testing.T) {
-	if err := (&Cluster{}).discoverRanges(t.Context(), fromclientset.Of(before133(t, "10.96.0.1"))); !errors.Is(err, ErrNoServiceCIDR) {
+	if err := (&Cluster{}).discoverRanges(t.Context(), fromclientset.Of(clientWithoutServiceCIDRAPI(t, "10.96.0.1"))); !errors.Is(err, ErrNoServiceCIDR) {
 		t.Errorf("got %v", err)
 	}
 	named := []netip.Prefix{netip.MustParsePrefix("10.96.0.0/16")}
 	c := &Cluster{cidrs: named}
-	if err := c.discoverRanges(t.Context(), fromclientset.Of(before133(t, "10.96.0.1"))); err != nil || !slices.Equal(c.cidrs, named) {
+	if err := c.discoverRanges(t.Context(), fromclientset.Of(clientWithoutServiceCIDRAPI(t, "10.96.0.1"))); err != nil || !slices.Equal(c.cidrs, named) {
 		t.Errorf("ranges %v, error %v, want those that were named", c.cidrs, err)
 	}
 }
@@ -101,7 +101,7 @@ func TestRangesThatNobodyTells(t *testing.T) {
 // A timeout must be reported as such, and not as a cluster that hides its CIDRs.
 func TestServersThatDoNotAnswerTellNoRanges(t *testing.T) {
 	for _, asked := range []string{"create", "get"} {
-		client := before133(t, "fd00::1", "10.96.0.0/16", "fd00::/112")
+		client := clientWithoutServiceCIDRAPI(t, "fd00::1", "10.96.0.0/16", "fd00::/112")
 		client.PrependReactor(asked, "services", func(clienttesting.Action) (bool, runtime.Object, error) {
 			return true, nil, apierrors.NewTimeoutError("gave it up", 0)
 		})

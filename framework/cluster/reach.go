@@ -40,7 +40,7 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	}
 	errs := make([]error, len(c.nodes))
 	var trials errgroup.Group
-	trials.SetLimit(mostSources)
+	trials.SetLimit(maxSourcePods)
 	for i, node := range c.nodes {
 		trials.Go(func() error {
 			errs[i] = c.tryNode(ctx, node.Name)
@@ -58,7 +58,7 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	if err := c.findDataPlane(ctx); err != nil || c.withoutDataPlane() == nil {
 		return err
 	}
-	if !c.delivers() {
+	if !c.deliversAgent() {
 		return cmp.Or(errs...)
 	}
 	c.noTestPods = candidate.UnavailableHere("--agent-image", "%v", cmp.Or(errs...))
@@ -67,13 +67,13 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 
 // tryNode starts a test pod on a node, and deletes it again.
 func (c *Cluster) tryNode(ctx context.Context, node string) error {
-	if c.delivers() { // compiling does not count against the time that a pod has to start
+	if c.deliversAgent() { // compiling does not count against the time that a pod has to start
 		if _, err := c.payloadFor(ctx, node); err != nil {
 			return err
 		}
 	}
 	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + shortName(node)}, Node: node}, cluster: c, readyBy: readyAtStart}
-	defer func() { _ = p.remove(ctx) }() // otherwise it goes with its namespace
+	defer func() { _ = p.remove(ctx) }() // if this fails, deleting the namespace removes the pod
 	return c.tryPod(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
 		err := c.ensureHostNamespace(ctx)
 		if err == nil {
@@ -83,13 +83,13 @@ func (c *Cluster) tryNode(ctx context.Context, node string) error {
 	})
 }
 
-// tryPod starts an agent, calls it, and explains a failure. ports are those that the API server must reach.
+// tryPod starts an agent, calls it, and explains a failure. ports describes, for the error message, what the API server must reach.
 func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.Context) (*agent.Client, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
 	defer cancel()
 	client, err := start(ctx)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout+2*routeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout+2*routeTimeout)
 		defer cancel()
 		if err = client.Ready(ctx, true); err == nil {
 			return nil
@@ -103,11 +103,11 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):
 		return err
-	case refused(err) && errors.Is(err, errCreateNamespace):
-		return fmt.Errorf("the cluster does not admit a namespace for test pods: %w; %s", err, remedy("Namespace", err))
-	case refused(err):
-		return fmt.Errorf("the cluster does not admit a test pod: %w; %s", err, remedy("Pod", err))
-	case c.delivers():
+	case isAPIRejection(err) && errors.Is(err, errCreateNamespace):
+		return fmt.Errorf("the cluster does not admit a namespace for test pods: %w; %s", err, suggestFix("Namespace", err))
+	case isAPIRejection(err):
+		return fmt.Errorf("the cluster does not admit a test pod: %w; %s", err, suggestFix("Pod", err))
+	case c.deliversAgent():
 		return fmt.Errorf("a test pod does not start: %w; name a BusyBox image that the nodes can pull with --base-image, or use --agent-image (a registry that needs a login takes --image-pull-secret)", err)
 	}
 	return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s and run it (a registry that needs a login takes --image-pull-secret)", err, c.options.AgentImage)
@@ -149,7 +149,7 @@ func (c *Cluster) findDataPlane(ctx context.Context) error {
 	c.description = *c.apiOnly
 	c.description.Capabilities = slices.Clone(c.apiOnly.Capabilities)
 	err := c.discoverDataPlane(ctx)
-	if c.delivers() && refused(err) { // a user who may only test the API has not asked for more
+	if c.deliversAgent() && isAPIRejection(err) { // no agent image was given, so missing permissions only disable the traffic checks
 		c.description, c.noTestPods = *c.apiOnly, candidate.UnavailableHere("the permissions in fixtures/rbac.yaml", "%v", err)
 		return nil
 	}

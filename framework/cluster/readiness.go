@@ -20,7 +20,7 @@ const (
 	// readyByProbe is a readiness probe, once a second. It is for a check's own pods: their readiness can be switched
 	// while they terminate, and the probe itself can be tested.
 	readyByProbe readyBy = iota
-	// readyByGate is a readiness gate that the tier sets, for pooled pods: a hundred probes a second would keep a small machine busy.
+	// readyByGate is a readiness gate that this package sets. Pooled pods use it, because a hundred probes a second would load a small machine.
 	readyByGate
 	// readyAtStart is only a startup probe. It is for pods that no Service selects.
 	readyAtStart
@@ -29,8 +29,8 @@ const (
 // gateCondition is the readiness gate of pooled pods (KEP-580).
 const gateCondition corev1.PodConditionType = "service-conformance/ready"
 
-// startSeconds is the failure threshold of the startup probe, which runs once a second. A check times out sooner.
-const startSeconds = 600
+// startupFailureThreshold is the failure threshold of the startup probe, which runs once a second. A check times out sooner.
+const startupFailureThreshold = 600
 
 // addProbe adds the probe for this mechanism to a container, and returns the readiness gates that the pod needs.
 func (r readyBy) addProbe(container *corev1.Container, port int) []corev1.PodReadinessGate {
@@ -42,7 +42,7 @@ func (r readyBy) addProbe(container *corev1.Container, port int) []corev1.PodRea
 		container.ReadinessProbe = probe
 		return nil
 	}
-	probe.FailureThreshold = startSeconds
+	probe.FailureThreshold = startupFailureThreshold
 	container.StartupProbe = probe
 	if r == readyByGate {
 		return []corev1.PodReadinessGate{{ConditionType: gateCondition}}
@@ -57,7 +57,7 @@ func addRequiredProbes(container *corev1.Container, port int) {
 	const periodSeconds = 10
 	container.LivenessProbe = &corev1.Probe{
 		ProbeHandler:  corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt(port)}},
-		PeriodSeconds: periodSeconds, FailureThreshold: startSeconds, SuccessThreshold: 1, TimeoutSeconds: 5,
+		PeriodSeconds: periodSeconds, FailureThreshold: startupFailureThreshold, SuccessThreshold: 1, TimeoutSeconds: 5,
 	}
 	if container.ReadinessProbe == nil {
 		container.ReadinessProbe = container.StartupProbe.DeepCopy()
@@ -83,7 +83,7 @@ func (p *pod) setGate(ctx context.Context, ready bool) error {
 
 // setReady makes the pod ready or unready, and waits until the kubelet has noticed.
 func (p *pod) setReady(ctx context.Context, ready bool) error {
-	p.touched.Store(true)
+	p.readinessChanged.Store(true)
 	change := p.agent.Ready
 	if p.readyBy == readyByGate {
 		change = p.setGate
@@ -116,12 +116,12 @@ func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName,
 	return p.agent.Ready(ctx, ready)
 }
 
-// readyAgain makes a pod ready again if a check has changed its readiness, and waits for that.
-func (p *pod) readyAgain(ctx context.Context) error {
-	if !p.touched.Load() {
+// restoreReadiness makes a pod ready again if a check has changed its readiness, and waits for that.
+func (p *pod) restoreReadiness(ctx context.Context) error {
+	if !p.readinessChanged.Load() {
 		return nil
 	}
 	err := p.setReady(ctx, true)
-	p.touched.Store(err != nil)
+	p.readinessChanged.Store(err != nil)
 	return err
 }

@@ -20,24 +20,24 @@ import (
 
 var _ candidate.Accountable = (*Cluster)(nil)
 
-// stalledAfter is how long the namespace controller may go without finishing one namespace before the rest count as
-// left. It works through a backlog at its own pace, so there is no bound on the total.
-const stalledAfter = time.Minute
+// namespaceStallTimeout is how long to wait for the next namespace to disappear before the remaining ones count as leftovers. The namespace
+// controller works through a backlog at its own pace, so the total wait has no limit.
+const namespaceStallTimeout = time.Minute
 
 // CloseAndAccount implements candidate.Accountable. It looks for objects of the run, including a backup of the DNS Service.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	err := c.Close(ctx)
-	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // an outage at the very end
+	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // retry if the API server was down during Close
 		err = c.Close(ctx)
 	}
-	r, lookErr := residueIn(ctx, c.client, run, []string{run, c.runID}, c.description.Has(spec.ServiceCIDRAPI))
+	r, lookErr := findResidue(ctx, c.client, run, []string{run, c.runID}, c.description.Has(spec.ServiceCIDRAPI))
 	return r, errors.Join(err, lookErr)
 }
 
-// residueIn looks for the objects of a run. labels are the values of RunLabel that its namespaces can have.
-func residueIn(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (candidate.Residue, error) {
+// findResidue looks for the objects of a run. labels are the values of RunLabel that its namespaces can have.
+func findResidue(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (candidate.Residue, error) {
 	r := candidate.Residue{Looked: []string{"Namespaces"}}
-	namespaces, err := namespacesLeft(ctx, client, labels)
+	namespaces, err := awaitNamespaceDeletion(ctx, client, labels)
 	if err != nil {
 		return r, err
 	}
@@ -72,7 +72,7 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 	r.Looked = append(r.Looked, "ServiceCIDRs")
 	addresses, err := client.NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "=" + run})
 	if err != nil {
-		return r, ignoreAbsent(err)
+		return r, ignoreNotFoundOrForbidden(err)
 	}
 	r.Looked = append(r.Looked, "IPAddresses")
 	if len(addresses.Items) > 0 {
@@ -81,19 +81,19 @@ func residueIn(ctx context.Context, client apiclient.Interface, run string, labe
 	return r, nil
 }
 
-// namespacesLeft waits for the run's terminating namespaces to go, and returns the namespaces that stay.
-func namespacesLeft(ctx context.Context, client apiclient.Interface, labels []string) ([]corev1.Namespace, error) {
+// awaitNamespaceDeletion waits for the run's terminating namespaces to disappear, and returns the namespaces that remain.
+func awaitNamespaceDeletion(ctx context.Context, client apiclient.Interface, labels []string) ([]corev1.Namespace, error) {
 	fewest, progress := math.MaxInt, time.Now()
 	for {
 		all, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: fmt.Sprintf("%s in (%s)", candidate.RunLabel, strings.Join(labels, ","))})
 		if err != nil {
 			return nil, fmt.Errorf("list the Namespaces of the run: %w", err)
 		}
-		if len(all.Items) < fewest || time.Since(progress) > stalledAfter/12 && tearingDown(ctx, client) {
+		if len(all.Items) < fewest || time.Since(progress) > namespaceStallTimeout/12 && loadBalancerDeletionPending(ctx, client) {
 			fewest, progress = len(all.Items), time.Now()
 		}
 		terminating := slices.ContainsFunc(all.Items, func(ns corev1.Namespace) bool { return ns.DeletionTimestamp != nil })
-		if !terminating || time.Since(progress) > stalledAfter {
+		if !terminating || time.Since(progress) > namespaceStallTimeout {
 			return all.Items, nil
 		}
 		select {

@@ -25,12 +25,12 @@ func TestResidueIsWhatTheRunLeft(t *testing.T) {
 	}
 	client := fake.NewClientset(namespace("of-checks", "run"), namespace("of-agents", "cluster"), namespace("of-others", "other"), cidr("kubernetes"), cidr("conformance-run-1-2"), cidr("conformance-other-1-2"),
 		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: dnsBackupName}})
-	r, err := residueIn(t.Context(), fromclientset.Of(client), "run", []string{"run", "cluster"}, true)
+	r, err := findResidue(t.Context(), fromclientset.Of(client), "run", []string{"run", "cluster"}, true)
 	want := []string{"Namespace of-agents", "Namespace of-checks", "ConfigMap kube-system/conformance-set-aside, a backup of the DNS Service", "ServiceCIDR conformance-run-1-2"}
 	if err != nil || !slices.Equal(r.Left, want) {
 		t.Errorf("left %q, want %q, error %v", r.Left, want, err)
 	}
-	r, err = residueIn(t.Context(), fromclientset.Of(fake.NewClientset(namespace("of-others", "other"))), "run", []string{"run"}, true)
+	r, err = findResidue(t.Context(), fromclientset.Of(fake.NewClientset(namespace("of-others", "other"))), "run", []string{"run"}, true)
 	if err != nil || len(r.Left) > 0 {
 		t.Errorf("left %q, error %v", r.Left, err)
 	}
@@ -51,7 +51,7 @@ func TestNamespacesAreLeftOnlyIfTheirDeletionStalls(t *testing.T) {
 				namespaces.Delete(t.Context(), strconv.Itoa(i), metav1.DeleteOptions{})
 			}
 		}()
-		r, err := residueIn(t.Context(), fromclientset.Of(client), "run", []string{"run"}, false)
+		r, err := findResidue(t.Context(), fromclientset.Of(client), "run", []string{"run"}, false)
 		if want := []string{"Namespace 60, which is being deleted"}; err != nil || !slices.Equal(r.Left, want) {
 			t.Errorf("left %q, want %q, error %v", r.Left, want, err)
 		}

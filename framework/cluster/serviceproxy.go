@@ -12,14 +12,14 @@ import (
 // kubeProxySelectors select kube-proxy's pods, from a DaemonSet (kubeadm, kind) or as static pods.
 var kubeProxySelectors = []string{"k8s-app=kube-proxy", "component=kube-proxy"}
 
-// runsKubeProxy returns a kube-proxy pod, and why kube-proxy is not taken to be the service proxy: it does not run on every node of the
-// run, or cannot be listed. That is not an error. Its ConfigMap proves nothing, because it may be left over beside another proxy.
+// runsKubeProxy returns a ready kube-proxy pod. If kube-proxy is missing on a node of the run, or its pods may not be listed, it returns that
+// reason as a string, not as an error. It ignores the ConfigMap, which may be left over in a cluster that uses another proxy.
 func (c *Cluster) runsKubeProxy(ctx context.Context) (one *corev1.Pod, because string, err error) {
 	running := map[string]bool{}
 	for _, selector := range kubeProxySelectors {
 		list, err := c.client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: selector})
 		if err != nil {
-			if refused(err) {
+			if isAPIRejection(err) {
 				return nil, "no permission to list its pods in kube-system", nil
 			}
 			return nil, "", fmt.Errorf("list the kube-proxy pods: %w", err)

@@ -34,7 +34,7 @@ func TestKubeProxyIsRecognisedByWhatRuns(t *testing.T) {
 	for name, test := range map[string]struct {
 		objects []runtime.Object
 		denied  bool
-		because string // why it is not recognised
+		because string // why kube-proxy is not detected; empty if it is
 	}{
 		"a DaemonSet":              {objects: []runtime.Object{pod("a", "k8s-app", "True"), pod("b", "k8s-app", "True"), pod("elsewhere", "k8s-app", "False")}},
 		"static pods":              {objects: []runtime.Object{pod("a", "component", "True"), pod("b", "component", "True")}},

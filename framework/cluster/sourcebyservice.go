@@ -16,12 +16,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// sourcesByService is directSources for a cluster that forbids the host network. A Service with externalTrafficPolicy Local shows
-// whether the client is behind NAT. That policy is under test, so if it is broken, the client counts as having the address of its
-// own socket, and the checks then fail.
-func (c *Cluster) sourcesByService(ctx context.Context, prober *traffic.Prober, port int) (sources []netip.Addr, err error) {
+// sourceIPsViaService replaces directClientSourceIPs on a cluster that forbids the host network. It uses a Service with externalTrafficPolicy
+// Local to see whether the client is behind NAT. If that policy is broken, it returns the local IP of the client's socket, and the checks of the
+// policy then fail.
+func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Prober, port int) (sources []netip.Addr, err error) {
 	node, services := c.nodes[0], c.client.CoreV1().Services(c.hostNamespace())
-	p := c.listener("reach-", node.Name, false, canaryTargetPort)
+	p := c.newListenerPod("reach-", node.Name, false, canaryTargetPort)
 	p.Labels = map[string]string{"app": "reach"}
 	defer p.discard(ctx)
 	if err := p.start(ctx); err != nil {
@@ -34,8 +34,8 @@ func (c *Cluster) sourcesByService(ctx context.Context, prober *traffic.Prober, 
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // on an error, it is deleted with its namespace
-	for _, a := range c.testedAddresses(node) {
+	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // if this fails, deleting the namespace removes the object
+	for _, a := range c.addressPerServiceFamily(node) {
 		var o candidate.Outcome
 		probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: directTimeout}
 		answered := func() bool {
@@ -51,10 +51,10 @@ func (c *Cluster) sourcesByService(ctx context.Context, prober *traffic.Prober, 
 			return nil, fmt.Errorf("connections from the client to a NodePort Service at %s are %s", probe.To, resultText(o))
 		}
 		source := o.Source.Addr().Unmap()
-		if c.outsideOfCluster(ctx, []netip.Addr{source}) != nil {
+		if c.verifyOutsideCluster(ctx, []netip.Addr{source}) != nil {
 			source = cmp.Or(o.Local, source)
 		}
 		sources = append(sources, source)
 	}
-	return sources, c.outsideOfCluster(ctx, sources)
+	return sources, c.verifyOutsideCluster(ctx, sources)
 }

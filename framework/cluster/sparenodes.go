@@ -23,7 +23,7 @@ type SpareNodes interface {
 	Secondary() map[string][]netip.Addr
 	// IPVS reports whether the nodes can have a proxy in ipvs mode.
 	IPVS() bool
-	// Start starts or restarts kube-proxy. With Rewrite it only changes the configuration file. It returns an
+	// Start starts or restarts kube-proxy. If proxy.Rewrite is set, it only changes the configuration file. It returns an
 	// *UnavailableError if the nodes cannot run such a proxy.
 	Start(ctx context.Context, node string, proxy candidate.ProxyConfiguration) error
 	// Synchronised returns when the running proxy has written its rules.
@@ -32,7 +32,7 @@ type SpareNodes interface {
 	Stop(ctx context.Context, node string) error
 	// State returns whether the proxy runs, and the tail of its log.
 	State(ctx context.Context, node string) (candidate.ProxyState, error)
-	// Interfere changes a node without the proxy's knowledge.
+	// Interfere applies the given change to a node without notifying the proxy.
 	Interfere(ctx context.Context, node string, what candidate.Interference) error
 	// Reset restores a node to its state before a check used it.
 	Reset(ctx context.Context, node string) error
@@ -150,7 +150,7 @@ func (l *lentNodes) reset(ctx context.Context) {
 	for name := range l.used {
 		original := l.spares.objects[name]
 		done.Go(func() {
-			_ = l.spares.cluster.restoreNode(ctx, original, original.Labels[corev1.LabelTopologyZone]) // AddNode restores it again anyway
+			_ = l.spares.cluster.restoreNode(ctx, original, original.Labels[corev1.LabelTopologyZone]) // an error is harmless, because AddNode restores the node again
 			if l.spares.Reset(ctx, name) != nil {
 				l.spares.dirty.Store(name, true)
 			}
@@ -184,7 +184,7 @@ func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy cand
 			return candidate.Node{}, fmt.Errorf("kube-proxy on %s: %w", name, err)
 		}
 	}
-	return candidate.Node{Name: name, Zone: want.Zone, Addresses: addressesOf(spares.objects[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
+	return candidate.Node{Name: name, Zone: want.Zone, Addresses: nodeAddresses(spares.objects[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
 }
 
 // restoreNode gives a Node object the labels and taints that it had when the run began, but puts it in the given zone.

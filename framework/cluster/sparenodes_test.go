@@ -24,10 +24,10 @@ type fakeSpares struct {
 	mu    sync.Mutex
 	done  []string
 
-	broken error // returned by Reset
+	resetErr error // returned by Reset
 }
 
-func (s *fakeSpares) note(format string, args ...any) error {
+func (s *fakeSpares) recordCall(format string, args ...any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.done = append(s.done, fmt.Sprintf(format, args...))
@@ -43,24 +43,24 @@ func (s *fakeSpares) Secondary() map[string][]netip.Addr {
 }
 func (*fakeSpares) IPVS() bool { return false }
 func (s *fakeSpares) Start(_ context.Context, node string, p candidate.ProxyConfiguration) error {
-	return s.note("start %s %s", node, p.Mode)
+	return s.recordCall("start %s %s", node, p.Mode)
 }
 func (s *fakeSpares) Synchronised(_ context.Context, node string) error {
-	return s.note("synchronised %s", node)
+	return s.recordCall("synchronised %s", node)
 }
-func (s *fakeSpares) Stop(_ context.Context, node string) error { return s.note("stop %s", node) }
+func (s *fakeSpares) Stop(_ context.Context, node string) error { return s.recordCall("stop %s", node) }
 func (s *fakeSpares) State(_ context.Context, _ string) (candidate.ProxyState, error) {
 	return candidate.ProxyState{Running: true}, nil
 }
 func (s *fakeSpares) Interfere(_ context.Context, node string, what candidate.Interference) error {
-	return s.note("%s on %s", what, node)
+	return s.recordCall("%s on %s", what, node)
 }
 func (s *fakeSpares) Reset(_ context.Context, node string) error {
-	_ = s.note("reset %s", node)
-	return s.broken
+	_ = s.recordCall("reset %s", node)
+	return s.resetErr
 }
 
-func withSpares(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
+func clusterWithSpareNodes(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
 	t.Helper()
 	node := func(name string, labels map[string]string) corev1.Node {
 		return corev1.Node{
@@ -76,7 +76,7 @@ func withSpares(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
 	for _, n := range names {
 		list.Items = append(list.Items, node(n, map[string]string{candidate.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}))
 	}
-	c := &Cluster{client: fromclientset.Of(fake.NewClientset(list)), nodes: nodesOf(list)}
+	c := &Cluster{client: fromclientset.Of(fake.NewClientset(list)), nodes: usableNodes(list)}
 	s := &fakeSpares{names: names}
 	c.options.Spares = s
 	c.spares = newSpares(c, list, s)
@@ -85,7 +85,7 @@ func withSpares(t *testing.T, names ...string) (*Cluster, *fakeSpares) {
 
 // TestASpareNodeIsOfOneCheck follows a spare node through a lease.
 func TestASpareNodeIsOfOneCheck(t *testing.T) {
-	c, nodes := withSpares(t, "spare")
+	c, nodes := clusterWithSpareNodes(t, "spare")
 	if len(c.nodes) != 1 || c.nodes[0].Name != "shared" {
 		t.Fatalf("checks share %v", c.nodes)
 	}
@@ -137,8 +137,8 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 
 // A node whose reset has failed must not be given to another check until a reset succeeds.
 func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
-	c, nodes := withSpares(t, "spare")
-	nodes.broken = errors.New("the engine is gone")
+	c, nodes := clusterWithSpareNodes(t, "spare")
+	nodes.resetErr = errors.New("the engine is gone")
 	use := func() error {
 		t.Helper()
 		lent, err := c.spares.lend(t.Context(), 1)
@@ -153,10 +153,10 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 	if err := use(); err != nil {
 		t.Fatal(err)
 	}
-	if err := use(); !errors.Is(err, nodes.broken) {
+	if err := use(); !errors.Is(err, nodes.resetErr) {
 		t.Errorf("a node with what another check has left: %v", err)
 	}
-	nodes.broken = nil
+	nodes.resetErr = nil
 	if err := use(); err != nil {
 		t.Errorf("a node that was reset after all: %v", err)
 	}
@@ -164,7 +164,7 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 
 // There are more leases than nodes, and some need two nodes, which could deadlock.
 func TestLeasesDoNotWaitForEachOther(t *testing.T) {
-	c, _ := withSpares(t, "one", "two")
+	c, _ := clusterWithSpareNodes(t, "one", "two")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var wait sync.WaitGroup

@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// turn is a cancelable read-write lock on the cluster: any number of checks share it, or one has it alone. A check that
-// waits to have it alone goes before checks that ask to share it later.
+// turn is a cancelable read-write lock on the cluster: any number of checks share it, or one holds it exclusively. A check that waits for
+// exclusive access goes before checks that request shared access later.
 type turn struct {
-	mu      sync.Mutex
-	sharing int
-	alone   bool
-	waiting int           // update many checks wait to have it alone
-	changed chan struct{} // closed when the state changes; nil while nobody waits
+	mu            sync.Mutex
+	sharedHolders int
+	exclusive     bool
+	waiting       int           // the number of checks that wait for exclusive access
+	changed       chan struct{} // closed when the state changes; nil while nobody waits
 }
 
 // take waits until allowed returns true, and then calls taken. Both are called with the mutex held.
@@ -51,14 +51,14 @@ func (t *turn) change(update func()) {
 
 // share takes the lock in shared mode. release may be called more than once.
 func (t *turn) share(ctx context.Context) (release func(), err error) {
-	err = t.take(ctx, func() bool { return !t.alone && t.waiting == 0 }, func() { t.sharing++ })
-	return sync.OnceFunc(func() { t.change(func() { t.sharing-- }) }), err
+	err = t.take(ctx, func() bool { return !t.exclusive && t.waiting == 0 }, func() { t.sharedHolders++ })
+	return sync.OnceFunc(func() { t.change(func() { t.sharedHolders-- }) }), err
 }
 
-// own takes the lock in exclusive mode.
-func (t *turn) own(ctx context.Context) (release func(), err error) {
+// lockExclusive takes the lock in exclusive mode.
+func (t *turn) lockExclusive(ctx context.Context) (release func(), err error) {
 	t.change(func() { t.waiting++ })
-	err = t.take(ctx, func() bool { return !t.alone && t.sharing == 0 }, func() { t.alone = true })
+	err = t.take(ctx, func() bool { return !t.exclusive && t.sharedHolders == 0 }, func() { t.exclusive = true })
 	t.change(func() { t.waiting-- })
-	return sync.OnceFunc(func() { t.change(func() { t.alone = false }) }), err
+	return sync.OnceFunc(func() { t.change(func() { t.exclusive = false }) }), err
 }

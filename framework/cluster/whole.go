@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// fillableBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
-const fillableBits = 12
+// maxFillableHostBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
+const maxFillableHostBits = 12
 
 // describeOwn adds the capabilities that give a check exclusive control of something, such as a range, a proxy or an API server.
 func (c *Cluster) describeOwn() {
@@ -33,7 +33,7 @@ func (c *Cluster) describeOwn() {
 	}
 	if c.options.Disposable {
 		add(spec.ExhaustibleRange)
-		if len(c.cidrs) > 0 && c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() <= fillableBits {
+		if len(c.cidrs) > 0 && c.cidrs[0].Addr().BitLen()-c.cidrs[0].Bits() <= maxFillableHostBits {
 			add(spec.SmallServiceCIDR)
 		}
 		if c.description.Has(spec.ServiceCIDRAPI) {
@@ -45,7 +45,7 @@ func (c *Cluster) describeOwn() {
 	if c.options.Proxies != nil {
 		add(spec.ProxyStops)
 	}
-	if other, ok := c.options.Proxies.(otherProxies); ok && c.description.DataPlane.Name == "" {
+	if other, ok := c.options.Proxies.(customProxies); ok && c.description.DataPlane.Name == "" {
 		c.description.DataPlane = other.Proxy()
 	}
 	if c.options.Servers != nil {
@@ -54,9 +54,9 @@ func (c *Cluster) describeOwn() {
 	}
 }
 
-// share leases the cluster to a check that runs beside others.
+// share leases the cluster to a check that runs concurrently with others.
 func (c *Cluster) share(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
-	release, err := c.admit(ctx, request.LoadBalancers)
+	release, err := c.acquireSharedAccess(ctx, request.LoadBalancers)
 	if err != nil {
 		return nil, err
 	}
@@ -70,23 +70,23 @@ func (c *Cluster) share(ctx context.Context, request candidate.Request) (candida
 	return lease, nil
 }
 
-// dnsBackupName is the ConfigMap that holds the DNS Service while a check has the range to itself, so that it survives a killed run.
+// dnsBackupName is the ConfigMap that stores the DNS Service while a check has deleted it, so that it can be restored after a killed run.
 const dnsBackupName = "conformance-set-aside"
 
 // dnsService is the name of the DNS Service in kube-system. On a new cluster, it is the only Service besides "kubernetes".
 const dnsService = "kube-dns"
 
-// putBackWithin bounds the wait for the DNS Service's address to become free again.
-const putBackWithin = 2 * time.Minute
+// dnsRestoreTimeout bounds the wait for the DNS Service's address to become free again.
+const dnsRestoreTimeout = 2 * time.Minute
 
-// emptyWithin bounds the wait for deleted Services to disappear.
-const emptyWithin = time.Minute
+// serviceDeletionTimeout bounds the wait for deleted Services to disappear.
+const serviceDeletionTimeout = time.Minute
 
 // whole leases the cluster exclusively to one check. Unless keepDNS is set, the DNS Service is removed meanwhile,
 // because the check needs its address. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
 	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
-	release, err := c.turn.own(ctx)
+	release, err := c.turn.lockExclusive(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -101,11 +101,11 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 	lease := &controlPlane{cluster: c, began: time.Now(), withoutDNS: !keepDNS}
 	lease.release = func() {
 		// If the restore fails, the backup stays, and the next lease or run tries again.
-		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+putBackWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+dnsRestoreTimeout)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {
 			if lease.spoiled.Load() && c.options.Alone { // the check's own cleanup may have failed
-				return leftovers{client: c.client}.remove(ctx)
+				return leftoverCleaner{client: c.client}.remove(ctx)
 			}
 			return c.putBack(ctx)
 		})
@@ -117,7 +117,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	services, configMaps := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	svc, err := c.findDNS(ctx)
-	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // elsewhere an operator would recreate it
+	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // outside kube-system, an operator manages the Service and would recreate it
 		return err
 	}
 	svc.ObjectMeta = metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace, Labels: svc.Labels, Annotations: svc.Annotations, OwnerReferences: svc.OwnerReferences}
@@ -133,7 +133,7 @@ func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("temporarily delete Service %s: %w", dnsService, err)
 	}
-	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, emptyWithin, true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, serviceDeletionTimeout, true, func(ctx context.Context) (bool, error) {
 		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // a finalizer may hold it
 		return err != nil || held.DeletionTimestamp == nil, ignoreNotFound(err)
 	})
@@ -142,9 +142,9 @@ func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 // putBack recreates the DNS Service with its former address, if there is a backup.
 func (c *Cluster) putBack(ctx context.Context) error { return restoreDNS(ctx, c.client, 0) }
 
-// restoreDNS is putBack for a backup of at least the given age.
+// restoreDNS recreates the DNS Service from its backup ConfigMap, if there is one. The parameter older is the backup's minimum age.
 func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, putBackWithin)
+	ctx, cancel := context.WithTimeout(ctx, dnsRestoreTimeout)
 	defer cancel()
 	services, configMaps := client.CoreV1().Services(metav1.NamespaceSystem), client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	object, err := configMaps.Get(ctx, dnsBackupName, metav1.GetOptions{})
@@ -181,8 +181,8 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Dura
 
 // awaitEarlierChecks waits until no Service of an earlier check has an address.
 func (c *Cluster) awaitEarlierChecks(ctx context.Context) error {
-	c.awaitTeardown(ctx)
-	ctx, cancel := context.WithTimeout(ctx, emptyWithin)
+	c.awaitLoadBalancerDeletion(ctx)
+	ctx, cancel := context.WithTimeout(ctx, serviceDeletionTimeout)
 	defer cancel()
 	for {
 		list, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

@@ -20,18 +20,18 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func serviceOf(namespace, name, address string) *corev1.Service {
+func serviceWithClusterIP(namespace, name, address string) *corev1.Service {
 	return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, ResourceVersion: "7", UID: "u"}, Spec: corev1.ServiceSpec{ClusterIP: address, ClusterIPs: []string{address}}}
 }
 
-// disposable returns a disposable cluster with the "kubernetes" Service, the DNS Service and other objects.
-func disposable(t *testing.T, others ...runtime.Object) *Cluster {
+// disposableCluster returns a disposable cluster with the "kubernetes" Service, the DNS Service and other objects.
+func disposableCluster(t *testing.T, others ...runtime.Object) *Cluster {
 	t.Helper()
-	client := fake.NewClientset(append(others, serviceOf("default", "kubernetes", "10.96.0.1"), serviceOf("kube-system", "kube-dns", "10.96.0.10"))...)
+	client := fake.NewClientset(append(others, serviceWithClusterIP("default", "kubernetes", "10.96.0.1"), serviceWithClusterIP("kube-system", "kube-dns", "10.96.0.10"))...)
 	return &Cluster{client: fromclientset.Of(client), options: Options{Disposable: true}, cidrs: []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}, nodePorts: spec.DefaultNodePorts}
 }
 
-func dnsOf(t *testing.T, c *Cluster) string {
+func dnsClusterIP(t *testing.T, c *Cluster) string {
 	t.Helper()
 	svc, err := c.client.CoreV1().Services("kube-system").Get(t.Context(), "kube-dns", metav1.GetOptions{})
 	if err != nil {
@@ -41,16 +41,16 @@ func dnsOf(t *testing.T, c *Cluster) string {
 }
 
 func TestTheDNSIsSetAsideWhileACheckHasTheRange(t *testing.T) {
-	c := disposable(t)
+	c := disposableCluster(t)
 	lease, err := c.ControlPlane(t.Context(), candidate.Request{Exclusive: true, ServiceCIDRs: c.cidrs})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if dnsOf(t, c) != "" {
+	if dnsClusterIP(t, c) != "" {
 		t.Error("the Service of the DNS is still there")
 	}
 	lease.Release()
-	if got := dnsOf(t, c); got != "10.96.0.10" {
+	if got := dnsClusterIP(t, c); got != "10.96.0.10" {
 		t.Errorf("the DNS came back with address %q", got)
 	}
 	if kept, err := c.client.CoreV1().ConfigMaps("kube-system").List(t.Context(), metav1.ListOptions{}); err != nil || len(kept.Items) > 0 {
@@ -60,20 +60,20 @@ func TestTheDNSIsSetAsideWhileACheckHasTheRange(t *testing.T) {
 
 // A run that is killed during an exclusive lease leaves the DNS Service deleted. The next run restores it.
 func TestTheDNSOfAKilledRunIsPutBack(t *testing.T) {
-	c := disposable(t)
+	c := disposableCluster(t)
 	if err := c.backUpAndDeleteDNS(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.putBack(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := dnsOf(t, c); got != "10.96.0.10" {
+	if got := dnsClusterIP(t, c); got != "10.96.0.10" {
 		t.Errorf("the DNS came back with address %q", got)
 	}
 }
 
 func TestOtherServicesStayWhileACheckHasTheRange(t *testing.T) {
-	c := disposable(t, serviceOf("shop", "web", "10.96.0.77"))
+	c := disposableCluster(t, serviceWithClusterIP("shop", "web", "10.96.0.77"))
 	lease, err := c.ControlPlane(t.Context(), candidate.Request{Exclusive: true, ServiceCIDRs: c.cidrs})
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestOtherServicesStayWhileACheckHasTheRange(t *testing.T) {
 
 func TestADisposableClusterIsFilledUpToASlash20(t *testing.T) {
 	for cidr, want := range map[string]bool{"10.96.0.0/24": true, "10.96.0.0/20": true, "10.96.0.0/19": false, "fd00::/112": false} {
-		c := disposable(t)
+		c := disposableCluster(t)
 		c.cidrs = []netip.Prefix{netip.MustParsePrefix(cidr)}
 		c.describeOwn()
 		if c.description.Has(spec.SmallServiceCIDR) != want {
@@ -96,7 +96,7 @@ func TestADisposableClusterIsFilledUpToASlash20(t *testing.T) {
 }
 
 func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {
-	inUse := disposable(t)
+	inUse := disposableCluster(t)
 	inUse.options.Disposable = false
 	for name, c := range map[string]struct {
 		request candidate.Request
@@ -127,7 +127,7 @@ func (s *recordingServers) ControlPlane(_ context.Context, q candidate.Request) 
 }
 
 func TestServersHaveWhatTheClusterHasNot(t *testing.T) {
-	c, beside := disposable(t), &recordingServers{}
+	c, beside := disposableCluster(t), &recordingServers{}
 	c.options.Servers = beside
 	own := c.cidrs
 	for name, test := range map[string]struct {
@@ -163,7 +163,7 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		}
 		var order []string
 		go func() {
-			release, _ := turns.own(t.Context())
+			release, _ := turns.lockExclusive(t.Context())
 			order = append(order, "alone")
 			release()
 		}()
@@ -178,7 +178,7 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 			t.Errorf("%v went on beside the first one", order)
 		}
 		first()
-		first() // more than once is fine
+		first() // a second release must be harmless
 		synctest.Wait()
 		if strings.Join(order, ",") != "alone,shared" {
 			t.Errorf("order %v", order)
@@ -186,7 +186,7 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		release, _ := turns.share(t.Context())
-		if _, err := turns.own(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := turns.lockExclusive(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v", err)
 		}
 		release()
@@ -233,7 +233,7 @@ func TestWhatKubeProxyDeclaresFollowsFromItsConfiguration(t *testing.T) {
 }
 
 func TestCleanupIncludesOnlyTheNodesThatACheckExcluded(t *testing.T) {
-	c := disposable(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ours"}},
+	c := disposableCluster(t, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "ours"}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "theirs", Labels: map[string]string{corev1.LabelNodeExcludeBalancers: ""}}})
 	if err := candidate.Patch(t.Context(), c.client.CoreV1().Nodes(), "ours", types.MergePatchType, candidate.NodeExclusion("abc")); err != nil {
 		t.Fatal(err)
@@ -260,7 +260,7 @@ func TestLoopbackDeclarationInNFTablesMode(t *testing.T) {
 		{"--nodeport-addresses=all", "v1.38.0", "not-served"},
 		{"--nodeport-addresses=::1/128", "v1.38.0", "not-served"},
 	} {
-		if got := configurationOfFlags(c.flags).DeclarationsOf(candidate.NFTables, c.version)[spec.NodePortLoopback]; got != c.want {
+		if got := configurationFromFlags(c.flags).DeclarationsOf(candidate.NFTables, c.version)[spec.NodePortLoopback]; got != c.want {
 			t.Errorf("%s on %q: got %q, want %q", c.flags, c.version, got, c.want)
 		}
 	}
