@@ -7,16 +7,16 @@
 //   - GET PathReadyz: 200 or 503, for the pod's readiness probe; GET PathLivez: 200. They need no token.
 //   - POST PathReady {"ready":true}: sets the status of PathReadyz.
 //   - POST PathKill: closes the backends. Their ports then refuse connections, and established connections are reset.
-//   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and answers on these ports instead.
-//   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and answers with a list of outcomes for each.
+//   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and listens on these ports instead.
+//   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and returns a list of outcomes for each.
 //     Named connections belong to the lease.
-//   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and answers with a list of
+//   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and returns a list of
 //     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" goes through that list.
-//   - POST PathEnviron: answers with the environment of the agent, a list of "NAME=value", sorted.
-//   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that answers as this pod, and returns its addresses and
+//   - POST PathEnviron: returns the environment of the agent, a list of "NAME=value", sorted.
+//   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that identifies itself as this pod, and returns its addresses and
 //     ports. Only an agent outside the cluster supports this. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
 //   - POST PathEnd?lease=ID: closes the connections and hosted backends of a lease.
-//   - POST PathConnect: answers 101, so that a proxy in between passes the rest of the connection on unread. Further commands follow on it.
+//   - POST PathConnect: returns 101, so that a proxy in between passes the rest of the connection on unread. Further commands follow on it.
 //   - POST PathExit: ends the agent.
 //
 // A command with ?request=SENDER.NUMBER runs at most once. If it is sent again, with PathAgain before its path, it gets the reply
@@ -52,8 +52,8 @@ const (
 	shutdownTimeout = 5 * time.Second
 )
 
-// Threads is the GOMAXPROCS of an agent's process. It mostly waits for packets, and with more threads it would spend much of
-// its CPU time waking them.
+// Threads is the GOMAXPROCS of an agent's process. The agent mostly waits for packets, and with more threads it would spend much of its CPU time
+// waking them.
 const Threads = 1
 
 // agent is a running agent. Its methods are safe for concurrent use.
@@ -61,11 +61,11 @@ type agent struct {
 	tokenDigest string
 	outside     map[string][]netip.Addr
 	pod         candidate.PodName
-	dns         func() (dns, error) // returns the pod's DNS configuration
+	resolvConf  func() (resolvConf, error) // returns the pod's DNS configuration
 	ready       atomic.Bool
-	exit        func() // closes ended, may be called more than once
+	exit        func() // closes the ended channel; safe to call more than once
 	ended       chan struct{}
-	replies     replies
+	replyCache  replyCache
 
 	mu      sync.Mutex
 	backend *traffic.Server                                  // nil if the pod is only a client
@@ -101,7 +101,7 @@ func Serve(ctx context.Context, config Config, listener net.Listener) error {
 }
 
 func start(config Config) (*agent, error) {
-	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, outside: config.Outside, dns: podDNS, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
+	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, outside: config.Outside, resolvConf: readPodResolvConf, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
 	a.exit = sync.OnceFunc(func() { close(a.ended) })
 	a.ready.Store(!config.Unready)
 	if len(config.Ports) == 0 {
@@ -150,11 +150,11 @@ func (a *agent) serve(ctx context.Context, listener net.Listener) error {
 }
 
 func (a *agent) close() {
-	a.kill()
+	a.closeBackends()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for lease := range a.hosted {
-		a.endHosted(lease)
+		a.closeHostedBackends(lease)
 	}
 	for lease, p := range a.probers {
 		p.Close()
@@ -162,8 +162,8 @@ func (a *agent) close() {
 	}
 }
 
-// kill closes the backends. It may be called more than once.
-func (a *agent) kill() {
+// closeBackends closes the backends. It may be called more than once.
+func (a *agent) closeBackends() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.backend != nil {
@@ -182,11 +182,11 @@ func (a *agent) prober(lease string) *traffic.Prober {
 	return p
 }
 
-// end closes the connections and backends of a lease.
-func (a *agent) end(lease string) {
+// endLease closes the connections and backends of a lease.
+func (a *agent) endLease(lease string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.endHosted(lease)
+	a.closeHostedBackends(lease)
 	if p := a.probers[lease]; p != nil {
 		p.Close()
 		delete(a.probers, lease)
@@ -201,7 +201,7 @@ func (a *agent) send(ctx context.Context, lease string, probes []candidate.Probe
 			continue
 		}
 		var err error
-		if sources[i], err = a.source(probe.From, probe.To.Addr()); err != nil {
+		if sources[i], err = a.externalClientAddress(probe.From, probe.To.Addr()); err != nil {
 			return nil, err
 		}
 	}
@@ -215,8 +215,8 @@ func (a *agent) send(ctx context.Context, lease string, probes []candidate.Probe
 	return outcomes, nil
 }
 
-// source returns the address of an external client, in the IP family of the destination.
-func (a *agent) source(from candidate.Client, to netip.Addr) (netip.Addr, error) {
+// externalClientAddress returns the address of an external client, in the IP family of the destination.
+func (a *agent) externalClientAddress(from candidate.Client, to netip.Addr) (netip.Addr, error) {
 	left := from.Address
 	for _, address := range a.outside[from.Gateway] {
 		if address.Is4() != to.Unmap().Is4() {
@@ -235,7 +235,7 @@ const defaultDomain = "cluster.local"
 
 // resolve sends all questions concurrently to the pod's name server. An empty domain defaults to the one in its resolv.conf.
 func (a *agent) resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
-	pod, err := a.dns()
+	pod, err := a.resolvConf()
 	if err != nil {
 		return nil, err
 	}

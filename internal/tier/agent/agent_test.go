@@ -23,21 +23,21 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-const secret = "the token of a run"
+const testToken = "the token of a run"
 
 var pod = candidate.PodName{Namespace: "ns", Name: "web"}
 
-// running is an agent that serves on loopback.
-type running struct {
+// testAgent is an agent that serves on loopback.
+type testAgent struct {
 	*agent
-	url    string
-	served chan error // what serve returned
-	client *Client
+	url      string
+	serveErr chan error // receives the result of serve
+	client   *Client
 }
 
-func run(t *testing.T, config Config, protocols ...corev1.Protocol) *running {
+func startTestAgent(t *testing.T, config Config, protocols ...corev1.Protocol) *testAgent {
 	t.Helper()
-	config.TokenDigest, config.Pod = TokenDigest(secret), pod
+	config.TokenDigest, config.Pod = TokenDigest(testToken), pod
 	for _, p := range protocols {
 		config.Ports = append(config.Ports, candidate.PodPort{Protocol: p})
 	}
@@ -50,21 +50,21 @@ func run(t *testing.T, config Config, protocols ...corev1.Protocol) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &running{agent: a, url: "http://" + listener.Addr().String(), served: make(chan error, 1)}
+	r := &testAgent{agent: a, url: "http://" + listener.Addr().String(), serveErr: make(chan error, 1)}
 	r.client = &Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
-		code, answer, err := r.ask(ctx, method, path+"?"+query.Encode(), secret, bytes.NewReader(body))
+		code, answer, err := r.sendRequest(ctx, method, path+"?"+query.Encode(), testToken, bytes.NewReader(body))
 		if err == nil && code != http.StatusOK {
 			err = errors.New(http.StatusText(code))
 		}
 		return answer, err
 	}}
-	go func() { r.served <- a.serve(context.WithoutCancel(t.Context()), listener) }()
+	go func() { r.serveErr <- a.serve(context.WithoutCancel(t.Context()), listener) }()
 	t.Cleanup(a.exit)
 	return r
 }
 
-// ask sends a request with a token to the control server.
-func (r *running) ask(ctx context.Context, method, path, token string, body io.Reader) (code int, answer []byte, err error) {
+// sendRequest sends a request with a token to the control server.
+func (r *testAgent) sendRequest(ctx context.Context, method, path, token string, body io.Reader) (code int, answer []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, method, r.url+path, body)
 	if err != nil {
 		return 0, nil, err
@@ -81,12 +81,12 @@ func (r *running) ask(ctx context.Context, method, path, token string, body io.R
 	return response.StatusCode, answer, err
 }
 
-func (r *running) to(port int) netip.AddrPort {
+func (r *testAgent) backendAddress(port int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(r.backend.Ports()[port].Number))
 }
 
 // probe sends probes for the lease and returns the outcomes of all attempts.
-func (r *running) probe(t *testing.T, lease string, probes ...candidate.Probe) [][]candidate.Outcome {
+func (r *testAgent) probe(t *testing.T, lease string, probes ...candidate.Probe) [][]candidate.Outcome {
 	t.Helper()
 	outcomes, err := r.client.Probe(t.Context(), lease, probes)
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *running) probe(t *testing.T, lease string, probes ...candidate.Probe) [
 }
 
 func TestBatchOfProbesIsAnswered(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolUDP)
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolUDP)
 	unused, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -104,9 +104,9 @@ func TestBatchOfProbesIsAnswered(t *testing.T) {
 	closed := netip.MustParseAddrPort(unused.Addr().String())
 	unused.Close()
 	outcomes := r.probe(t, "a",
-		candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Count: 3},
-		candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolUDP, Count: 2},
-		candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Path: "/x"},
+		candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP, Count: 3},
+		candidate.Probe{To: r.backendAddress(1), Protocol: corev1.ProtocolUDP, Count: 2},
+		candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP, Path: "/x"},
 		candidate.Probe{To: closed, Protocol: corev1.ProtocolTCP})
 	for i, want := range []struct {
 		attempts int
@@ -120,7 +120,7 @@ func TestBatchOfProbesIsAnswered(t *testing.T) {
 			if o.Result != want.result {
 				t.Errorf("probe %d: %+v, want %s", i, o, want.result)
 			}
-			if want.port >= 0 && (o.Pod != pod || o.PodPort != int(r.to(want.port).Port()) || o.Source.Addr() != r.to(0).Addr()) {
+			if want.port >= 0 && (o.Pod != pod || o.PodPort != int(r.backendAddress(want.port).Port()) || o.Source.Addr() != r.backendAddress(0).Addr()) {
 				t.Errorf("probe %d was answered as %+v", i, o)
 			}
 		}
@@ -131,9 +131,9 @@ func TestBatchOfProbesIsAnswered(t *testing.T) {
 }
 
 func TestKillClosesPortsAndResetsConnections(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP)
-	fresh := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP}
-	open := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Connection: "c"}
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP)
+	fresh := candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP}
+	open := candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP, Connection: "c"}
 	for range 2 {
 		if o := r.probe(t, "a", open)[0][0]; o.Result != candidate.Answered {
 			t.Fatalf("before: %+v", o)
@@ -151,14 +151,14 @@ func TestKillClosesPortsAndResetsConnections(t *testing.T) {
 	if got := outcomes[1][0].Result; got != candidate.Refused {
 		t.Errorf("a new connection: %s", got)
 	}
-	if code, _, err := r.ask(t.Context(), http.MethodGet, PathReadyz, "", nil); code != http.StatusOK || err != nil {
+	if code, _, err := r.sendRequest(t.Context(), http.MethodGet, PathReadyz, "", nil); code != http.StatusOK || err != nil {
 		t.Errorf("the API noticed: readiness %d, %v", code, err)
 	}
 }
 
 func TestListenLeavesNoPortOrConnectionOfTheEarlierBackend(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolTCP)
-	kept, dropped := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP}, candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolTCP}
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP, corev1.ProtocolTCP)
+	kept, dropped := candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP}, candidate.Probe{To: r.backendAddress(1), Protocol: corev1.ProtocolTCP}
 	open := kept
 	open.Connection = "c"
 	if o := r.probe(t, "a", open)[0][0]; o.Result != candidate.Answered {
@@ -167,7 +167,7 @@ func TestListenLeavesNoPortOrConnectionOfTheEarlierBackend(t *testing.T) {
 	if err := r.client.Listen(t.Context(), []candidate.PodPort{r.backend.Ports()[0], {Protocol: corev1.ProtocolUDP}}); err != nil {
 		t.Fatal(err)
 	}
-	outcomes := r.probe(t, "a", open, dropped, kept, candidate.Probe{To: r.to(1), Protocol: corev1.ProtocolUDP})
+	outcomes := r.probe(t, "a", open, dropped, kept, candidate.Probe{To: r.backendAddress(1), Protocol: corev1.ProtocolUDP})
 	for i, want := range []candidate.Result{candidate.Reset, candidate.Refused, candidate.Answered, candidate.Answered} {
 		if o := outcomes[i][0]; o.Result != want || want == candidate.Answered && o.Pod != pod {
 			t.Errorf("probe %d: %+v, want %s", i, o, want)
@@ -176,8 +176,8 @@ func TestListenLeavesNoPortOrConnectionOfTheEarlierBackend(t *testing.T) {
 }
 
 func TestNamedConnectionsBelongToTheirLease(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP)
-	named := candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP, Connection: "c"}
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP)
+	named := candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP, Connection: "c"}
 	source := func(lease string) netip.AddrPort {
 		o := r.probe(t, lease, named)[0][0]
 		if o.Result != candidate.Answered {
@@ -206,20 +206,20 @@ func TestNamedConnectionsBelongToTheirLease(t *testing.T) {
 }
 
 func TestCommandsNeedTheToken(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP)
-	for path := range commands {
-		for _, token := range []string{"", "wrong", secret + "x", secret[1:], TokenDigest(secret)} {
-			code, answer, err := r.ask(t.Context(), http.MethodPost, path, token, strings.NewReader("{}"))
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP)
+	for path := range commandHandlers {
+		for _, token := range []string{"", "wrong", testToken + "x", testToken[1:], TokenDigest(testToken)} {
+			code, answer, err := r.sendRequest(t.Context(), http.MethodPost, path, token, strings.NewReader("{}"))
 			if err != nil || code != http.StatusUnauthorized || !strings.Contains(string(answer), TokenHeader) {
 				t.Errorf("%s with token %q: %d %s, %v", path, token, code, answer, err)
 			}
 		}
 	}
-	if o := r.probe(t, "a", candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP})[0][0]; o.Result != candidate.Answered {
+	if o := r.probe(t, "a", candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP})[0][0]; o.Result != candidate.Answered {
 		t.Errorf("a command without the token was obeyed: %+v", o)
 	}
 	for _, path := range []string{PathReadyz, PathLivez} {
-		if code, _, err := r.ask(t.Context(), http.MethodGet, path, "", nil); err != nil || code != http.StatusOK {
+		if code, _, err := r.sendRequest(t.Context(), http.MethodGet, path, "", nil); err != nil || code != http.StatusOK {
 			t.Errorf("%s without a token: %d, %v", path, code, err)
 		}
 	}
@@ -227,14 +227,14 @@ func TestCommandsNeedTheToken(t *testing.T) {
 
 func TestReadinessIsSwitched(t *testing.T) {
 	for _, unready := range []bool{false, true} {
-		r := run(t, Config{Unready: unready})
+		r := startTestAgent(t, Config{Unready: unready})
 		expect := func(ready bool) {
 			t.Helper()
 			want := map[bool]int{true: http.StatusOK, false: http.StatusServiceUnavailable}[ready]
-			if code, answer, err := r.ask(t.Context(), http.MethodGet, PathReadyz, "", nil); err != nil || code != want {
+			if code, answer, err := r.sendRequest(t.Context(), http.MethodGet, PathReadyz, "", nil); err != nil || code != want {
 				t.Errorf("readiness %d %s, %v, want %d", code, answer, err, want)
 			}
-			if code, _, err := r.ask(t.Context(), http.MethodGet, PathLivez, "", nil); err != nil || code != http.StatusOK {
+			if code, _, err := r.sendRequest(t.Context(), http.MethodGet, PathLivez, "", nil); err != nil || code != http.StatusOK {
 				t.Errorf("it lives: %d, %v", code, err)
 			}
 		}
@@ -249,8 +249,8 @@ func TestReadinessIsSwitched(t *testing.T) {
 }
 
 func TestMalformedRequestsAreRefused(t *testing.T) {
-	r := run(t, Config{}, corev1.ProtocolTCP)
-	manyShots := fmt.Sprintf(`[{"count":%d},{"count":1}]`, MaxShots)
+	r := startTestAgent(t, Config{}, corev1.ProtocolTCP)
+	tooManyAttempts := fmt.Sprintf(`[{"count":%d},{"count":1}]`, MaxShots)
 	for _, c := range []struct {
 		method, path, body string
 		code               int
@@ -265,31 +265,31 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 		{"POST", PathProbe, `[]`, 400, "?lease=ID"},
 		{"POST", PathProbe + "?lease=a", `{}`, 400, "malformed JSON"},
 		{"POST", PathProbe + "?lease=a", `[{"to":"nowhere"}]`, 400, "malformed JSON"},
-		{"POST", PathProbe + "?lease=a", manyShots, 413, "send fewer at once"},
+		{"POST", PathProbe + "?lease=a", tooManyAttempts, 413, "send fewer at once"},
 		{"POST", PathProbe + "?lease=a", `[{"count":9223372036854775807},{"count":9223372036854775807}]`, 413, "send fewer at once"},
-		{"POST", PathProbe + "?lease=a", strings.Repeat(" ", maxRequest+1), 413, "larger than 8388608 bytes"},
+		{"POST", PathProbe + "?lease=a", strings.Repeat(" ", maxRequestBytes+1), 413, "larger than 8388608 bytes"},
 		{"POST", PathEnd, ``, 400, "?lease=ID"},
 		{"GET", PathKill, ``, 405, "takes POST, not GET"},
 		{"POST", PathReadyz, ``, 405, "takes GET, not POST"},
 		{"POST", "/kill/", ``, 404, "there is no /kill/"},
 		{"GET", "/", ``, 404, "there is no /"},
 	} {
-		code, answer, err := r.ask(t.Context(), c.method, c.path, secret, strings.NewReader(c.body))
+		code, answer, err := r.sendRequest(t.Context(), c.method, c.path, testToken, strings.NewReader(c.body))
 		var response errorResponse
 		if err != nil || code != c.code || json.Unmarshal(answer, &response) != nil || !strings.Contains(response.Error, c.want) {
 			t.Errorf("%s %s %.80s: %d %s, %v, want %d %q", c.method, c.path, c.body, code, answer, err, c.code, c.want)
 		}
 	}
-	if o := r.probe(t, "a", candidate.Probe{To: r.to(0), Protocol: corev1.ProtocolTCP})[0][0]; o.Result != candidate.Answered {
+	if o := r.probe(t, "a", candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP})[0][0]; o.Result != candidate.Answered {
 		t.Errorf("what was refused had an effect: %+v", o)
 	}
-	if code, _, _ := r.ask(t.Context(), http.MethodGet, PathReadyz, "", nil); code != http.StatusOK {
+	if code, _, _ := r.sendRequest(t.Context(), http.MethodGet, PathReadyz, "", nil); code != http.StatusOK {
 		t.Errorf("what was refused had an effect: readiness %d", code)
 	}
 }
 
 func TestClientIsToldWhy(t *testing.T) {
-	r := run(t, Config{})
+	r := startTestAgent(t, Config{})
 	_, err := r.client.Probe(t.Context(), "", []candidate.Probe{})
 	if err == nil || !strings.Contains(err.Error(), "the agent rejected the probe request: name the lease") {
 		t.Errorf("got %v", err)
@@ -341,10 +341,10 @@ func fakeDNS(t *testing.T) (address string, asked chan string) {
 }
 
 func TestNamesAreAskedForInOrder(t *testing.T) {
-	r := run(t, Config{})
+	r := startTestAgent(t, Config{})
 	server, asked := fakeDNS(t)
-	pod := dns{server: server}
-	r.dns = func() (dns, error) { return pod, nil }
+	pod := resolvConf{server: server}
+	r.resolvConf = func() (resolvConf, error) { return pod, nil }
 	questions := []candidate.Question{{Name: "app.ns.svc", Type: candidate.AAAA}, {Name: "app.ns.svc", Type: candidate.A}}
 	record := candidate.Record{Name: "app.ns.svc", Type: candidate.A, Address: netip.MustParseAddr("10.96.0.1")}
 	want := []candidate.Resolution{{Said: candidate.NoName}, {Said: candidate.Found, Records: []candidate.Record{record}}}
@@ -370,14 +370,14 @@ func TestNamesAreAskedForInOrder(t *testing.T) {
 	if _, err := r.client.Resolve(t.Context(), "cluster.local", []candidate.Question{{Name: "app", Type: "MX"}}); err == nil {
 		t.Error("a type that is not known was asked for")
 	}
-	r.dns = func() (dns, error) { return dns{}, errors.New("no DNS here") }
+	r.resolvConf = func() (resolvConf, error) { return resolvConf{}, errors.New("no DNS here") }
 	if _, err := r.client.Resolve(t.Context(), "cluster.local", questions); err == nil || !strings.Contains(err.Error(), "no DNS here") {
 		t.Errorf("without a name server: %v", err)
 	}
 }
 
 func TestProbesEndWithTheirRequest(t *testing.T) {
-	r := run(t, Config{})
+	r := startTestAgent(t, Config{})
 	silent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -408,10 +408,10 @@ func TestProbesEndWithTheirRequest(t *testing.T) {
 	if err != nil || outcomes[0][0].Result != candidate.Broken {
 		t.Errorf("%+v, %v", outcomes, err)
 	}
-	if err := <-r.served; err != nil {
+	if err := <-r.serveErr; err != nil {
 		t.Error(err)
 	}
-	if _, _, err := r.ask(t.Context(), http.MethodGet, PathLivez, "", nil); err == nil {
+	if _, _, err := r.sendRequest(t.Context(), http.MethodGet, PathLivez, "", nil); err == nil {
 		t.Error("an agent that has ended answers")
 	}
 }
@@ -423,11 +423,11 @@ func TestPortsThatAreTakenEndTheAgent(t *testing.T) {
 	}
 	defer l.Close()
 	taken := l.Addr().(*net.TCPAddr).Port
-	if err := Run(t.Context(), Config{TokenDigest: TokenDigest(secret), Pod: pod, Control: taken}); err == nil || !strings.Contains(err.Error(), "control port") {
+	if err := Run(t.Context(), Config{TokenDigest: TokenDigest(testToken), Pod: pod, Control: taken}); err == nil || !strings.Contains(err.Error(), "control port") {
 		t.Errorf("a control port that is taken: %v", err)
 	}
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: taken}}
-	if err := Run(t.Context(), Config{TokenDigest: TokenDigest(secret), Pod: pod, Ports: ports}); err == nil || !strings.Contains(err.Error(), "of pod ns/web") {
+	if err := Run(t.Context(), Config{TokenDigest: TokenDigest(testToken), Pod: pod, Ports: ports}); err == nil || !strings.Contains(err.Error(), "of pod ns/web") {
 		t.Errorf("a port that is taken: %v", err)
 	}
 }

@@ -19,14 +19,14 @@ type serveRequest struct {
 
 // Hosted holds the addresses and ports of a backend outside the cluster.
 type Hosted struct {
-	// Addresses has one address per IP family: the one at index candidate.OutsideBackend among the gateway's clients.
+	// Addresses has one IP per family: the one at index candidate.OutsideBackend in the gateway's list in Config.Outside.
 	Addresses []netip.Addr `json:"addresses"`
 	// Ports are the requested ports, with any number 0 replaced by the assigned number.
 	Ports []candidate.PodPort `json:"ports"`
 }
 
-// host starts an extra backend for a lease, in addition to the pod's own backend.
-func (a *agent) host(lease string, request serveRequest) (Hosted, error) {
+// startHostedBackend starts an extra backend for a lease, in addition to the pod's own backend.
+func (a *agent) startHostedBackend(lease string, request serveRequest) (Hosted, error) {
 	var hosted Hosted
 	countV4, countV6 := 0, 0
 	for _, address := range a.outside[request.Gateway] {
@@ -69,8 +69,8 @@ func (a *agent) killHosted(lease string, pod candidate.PodName) {
 	}
 }
 
-// endHosted closes the backends of a lease. a.mu is held.
-func (a *agent) endHosted(lease string) {
+// closeHostedBackends closes the backends of a lease. The caller must hold a.mu.
+func (a *agent) closeHostedBackends(lease string) {
 	for _, server := range a.hosted[lease] {
 		server.Close()
 	}

@@ -22,10 +22,10 @@ type Client struct {
 
 // Ready sets the result of the pod's readiness probe.
 func (c *Client) Ready(ctx context.Context, ready bool) error {
-	return c.command(ctx, PathReady, nil, readiness{&ready}, nil)
+	return c.command(ctx, PathReady, nil, readyRequest{&ready}, nil)
 }
 
-// Listen makes the pod answer on the ports and no others. Established connections are reset.
+// Listen makes the pod listen on the given ports and no others. Established connections are reset.
 func (c *Client) Listen(ctx context.Context, ports []candidate.PodPort) error {
 	return c.command(ctx, PathListen, nil, ports, nil)
 }
@@ -90,7 +90,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	})
 	name := strings.TrimPrefix(path, "/")
 	if err != nil {
-		if why := rejection(answer); why != "" {
+		if why := rejectionReason(answer); why != "" {
 			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why, err)
 		}
 		return fmt.Errorf("send the %s request to the agent: %w", name, err)

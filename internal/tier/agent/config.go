@@ -24,7 +24,7 @@ type Config struct {
 	// TokenDigest is the digest of the token that control requests, except the kubelet's probes, must carry in
 	// TokenHeader. It is a digest so that permission to read Pods is not enough to control an agent.
 	TokenDigest string `json:"tokenDigest"`
-	// Pod is the identity that the backends answer with.
+	// Pod is the identity that the backends report in their responses.
 	Pod candidate.PodName `json:"pod"`
 	// Ports are the ports that the backends listen on. Without any, the pod is only a client.
 	Ports []candidate.PodPort `json:"ports,omitempty"`
@@ -51,7 +51,7 @@ func ParseConfig(text string) (Config, error) {
 		return Config{}, errors.New("it is not set; this command only runs in pods created by `conformance run`")
 	}
 	var c Config
-	if err := decode([]byte(text), &c); err != nil {
+	if err := decodeStrict([]byte(text), &c); err != nil {
 		return Config{}, err
 	}
 	return c, c.validate()
@@ -66,7 +66,7 @@ func (c *Config) validate() error {
 	if c.Pod.Namespace == "" || c.Pod.Name == "" {
 		problem("pod: the namespace and the name of the pod are needed")
 	}
-	if !isPort(c.Control) {
+	if !isValidPort(c.Control) {
 		problem("control: %d is no port; name one from 1 to 65535", c.Control)
 	}
 	taken := map[candidate.PodPort]string{{Protocol: corev1.ProtocolTCP, Number: c.Control}: "control"}
@@ -77,7 +77,7 @@ func (c *Config) validate() error {
 		default:
 			problem("%s: protocol %q is none of TCP, UDP and SCTP", field, p.Protocol)
 		}
-		if !isPort(p.Number) {
+		if !isValidPort(p.Number) {
 			problem("%s: %d is no port; name one from 1 to 65535", field, p.Number)
 		}
 		key := candidate.PodPort{Protocol: p.Protocol, Number: p.Number}
@@ -89,10 +89,10 @@ func (c *Config) validate() error {
 	return errors.Join(problems...)
 }
 
-func isPort(number int) bool { return number >= 1 && number <= 65535 }
+func isValidPort(number int) bool { return number >= 1 && number <= 65535 }
 
-// decode parses exactly one JSON value. An unknown field is an error, because it means that the sender is another version.
-func decode(data []byte, into any) error {
+// decodeStrict parses exactly one JSON value. An unknown field is an error, because it means that the sender is another version.
+func decodeStrict(data []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-const configured = `{"tokenDigest":"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b","pod":{"namespace":"ns","name":"web"},"ports":[{"name":"http","protocol":"TCP","number":80},
+const validConfigJSON = `{"tokenDigest":"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b","pod":{"namespace":"ns","name":"web"},"ports":[{"name":"http","protocol":"TCP","number":80},
 	{"protocol":"UDP","number":8080}],"control":8080,"unready":true}`
 
 func TestConfigIsRead(t *testing.T) {
-	got, err := ParseConfig(configured)
+	got, err := ParseConfig(validConfigJSON)
 	want := Config{
 		TokenDigest: TokenDigest("secret"), Pod: candidate.PodName{Namespace: "ns", Name: "web"}, Control: 8080, Unready: true,
 		Ports: []candidate.PodPort{{Name: "http", Protocol: corev1.ProtocolTCP, Number: 80}, {Protocol: corev1.ProtocolUDP, Number: 8080}},
@@ -29,9 +29,9 @@ func TestConfigIsRead(t *testing.T) {
 
 func TestConfigIsRefused(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
-		{configured, "", "not set"},
-		{configured, "{", "malformed JSON"},
-		{configured, configured + "{}", "unexpected data"},
+		{validConfigJSON, "", "not set"},
+		{validConfigJSON, "{", "malformed JSON"},
+		{validConfigJSON, validConfigJSON + "{}", "unexpected data"},
 		{`"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"`, `""`, "tokenDigest: the SHA-256 of a token is needed"},
 		{`"2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b"`, `"secret"`, "tokenDigest: the SHA-256 of a token is needed"},
 		{`"2bb8`, `"2BB8`, "tokenDigest: the SHA-256 of a token is needed"},
@@ -47,7 +47,7 @@ func TestConfigIsRefused(t *testing.T) {
 		{`"TCP","number":80}`, `"UDP","number":8080}`, "ports[1]: 8080/UDP is taken by ports[0]"},
 		{`"UDP"`, `"udp"`, `ports[1]: protocol "udp" is none of`},
 	} {
-		if _, err := ParseConfig(strings.Replace(configured, c.old, c.new, 1)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := ParseConfig(strings.Replace(validConfigJSON, c.old, c.new, 1)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s instead of %s: got %v, want %q", c.new, c.old, err, c.want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestConfigIsRefused(t *testing.T) {
 
 // FuzzParseConfig looks for a configuration that is accepted although no agent could run with it, or that is parsed wrongly.
 func FuzzParseConfig(f *testing.F) {
-	f.Add(configured)
+	f.Add(validConfigJSON)
 	digest := TokenDigest("t")
 	f.Add(`{"tokenDigest":"` + digest + `","pod":{"namespace":"n","name":"p"},"control":1}`)
 	f.Add(`{"tokenDigest":"` + digest + `","pod":{"namespace":"n","name":"p"},"control":1,"ports":[{"protocol":"SCTP","number":1},{"protocol":"SCTP","number":1}]}`)
@@ -103,7 +103,7 @@ func TestDNSOfThePod(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		got, err := readDNS(file)
+		got, err := readResolvConf(file)
 		if got.server != c.server || got.domain != c.domain || (err == nil) != (c.server != "") {
 			t.Errorf("%q: %+v, %v, want %q and %q", c.text, got, err, c.server, c.domain)
 		}

@@ -41,14 +41,13 @@ const Protocol = "conformance-agent"
 
 const leaseParameter = "lease"
 
-// Request limits: the size of the body in bytes, and MaxShots, the total number of attempts of all its probes.
+// maxRequestBytes limits the size of a request body. MaxShots limits the total number of attempts of the probes in one request.
 const (
-	maxRequest = 8 << 20
-	MaxShots   = 200_000
+	maxRequestBytes = 8 << 20
+	MaxShots        = 200_000
 )
 
-// readiness is the body of PathReady.
-type readiness struct {
+type readyRequest struct {
 	Ready *bool `json:"ready"`
 }
 
@@ -63,11 +62,11 @@ type errorResponse struct {
 	Error string `json:"error"`
 }
 
-// commands maps each path of the control server to its handler. A handler's result is sent as JSON.
-var commands = map[string]func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error){
+// commandHandlers maps each path of the control server to its handler. A handler's result is sent as JSON.
+var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error){
 	PathReady: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
-		var in readiness
-		if err := decode(body, &in); err != nil {
+		var in readyRequest
+		if err := decodeStrict(body, &in); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		if in.Ready == nil {
@@ -77,12 +76,12 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		return struct{}{}, nil
 	},
 	PathKill: func(_ context.Context, a *agent, _ url.Values, _ []byte) (any, error) {
-		a.kill()
+		a.closeBackends()
 		return struct{}{}, nil
 	},
 	PathListen: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
 		var ports []candidate.PodPort
-		if err := decode(body, &ports); err != nil {
+		if err := decodeStrict(body, &ports); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		return struct{}{}, a.listen(ports)
@@ -93,7 +92,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		if err != nil {
 			return nil, err
 		}
-		return a.host(lease, in)
+		return a.startHostedBackend(lease, in)
 	},
 	PathKillHosted: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
 		var in candidate.PodName
@@ -121,7 +120,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 	},
 	PathResolve: func(ctx context.Context, a *agent, _ url.Values, body []byte) (any, error) {
 		var in resolveRequest
-		if err := decode(body, &in); err != nil {
+		if err := decodeStrict(body, &in); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
 		return a.resolve(ctx, in.Domain, in.Questions)
@@ -133,7 +132,7 @@ var commands = map[string]func(ctx context.Context, a *agent, query url.Values, 
 		if lease == "" {
 			return nil, errNoLease
 		}
-		a.end(lease)
+		a.endLease(lease)
 		return struct{}{}, nil
 	},
 	PathExit: func(_ context.Context, a *agent, _ url.Values, _ []byte) (any, error) {
@@ -148,7 +147,7 @@ func decodeLeaseRequest(query url.Values, body []byte, into any) (lease string, 
 	if lease == "" {
 		return "", errNoLease
 	}
-	if err := decode(body, into); err != nil {
+	if err := decodeStrict(body, into); err != nil {
 		return "", statusErrorf(http.StatusBadRequest, "%w", err)
 	}
 	return lease, nil
@@ -169,9 +168,9 @@ func statusErrorf(code int, format string, args ...any) error {
 	return &statusError{code, fmt.Errorf(format, args...)}
 }
 
-// ServeHTTP answers one request to the control server.
+// ServeHTTP handles one request to the control server.
 func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer, err := a.do(w, r)
+	answer, err := a.handleRequest(w, r)
 	if err == nil && r.URL.Path == PathConnect {
 		w.Header().Set("Connection", "Upgrade")
 		w.Header().Set("Upgrade", Protocol)
@@ -196,9 +195,9 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(append(slices.Clip(body), '\n')) // a failed write means that the client has disconnected
 }
 
-func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
+func (a *agent) handleRequest(w http.ResponseWriter, r *http.Request) (any, error) {
 	path, again := strings.CutPrefix(r.URL.Path, PathAgain)
-	command, method := commands[path], http.MethodPost
+	command, method := commandHandlers[path], http.MethodPost
 	switch {
 	case path == PathReadyz || path == PathLivez:
 		method = http.MethodGet
@@ -223,7 +222,7 @@ func (a *agent) do(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	ctx, query := r.Context(), r.URL.Query()
-	return a.replies.once(ctx, query.Get(requestParameter), again, func() (any, error) { return command(ctx, a, query, body) })
+	return a.replyCache.runOnce(ctx, query.Get(requestParameter), again, func() (any, error) { return command(ctx, a, query, body) })
 }
 
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
@@ -232,7 +231,7 @@ func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if err := connection.SetReadDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequest))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
 		return nil, statusErrorf(http.StatusRequestEntityTooLarge, "the body is larger than %d bytes; send fewer probes at once", large.Limit)
 	}

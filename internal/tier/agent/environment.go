@@ -7,22 +7,22 @@ import (
 	"strings"
 )
 
-// EnvironmentFileVariable names a copy of /proc/PID/environ of the container's first process, if a shell started the
-// agent. A shell adds variables, and drops those whose names it cannot use, such as names that start with a digit.
+// EnvironmentFileVariable holds the path of a copy of the container's original environment (/proc/PID/environ), if a shell started the agent. The
+// copy is needed because a shell adds variables, and drops those with names that it cannot use, such as names that start with a digit.
 const EnvironmentFileVariable = "CONFORMANCE_AGENT_ENVIRONMENT"
 
 // containerEnvironment returns the variables that the container was started with.
 func containerEnvironment() ([]string, error) {
 	file := os.Getenv(EnvironmentFileVariable)
 	if file == "" {
-		return environment(os.Environ()), nil
+		return sortedWithoutConfig(os.Environ()), nil
 	}
 	data, err := os.ReadFile(file)
-	return environment(strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })), err
+	return sortedWithoutConfig(strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })), err
 }
 
-// environment returns the variables sorted, without ConfigVariable, which has nothing to do with Services.
-func environment(variables []string) []string {
+// sortedWithoutConfig returns the variables sorted, without ConfigVariable, which has nothing to do with Services.
+func sortedWithoutConfig(variables []string) []string {
 	sorted := slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return strings.HasPrefix(v, ConfigVariable+"=") })
 	slices.Sort(sorted)
 	return sorted

@@ -11,8 +11,8 @@ import (
 )
 
 func TestEnvironmentIsToldWithoutTheConfiguration(t *testing.T) {
-	r := run(t, Config{})
-	t.Setenv(ConfigVariable, `{"tokenDigest":"`+TokenDigest(secret)+`"}`)
+	r := startTestAgent(t, Config{})
+	t.Setenv(ConfigVariable, `{"tokenDigest":"`+TokenDigest(testToken)+`"}`)
 	t.Setenv("WEB_SERVICE_HOST", "10.96.0.7")
 	t.Setenv("A_SERVICE_TEXT", "two\nlines, a=b")
 	variables, err := r.client.Environment(t.Context())

@@ -7,17 +7,16 @@ import (
 	"strings"
 )
 
-// podDNS reads the pod's resolver configuration.
-func podDNS() (dns, error) { return readDNS("/etc/resolv.conf") }
+func readPodResolvConf() (resolvConf, error) { return readResolvConf("/etc/resolv.conf") }
 
-// dns holds the parts of a resolv.conf(5) file that the agent uses.
-type dns struct {
+// resolvConf holds the parts of a resolv.conf(5) file that the agent uses.
+type resolvConf struct {
 	server string // the first name server, with port 53
 	domain string // the cluster domain, taken from the search list; empty if the list lacks it
 	search []string
 }
 
-func readDNS(file string) (d dns, err error) {
+func readResolvConf(file string) (d resolvConf, err error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return d, fmt.Errorf("find the pod's DNS server: %w", err)

@@ -14,20 +14,20 @@ import (
 
 // The backend must see the source address of the requested client, for each gateway.
 func TestOutsideClientsHaveTheirOwnAddresses(t *testing.T) {
-	r := run(t, Config{Outside: map[string][]netip.Addr{
+	r := startTestAgent(t, Config{Outside: map[string][]netip.Addr{
 		"node-1": {netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("127.0.1.1"), netip.MustParseAddr("127.0.1.2")},
 		"node-2": {netip.MustParseAddr("127.0.2.1")},
 	}}, corev1.ProtocolTCP)
 	for want, from := range map[string]candidate.Client{
 		"127.0.1.1": {Gateway: "node-1"}, "127.0.1.2": {Gateway: "node-1", Address: 1}, "127.0.2.1": {Gateway: "node-2"},
 	} {
-		o := r.probe(t, "a", candidate.Probe{From: from, To: r.to(0), Protocol: corev1.ProtocolTCP})[0][0]
+		o := r.probe(t, "a", candidate.Probe{From: from, To: r.backendAddress(0), Protocol: corev1.ProtocolTCP})[0][0]
 		if o.Result != candidate.Answered || o.Source.Addr().String() != want {
 			t.Errorf("client %s %d: %s, seen from %s, want %s", from, from.Address, o.Result, o.Source, want)
 		}
 	}
 	for _, from := range []candidate.Client{{Gateway: "node-1", Address: 2}, {Gateway: "node-3"}, {Gateway: "node-2", Address: -1}} {
-		_, err := r.client.Probe(t.Context(), "a", []candidate.Probe{{From: from, To: r.to(0), Protocol: corev1.ProtocolTCP}})
+		_, err := r.client.Probe(t.Context(), "a", []candidate.Probe{{From: from, To: r.backendAddress(0), Protocol: corev1.ProtocolTCP}})
 		if err == nil || !strings.Contains(err.Error(), "this agent has no client") {
 			t.Errorf("client %s %d, which there is not: %v", from, from.Address, err)
 		}
@@ -41,7 +41,7 @@ func TestOutsideBackendsAnswerUntilTheirLeaseEnds(t *testing.T) {
 	for i := range candidate.ClientAddresses {
 		addresses = append(addresses, netip.AddrFrom4([4]byte{127, 0, 3, byte(i + 1)}))
 	}
-	r := run(t, Config{Outside: map[string][]netip.Addr{"node-1": addresses}})
+	r := startTestAgent(t, Config{Outside: map[string][]netip.Addr{"node-1": addresses}})
 	anyPort := []candidate.PodPort{{Protocol: corev1.ProtocolTCP}}
 	probes := map[candidate.PodName]candidate.Probe{}
 	for _, name := range []string{"one", "two"} {

@@ -17,7 +17,7 @@ import (
 // result: a probe creates affinity, and its first outcomes would be discarded. So each command has an ID, the agent runs it at
 // most once, and a repeated request gets the reply to the first.
 
-// PathAgain is the prefix of the path of a repeated request. An agent that is too old to recognize repeats answers 404.
+// PathAgain is the prefix of the path of a repeated request. An agent that is too old to recognize repeats returns 404.
 const PathAgain = "/again"
 
 // requestParameter carries the ID of a command: a name for the sending process, a dot, and a serial number.
@@ -30,16 +30,16 @@ var (
 
 func newRequestID() string { return fmt.Sprintf("%s.%d", senderName(), lastSerial.Add(1)) }
 
-// repeatPauses are the pauses before the second and third try.
-var repeatPauses = []time.Duration{50 * time.Millisecond, 200 * time.Millisecond}
+// retryDelays are the delays before the second and third attempt.
+var retryDelays = []time.Duration{50 * time.Millisecond, 200 * time.Millisecond}
 
 // Repeat calls send until it returns no error, up to three times. It stops if the agent itself has rejected the request. If every try
 // fails, it returns the results of the first.
 func Repeat(ctx context.Context, send func(again bool) ([]byte, error)) ([]byte, error) {
 	first, firstErr := send(false)
 	answer, err := first, firstErr
-	for _, pause := range repeatPauses {
-		if err == nil || rejection(answer) != "" {
+	for _, pause := range retryDelays {
+		if err == nil || rejectionReason(answer) != "" {
 			break
 		}
 		select {
@@ -55,23 +55,23 @@ func Repeat(ctx context.Context, send func(again bool) ([]byte, error)) ([]byte,
 	return answer, nil
 }
 
-// rejection returns the reason in an agent's error response, or "" if the body is something else.
-func rejection(body []byte) string {
+// rejectionReason returns the reason in an agent's error response, or "" if the body is something else.
+func rejectionReason(body []byte) string {
 	var why errorResponse
 	_ = json.Unmarshal(body, &why) // a proxy's error need not be JSON
 	return why.Error
 }
 
-// replyMemory is how many bytes of recent replies an agent keeps, counting replyOverhead for each.
-const replyMemory, replyOverhead = 4 << 20, 256
+// maxReplyCacheBytes is how many bytes of recent replies an agent keeps, counting replyOverhead for each.
+const maxReplyCacheBytes, replyOverhead = 4 << 20, 256
 
-// replies remembers the results of recent commands. The zero value is ready for use.
-type replies struct {
-	mu        sync.Mutex
-	byID      map[requestID]*reply
-	finished  []requestID // oldest first
-	size      int
-	forgotten map[string]uint64 // the highest serial number of each sender whose reply has been dropped
+// replyCache remembers the results of recent commands. The zero value is ready for use.
+type replyCache struct {
+	mu             sync.Mutex
+	byID           map[requestID]*reply
+	finished       []requestID // oldest first
+	size           int
+	highestEvicted map[string]uint64 // the highest serial number of each sender whose reply has been dropped
 }
 
 type requestID struct {
@@ -85,8 +85,8 @@ type reply struct {
 	err  error
 }
 
-// once runs a command unless one with this ID has arrived before, and returns its encoded result. A command without an ID always runs.
-func (r *replies) once(ctx context.Context, text string, again bool, run func() (any, error)) (any, error) {
+// runOnce runs a command unless one with this ID has arrived before, and returns its encoded result. A command without an ID always runs.
+func (r *replyCache) runOnce(ctx context.Context, text string, again bool, run func() (any, error)) (any, error) {
 	sender, number, _ := strings.Cut(text, ".")
 	serial, err := strconv.ParseUint(number, 10, 64)
 	switch {
@@ -121,28 +121,28 @@ func (r *replies) once(ctx context.Context, text string, again bool, run func() 
 }
 
 // find returns the reply for an ID, which the caller must finish if it is new. It returns nil if the reply may have been dropped.
-func (r *replies) find(id requestID, again bool) (_ *reply, isNew bool) {
+func (r *replyCache) find(id requestID, again bool) (_ *reply, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.byID[id]; e != nil || again && id.serial <= r.forgotten[id.sender] {
+	if e := r.byID[id]; e != nil || again && id.serial <= r.highestEvicted[id.sender] {
 		return e, false
 	}
 	if r.byID == nil {
-		r.byID, r.forgotten = map[requestID]*reply{}, map[string]uint64{}
+		r.byID, r.highestEvicted = map[requestID]*reply{}, map[string]uint64{}
 	}
 	r.byID[id] = &reply{done: make(chan struct{})}
 	return r.byID[id], true
 }
 
-func (r *replies) finish(id requestID, e *reply) {
+func (r *replyCache) finish(id requestID, e *reply) {
 	close(e.done)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.finished, r.size = append(r.finished, id), r.size+len(e.body)+replyOverhead
-	for r.size > replyMemory {
+	for r.size > maxReplyCacheBytes {
 		oldest := r.finished[0]
 		r.finished, r.size = r.finished[1:], r.size-len(r.byID[oldest].body)-replyOverhead
-		r.forgotten[oldest.sender] = max(r.forgotten[oldest.sender], oldest.serial)
+		r.highestEvicted[oldest.sender] = max(r.highestEvicted[oldest.sender], oldest.serial)
 		delete(r.byID, oldest)
 	}
 }

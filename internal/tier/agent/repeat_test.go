@@ -26,7 +26,7 @@ func TestALostCommandIsRepeatedAndRunsOnce(t *testing.T) {
 		"every request": {lostRequests: 100, fails: true}, "an agent that would run it twice": {lostResponses: 1, oldAgent: true, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := run(t, Config{})
+			r := startTestAgent(t, Config{})
 			answers := map[string]bool{}
 			lossy := &Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 				if c.lostRequests > 0 {
@@ -64,10 +64,10 @@ func TestARejectedCommandIsNotRepeated(t *testing.T) {
 }
 
 func TestACommandWhoseReplyIsUnknownDoesNotRunAgain(t *testing.T) {
-	var r replies
+	var r replyCache
 	runs := 0
 	send := func(ctx context.Context, serial int, again bool, size int) (code int) {
-		_, err := r.once(ctx, fmt.Sprint("sender.", serial), again, func() (any, error) { runs++; return strings.Repeat("x", size), nil })
+		_, err := r.runOnce(ctx, fmt.Sprint("sender.", serial), again, func() (any, error) { runs++; return strings.Repeat("x", size), nil })
 		if status, ok := errors.AsType[*statusError](err); ok {
 			return status.code
 		}
@@ -75,12 +75,12 @@ func TestACommandWhoseReplyIsUnknownDoesNotRunAgain(t *testing.T) {
 	}
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
-	send(t.Context(), 1, false, replyMemory)
+	send(t.Context(), 1, false, maxReplyCacheBytes)
 	send(interrupted, 2, false, 1)
 	if large, cut := send(t.Context(), 1, true, 1), send(t.Context(), 2, true, 1); large != http.StatusGone || cut != http.StatusGone || runs != 2 {
 		t.Errorf("statuses %d and %d after %d runs", large, cut, runs)
 	}
-	if code := send(t.Context(), 3, true, 1); code != http.StatusOK || runs != 3 || r.size > replyMemory {
+	if code := send(t.Context(), 3, true, 1); code != http.StatusOK || runs != 3 || r.size > maxReplyCacheBytes {
 		t.Errorf("a later command that never arrived: status %d after %d runs, with %d bytes kept", code, runs, r.size)
 	}
 }

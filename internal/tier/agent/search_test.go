@@ -15,13 +15,13 @@ func TestShortNamesGoThroughTheSearchListOfThePod(t *testing.T) {
 	if err := os.WriteFile(file, []byte("nameserver 10.96.0.10\nsearch ns.svc.k8s.test svc.k8s.test k8s.test example.com\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	pod, err := readDNS(file)
+	pod, err := readResolvConf(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := run(t, Config{})
-	pod.server, _ = fakeDNS(t) // it has an A record for every name, and nothing else
-	r.dns = func() (dns, error) { return pod, nil }
+	r := startTestAgent(t, Config{})
+	pod.server, _ = fakeDNS(t) // the fake server has an A record for every name, and no other records
+	r.resolvConf = func() (resolvConf, error) { return pod, nil }
 	from := candidate.PodName{Namespace: "ns", Name: "client"}
 	got, err := r.client.Resolve(t.Context(), "", []candidate.Question{{Name: "app", Type: candidate.A, From: from}, {Name: "app", Type: candidate.AAAA, From: from}})
 	if err != nil {

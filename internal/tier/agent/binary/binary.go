@@ -27,26 +27,27 @@ func Get(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
 		return path, err
 	}
-	if self, ok := thisProgram(arch); ok {
+	if self, ok := currentExecutable(arch); ok {
 		return self, nil
 	}
 	return Compile(ctx, dir, arch, out)
 }
 
-// Smallest is Get for an agent that is copied into every pod. It uses this program, which is several times larger, only if compiling fails.
+// Smallest is like Get, but prefers a small binary, to be copied into every pod. It returns the running program, which is several times larger,
+// only if compiling fails.
 func Smallest(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
 		return path, err
 	}
 	path, err := Compile(ctx, dir, arch, out)
-	if self, ok := thisProgram(arch); ok && err != nil && ctx.Err() == nil {
+	if self, ok := currentExecutable(arch); ok && err != nil && ctx.Err() == nil {
 		return self, nil
 	}
 	return path, err
 }
 
-// thisProgram returns the path of this program, and whether it can be the agent on linux/arch.
-func thisProgram(arch string) (string, bool) {
+// currentExecutable returns the path of this program, and whether it can be the agent on linux/arch.
+func currentExecutable(arch string) (string, bool) {
 	self, err := os.Executable()
 	return self, err == nil && arch == runtime.GOARCH && image.Fits(self) == nil
 }

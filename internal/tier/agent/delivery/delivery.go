@@ -19,7 +19,7 @@ import (
 // from this request or an earlier one, and otherwise with the reason.
 const UploadPath = "/cgi-bin/upload"
 
-// Stored is the answer of a source that has the agent.
+// Stored is the response of a pod that has received the agent binary.
 const Stored = "stored\n"
 
 // ExitNoAgent is the exit code of a test pod that could not download the agent (EX_TEMPFAIL).
@@ -85,8 +85,8 @@ exit %d
 `
 )
 
-// Serve returns the command of a source. dir is an empty directory that allows execution, and listen is a port or an
-// address with a port. The source answers agent.PathReadyz once it takes uploads.
+// Serve returns the command of the pod that serves the agent. dir is an empty directory that allows execution, and listen is a port or an
+// address with a port. The pod serves agent.PathReadyz once it accepts uploads.
 func (p *Payload) Serve(dir, listen string) []string {
 	return []string{"sh", "-c", fmt.Sprintf(serveScript, p.size, p.digest), "sh", dir, listen}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// inBusyBox returns a command that finds only BusyBox applets in its PATH, and a proxy that it must not use.
-func inBusyBox(t *testing.T, command []string) *exec.Cmd {
+// busyBoxCommand returns a command that finds only BusyBox applets in its PATH, and a proxy that it must not use.
+func busyBoxCommand(t *testing.T, command []string) *exec.Cmd {
 	t.Helper()
 	busybox, err := exec.LookPath("busybox")
 	prerequisite.Require(t, err)
@@ -44,7 +44,7 @@ func startSource(t *testing.T, p *Payload) netip.AddrPort {
 	}
 	free.Close()
 	address := netip.MustParseAddrPort(free.Addr().String())
-	source := inBusyBox(t, p.Serve(t.TempDir(), address.String()))
+	source := busyBoxCommand(t, p.Serve(t.TempDir(), address.String()))
 	if err := source.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -81,11 +81,11 @@ func TestOnlyTheRightAgentIsStoredAndRun(t *testing.T) {
 			t.Errorf("upload %d: %q, want stored: %t", i, answer, step.stored)
 		}
 	}
-	pod := inBusyBox(t, right.Fetch(t.TempDir(), source))
+	pod := busyBoxCommand(t, right.Fetch(t.TempDir(), source))
 	if out, err := pod.CombinedOutput(); err != nil || string(out) != "right agent\n"+strings.Join(pod.Env, "\x00")+"\x00" {
 		t.Errorf("a test pod printed %q (%v), want its argument and the unchanged environment", out, err)
 	}
-	expectsOther := inBusyBox(t, wrong.Fetch(t.TempDir(), source))
+	expectsOther := busyBoxCommand(t, wrong.Fetch(t.TempDir(), source))
 	if out, _ := expectsOther.CombinedOutput(); expectsOther.ProcessState.ExitCode() != ExitNoAgent || !strings.Contains(string(out), "checksum") {
 		t.Errorf("a test pod that was served another binary printed %q (%s)", out, expectsOther.ProcessState)
 	}

@@ -40,8 +40,8 @@ func Architectures() []string {
 	return found
 }
 
-// Write puts the agent for an architecture into a folder and returns its path. The error is ErrNone if this program holds none.
-func Write(folder, architecture string) (path string, err error) {
+// Write puts the agent for an architecture into dir and returns its path. The error is ErrNone if no such agent is embedded.
+func Write(dir, architecture string) (path string, err error) {
 	packed, err := programs.Open("programs/" + prefix + architecture + suffix)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", ErrNone
@@ -50,15 +50,15 @@ func Write(folder, architecture string) (path string, err error) {
 		return "", err
 	}
 	defer packed.Close()
-	return write(folder, architecture, packed)
+	return write(dir, architecture, packed)
 }
 
-func write(folder, architecture string, packed io.Reader) (path string, err error) {
+func write(dir, architecture string, packed io.Reader) (path string, err error) {
 	unpacked, err := gzip.NewReader(packed)
 	if err != nil {
 		return "", fmt.Errorf("read the agent for %s: %w", architecture, err)
 	}
-	path = filepath.Join(folder, "conformance-agent-"+architecture)
+	path = filepath.Join(dir, "conformance-agent-"+architecture)
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o755)
 	if err != nil {
 		return "", err

@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// WriteArchive writes the images, which are for different platforms, as a tar archive under a name and tag. One image makes the format of `docker
-// save`, which `docker load`, `kind load image-archive` and `ctr images import` read. Several make an OCI image layout
-// (https://github.com/opencontainers/image-spec/blob/v1.1.1/image-layout.md), which containerd reads, and Docker with containerd's image store.
+// WriteArchive writes the images, one per platform, as a tar archive tagged with reference. A single image is written in the format of `docker
+// save`, which `docker load`, `kind load image-archive` and `ctr images import` read. Several are written as an OCI image layout
+// (https://github.com/opencontainers/image-spec/blob/v1.1.1/image-layout.md), for containerd, or Docker with containerd's image store.
 func WriteArchive(w io.Writer, reference string, images []v1.Image) error {
 	tag, err := name.NewTag(reference)
 	if err != nil {
@@ -28,20 +28,20 @@ func WriteArchive(w io.Writer, reference string, images []v1.Image) error {
 	return writeLayout(w, tag, images)
 }
 
-// writeLayout writes an OCI image layout whose index names one index of all platforms.
+// writeLayout writes an OCI image layout whose index.json points to one nested index with an image per platform.
 func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
 	archive := &layoutWriter{tar.NewWriter(w)}
-	if err := archive.file("oci-layout", []byte(`{"imageLayoutVersion":"1.0.0"}`)); err != nil {
+	if err := archive.writeFile("oci-layout", []byte(`{"imageLayoutVersion":"1.0.0"}`)); err != nil {
 		return err
 	}
-	platforms, err := index(images)
+	platforms, err := buildPlatformIndex(images)
 	if err != nil {
 		return err
 	}
 	outer := mutate.AppendManifests(mutate.IndexMediaType(empty.Index, types.OCIImageIndex), mutate.IndexAddendum{
 		Add: platforms,
 		Descriptor: v1.Descriptor{Annotations: map[string]string{
-			"io.containerd.image.name":          familiar(tag),
+			"io.containerd.image.name":          fullImageName(tag),
 			"org.opencontainers.image.ref.name": tag.TagStr(),
 		}},
 	})
@@ -49,49 +49,49 @@ func writeLayout(w io.Writer, tag name.Tag, images []v1.Image) error {
 	if err != nil {
 		return err
 	}
-	if err := archive.file("index.json", manifest); err != nil {
+	if err := archive.writeFile("index.json", manifest); err != nil {
 		return err
 	}
-	if err := archive.manifest(platforms); err != nil {
+	if err := archive.writeManifest(platforms); err != nil {
 		return err
 	}
 	for _, img := range images {
-		if err := archive.image(img); err != nil {
+		if err := archive.writeImage(img); err != nil {
 			return err
 		}
 	}
 	return archive.tar.Close()
 }
 
-// familiar returns the tag's full name as container engines spell it, with docker.io instead of Docker Hub's registry address.
-func familiar(tag name.Tag) string {
+// fullImageName returns the tag's full name as container engines spell it, with docker.io instead of Docker Hub's registry address.
+func fullImageName(tag name.Tag) string {
 	return strings.Replace(tag.Name(), name.DefaultRegistry+"/", "docker.io/", 1)
 }
 
 type layoutWriter struct{ tar *tar.Writer }
 
-func (l *layoutWriter) file(path string, content []byte) error {
-	if err := l.header(path, int64(len(content))); err != nil {
+func (l *layoutWriter) writeFile(path string, content []byte) error {
+	if err := l.writeHeader(path, int64(len(content))); err != nil {
 		return err
 	}
 	_, err := l.tar.Write(content)
 	return err
 }
 
-func (l *layoutWriter) header(path string, size int64) error {
+func (l *layoutWriter) writeHeader(path string, size int64) error {
 	return l.tar.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: path, Mode: 0o644, Size: size, ModTime: epoch, Format: tar.FormatUSTAR})
 }
 
-// blob writes content under the path that its digest determines.
-func (l *layoutWriter) blob(digest v1.Hash, size int64, content io.Reader) error {
-	if err := l.header("blobs/"+digest.Algorithm+"/"+digest.Hex, size); err != nil {
+// writeBlob writes content under the path that its digest determines.
+func (l *layoutWriter) writeBlob(digest v1.Hash, size int64, content io.Reader) error {
+	if err := l.writeHeader("blobs/"+digest.Algorithm+"/"+digest.Hex, size); err != nil {
 		return err
 	}
 	_, err := io.Copy(l.tar, content)
 	return err
 }
 
-func (l *layoutWriter) manifest(of interface {
+func (l *layoutWriter) writeManifest(of interface {
 	Digest() (v1.Hash, error)
 	RawManifest() ([]byte, error)
 }) error {
@@ -103,11 +103,11 @@ func (l *layoutWriter) manifest(of interface {
 	if err != nil {
 		return err
 	}
-	return l.blob(digest, int64(len(raw)), bytes.NewReader(raw))
+	return l.writeBlob(digest, int64(len(raw)), bytes.NewReader(raw))
 }
 
-func (l *layoutWriter) image(img v1.Image) error {
-	if err := l.manifest(img); err != nil {
+func (l *layoutWriter) writeImage(img v1.Image) error {
+	if err := l.writeManifest(img); err != nil {
 		return err
 	}
 	digest, err := img.ConfigName()
@@ -118,7 +118,7 @@ func (l *layoutWriter) image(img v1.Image) error {
 	if err != nil {
 		return err
 	}
-	if err := l.blob(digest, int64(len(raw)), bytes.NewReader(raw)); err != nil {
+	if err := l.writeBlob(digest, int64(len(raw)), bytes.NewReader(raw)); err != nil {
 		return err
 	}
 	layers, err := img.Layers()
@@ -126,14 +126,14 @@ func (l *layoutWriter) image(img v1.Image) error {
 		return err
 	}
 	for _, layer := range layers {
-		if err := l.layer(layer); err != nil {
+		if err := l.writeLayer(layer); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *layoutWriter) layer(layer v1.Layer) error {
+func (l *layoutWriter) writeLayer(layer v1.Layer) error {
 	digest, err := layer.Digest()
 	if err != nil {
 		return err
@@ -147,5 +147,5 @@ func (l *layoutWriter) layer(layer v1.Layer) error {
 		return err
 	}
 	defer content.Close()
-	return l.blob(digest, size, content)
+	return l.writeBlob(digest, size, content)
 }

@@ -27,13 +27,13 @@ import (
 // repository is the default image name.
 const repository = "conformance-agent"
 
-// source is the URL of the source repository, for the image's labels.
+// externalClientAddress is the URL of the source repository, for the image's labels.
 const source = "https://github.com/service-conformance/conformance"
 
-// user is the numeric non-root user and group ID that the agent runs as.
-const user = 65532
+// agentUserID is the numeric non-root user and group ID that the agent runs as.
+const agentUserID = 65532
 
-const program = "conformance"
+const binaryName = "conformance"
 
 // epoch is used for every timestamp in an image, so that the build is reproducible.
 var epoch = time.Unix(0, 0).UTC()
@@ -55,14 +55,14 @@ func Reference(version string) string {
 
 // Fits returns an error if the binary at path could not run in the image.
 func Fits(path string) error {
-	_, err := inspect(path)
+	_, err := inspectExecutable(path)
 	return err
 }
 
 // FromExecutable builds an image from a static Linux binary, for the binary's platform. The file must not change, because it is
 // read again when the uncompressed layer is read. If it is dynamically linked, the error explains how to build a static one.
 func FromExecutable(path string) (v1.Image, error) {
-	e, err := inspect(path)
+	e, err := inspectExecutable(path)
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +76,8 @@ func FromExecutable(path string) (v1.Image, error) {
 		OS: e.platform.OS, Architecture: e.platform.Architecture, Created: v1.Time{Time: epoch},
 		RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{
-			Entrypoint: []string{"/" + program, "agent"},
-			User:       fmt.Sprintf("%d:%d", user, user),
+			Entrypoint: []string{"/" + binaryName, "agent"},
+			User:       fmt.Sprintf("%d:%d", agentUserID, agentUserID),
 			WorkingDir: "/",
 			Labels: map[string]string{
 				"org.opencontainers.image.title":   repository,
@@ -93,7 +93,7 @@ func FromExecutable(path string) (v1.Image, error) {
 	return mutate.Append(img, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: epoch}, CreatedBy: "conformance image build"}})
 }
 
-// FromExecutables makes an image of each program, in the order of their platforms. Two for one platform are an error.
+// FromExecutables builds an image from each binary, sorted by platform. Two binaries for the same platform are an error.
 func FromExecutables(paths []string) ([]v1.Image, error) {
 	seen, byPlatform := map[string]string{}, map[string]v1.Image{}
 	var platforms []string
@@ -144,7 +144,7 @@ func Push(ctx context.Context, reference string, images []v1.Image) (string, err
 		}
 	} else {
 		var platforms v1.ImageIndex
-		if platforms, err = index(images); err == nil {
+		if platforms, err = buildPlatformIndex(images); err == nil {
 			digest, err = platforms.Digest()
 		}
 		if err == nil {
@@ -157,7 +157,7 @@ func Push(ctx context.Context, reference string, images []v1.Image) (string, err
 	return ref.Context().Digest(digest.String()).Name(), nil
 }
 
-func index(images []v1.Image) (v1.ImageIndex, error) {
+func buildPlatformIndex(images []v1.Image) (v1.ImageIndex, error) {
 	adds := make([]mutate.IndexAddendum, len(images))
 	for i, img := range images {
 		config, err := img.ConfigFile()
@@ -176,7 +176,7 @@ func (e *executable) layer() (io.ReadCloser, error) {
 	}
 	var header bytes.Buffer
 	err = tar.NewWriter(&header).WriteHeader(&tar.Header{
-		Typeflag: tar.TypeReg, Name: program, Mode: 0o755, Uid: user, Gid: user, Size: e.size, ModTime: epoch, Format: tar.FormatUSTAR,
+		Typeflag: tar.TypeReg, Name: binaryName, Mode: 0o755, Uid: agentUserID, Gid: agentUserID, Size: e.size, ModTime: epoch, Format: tar.FormatUSTAR,
 	})
 	if err != nil {
 		file.Close()
@@ -191,19 +191,19 @@ func (e *executable) layer() (io.ReadCloser, error) {
 	}{io.MultiReader(&header, &exactSizeReader{file, e.size}, bytes.NewReader(padding)), file}, nil
 }
 
-// exactSizeReader fails with errChanged unless its source has exactly the expected number of bytes.
+// exactSizeReader fails with errBinaryChanged unless its source has exactly the expected number of bytes.
 type exactSizeReader struct {
 	from io.Reader
 	left int64
 }
 
-var errChanged = errors.New("the binary changed while it was being read; build the image again")
+var errBinaryChanged = errors.New("the binary changed while it was being read; build the image again")
 
 func (e *exactSizeReader) Read(p []byte) (int, error) {
 	n, err := e.from.Read(p)
 	e.left -= int64(n)
 	if e.left < 0 || errors.Is(err, io.EOF) && e.left > 0 {
-		return n, errChanged
+		return n, errBinaryChanged
 	}
 	return n, err
 }

@@ -50,15 +50,15 @@ func writeELF(t *testing.T, machine elf.Machine, abi elf.OSABI, segment elf.Prog
 	return path, b.Bytes()
 }
 
-func amd64(t *testing.T) (path string, content []byte) {
+func writeAMD64Binary(t *testing.T) (path string, content []byte) {
 	return writeELF(t, elf.EM_X86_64, elf.ELFOSABI_NONE, elf.PT_LOAD)
 }
 
-func arm64(t *testing.T) (path string, content []byte) {
+func writeARM64Binary(t *testing.T) (path string, content []byte) {
 	return writeELF(t, elf.EM_AARCH64, elf.ELFOSABI_LINUX, elf.PT_LOAD)
 }
 
-func archive(t *testing.T, paths ...string) []byte {
+func buildArchive(t *testing.T, paths ...string) []byte {
 	t.Helper()
 	images, err := FromExecutables(paths)
 	if err != nil {
@@ -116,8 +116,8 @@ func expectImage(t *testing.T, img v1.Image, arch string, content []byte) {
 }
 
 func TestArchiveOfOnePlatform(t *testing.T) {
-	path, content := amd64(t)
-	file := archive(t, path)
+	path, content := writeAMD64Binary(t)
+	file := buildArchive(t, path)
 	want, err := name.NewTag(tag)
 	if err != nil {
 		t.Fatal(err)
@@ -130,10 +130,10 @@ func TestArchiveOfOnePlatform(t *testing.T) {
 }
 
 func TestArchiveOfSeveralPlatforms(t *testing.T) {
-	intel, contentOfIntel := amd64(t)
-	arm, contentOfARM := arm64(t)
+	intel, contentOfIntel := writeAMD64Binary(t)
+	arm, contentOfARM := writeARM64Binary(t)
 	dir := t.TempDir()
-	files := tar.NewReader(bytes.NewReader(archive(t, arm, intel)))
+	files := tar.NewReader(bytes.NewReader(buildArchive(t, arm, intel)))
 	for {
 		h, err := files.Next()
 		if errors.Is(err, io.EOF) {
@@ -200,9 +200,9 @@ func expectPlatforms(t *testing.T, index v1.ImageIndex, contents ...[]byte) {
 }
 
 func TestSameProgramsGiveTheSameBytes(t *testing.T) {
-	intel, _ := amd64(t)
-	arm, _ := arm64(t)
-	one, several := archive(t, intel), archive(t, intel, arm)
+	intel, _ := writeAMD64Binary(t)
+	arm, _ := writeARM64Binary(t)
+	one, several := buildArchive(t, intel), buildArchive(t, intel, arm)
 	for _, path := range []string{intel, arm} {
 		if err := os.Chtimes(path, time.Now(), time.Unix(1_000_000_000, 0)); err != nil {
 			t.Fatal(err)
@@ -211,17 +211,17 @@ func TestSameProgramsGiveTheSameBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !bytes.Equal(one, archive(t, intel)) {
+	if !bytes.Equal(one, buildArchive(t, intel)) {
 		t.Error("two archives of one platform differ")
 	}
-	if !bytes.Equal(several, archive(t, arm, intel)) {
+	if !bytes.Equal(several, buildArchive(t, arm, intel)) {
 		t.Error("two archives of several platforms differ")
 	}
 }
 
 func TestProgramsThatCannotRunAreRefused(t *testing.T) {
-	static, _ := amd64(t)
-	other, _ := amd64(t)
+	static, _ := writeAMD64Binary(t)
+	other, _ := writeAMD64Binary(t)
 	dynamic, _ := writeELF(t, elf.EM_X86_64, elf.ELFOSABI_NONE, elf.PT_INTERP)
 	foreign, _ := writeELF(t, elf.EM_RISCV, elf.ELFOSABI_NONE, elf.PT_LOAD)
 	bsd, _ := writeELF(t, elf.EM_X86_64, elf.ELFOSABI_FREEBSD, elf.PT_LOAD)
@@ -254,8 +254,8 @@ func TestProgramThatChangesIsNoticed(t *testing.T) {
 		"shorter": func(b []byte) []byte { return b[:len(b)-1] },
 		"longer":  func(b []byte) []byte { return append(b, 0) },
 	} {
-		path, content := amd64(t)
-		e, err := inspect(path)
+		path, content := writeAMD64Binary(t)
+		e, err := inspectExecutable(path)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -266,7 +266,7 @@ func TestProgramThatChangesIsNoticed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := io.Copy(io.Discard, layer); !errors.Is(err, errChanged) {
+		if _, err := io.Copy(io.Discard, layer); !errors.Is(err, errBinaryChanged) {
 			t.Errorf("%s: got %v", what, err)
 		}
 		layer.Close()
@@ -292,8 +292,8 @@ func TestPush(t *testing.T) {
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	defer server.Close()
 	reference := strings.TrimPrefix(server.URL, "http://") + "/team/agent:v1"
-	intel, contentOfIntel := amd64(t)
-	arm, contentOfARM := arm64(t)
+	intel, contentOfIntel := writeAMD64Binary(t)
+	arm, contentOfARM := writeARM64Binary(t)
 	for _, paths := range [][]string{{intel}, {arm, intel}} {
 		images, err := FromExecutables(paths)
 		if err != nil {
@@ -338,7 +338,7 @@ func TestPush(t *testing.T) {
 }
 
 func TestPlatformAndTag(t *testing.T) {
-	path, _ := arm64(t)
+	path, _ := writeARM64Binary(t)
 	img, err := FromExecutable(path)
 	if err != nil {
 		t.Fatal(err)
