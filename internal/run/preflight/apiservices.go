@@ -9,9 +9,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// unavailableAPIs warns of APIServices that do not answer. The namespace controller finishes no namespace while it cannot discover
+// checkAPIServices warns about unavailable APIServices. The namespace controller finishes no namespace while it cannot discover
 // every resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1). Aggregated discovery shows them to any user.
-func unavailableAPIs(ctx context.Context, client apiclient.Interface) []Finding {
+func checkAPIServices(ctx context.Context, client apiclient.Interface) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	var groups struct {
@@ -23,7 +23,7 @@ func unavailableAPIs(ctx context.Context, client apiclient.Interface) []Finding 
 	body, err := client.CoreV1().RESTClient().Get().AbsPath("/apis").
 		SetHeader("Accept", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json").DoRaw(ctx)
 	if err != nil || json.Unmarshal(body, &groups) != nil {
-		return nil // the end of the run still names what keeps a namespace
+		return nil // best effort: the final cleanup also reports what blocks a namespace's deletion
 	}
 	var stale []string
 	for _, group := range groups.Items {

@@ -35,13 +35,13 @@ func KindCapacity(ctx context.Context) Capacity {
 	if engine, err := containerengine.Detect(); err == nil {
 		info, _ = engine.Info(ctx)
 	}
-	host := hostOf(info)
+	host := newKindHost(info)
 	return host.capacity()
 }
 
 func (h *kindHost) capacity() Capacity {
 	const systemReserve = 512 << 20
-	return Capacity{h.CPUs, cmp.Or(h.available, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyLimit)), h.CgroupV1, h.Kernel != "" && h.root == nil}
+	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.Kernel != "" && h.root == nil}
 }
 
 // Cores returns the number of cores to plan for. GOMAXPROCS overrides it.
@@ -58,25 +58,26 @@ func (c Capacity) Remote() bool { return c.remote }
 // KnowsInotify reports whether Shortage accounts for inotify instances.
 func (c Capacity) KnowsInotify() bool { return c.inotify > 0 }
 
-// MostQuickBackends is how many backends the largest check of --quick has. All others have at most PodsPerCheck. make budget checks both.
+// MostQuickBackends is the number of backend pods of the largest --quick check. Every other --quick check has at most PodsPerCheck. `make budget`
+// verifies both numbers.
 const (
 	MostQuickBackends = 10
 	PodsPerCheck      = 8
 )
 
-// QuickWorkers returns how many checks of --quick fit into the inotify limit at once, if the usual number does not. It returns 0
-// if there is no need for fewer, or if not even one fits.
+// QuickWorkers returns how many --quick checks can run in parallel within the inotify limit, if that limit is too low for the default number. It
+// returns 0 if the limit is high enough, or too low for even one check.
 func (c Capacity) QuickWorkers(nodes, trafficChecks int) int {
-	if c.cgroupV1 || int(c.inotify) >= inotifyInstances(nodes, trafficChecks, false) {
+	if c.cgroupV1 || int(c.inotify) >= estimateInotifyInstances(nodes, trafficChecks, false) {
 		return 0
 	}
-	const hostReserve = 12 // an allowance for its own daemons
-	pods := (int(c.inotify) - hostReserve - inotifyInstances(nodes, 0, false)) / containersPerPod
+	const hostReserve = 12 // inotify instances for the host's own daemons
+	pods := (int(c.inotify) - hostReserve - estimateInotifyInstances(nodes, 0, false)) / containersPerPod
 	shared := 2*nodes + 2 // a client and a host network pod on each node, a second client, and one for DNS
 	return max(0, (pods-shared-(MostQuickBackends-PodsPerCheck))/PodsPerCheck)
 }
 
-// Shortage says what is lacking for any m.Clusters of the units to exist at once, or returns "".
+// Shortage describes the lack of memory or inotify instances if the m.Clusters largest units run at once, or returns "" if they fit.
 func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	var memory, inotify []int64
 	for i, u := range units {
@@ -85,24 +86,23 @@ func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 			if item.Traffic && u.CarriesTraffic {
 				traffic++
 			} else {
-				servers[item.Server] = true // "" stands for one with the other IP families
+				servers[item.Server] = true // the key "" stands for an API server with other IP families
 			}
 		}
 		pool := min(len(servers), schedule.Servers(m.Share(units, i)))
 		memory = append(memory, controlPlaneMemory+int64(u.Nodes()-1)*workerMemory+int64(pool)*kindcluster.ServerMemory)
-		inotify = append(inotify, int64(inotifyInstances(u.Nodes(), traffic, c.cgroupV1)))
+		inotify = append(inotify, int64(estimateInotifyInstances(u.Nodes(), traffic, c.cgroupV1)))
 	}
-	if need := peak(memory, m.Clusters); c.memory > 0 && need > c.memory {
+	if need := sumOfLargest(memory, m.Clusters); c.memory > 0 && need > c.memory {
 		return fmt.Sprintf("they need up to %.1f GiB of memory, and %.1f GiB is available", float64(need)/(1<<30), float64(c.memory)/(1<<30))
 	}
-	if need := peak(inotify, m.Clusters); c.inotify > 0 && need > c.inotify {
-		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyLimit, c.inotify)
+	if need := sumOfLargest(inotify, m.Clusters); c.inotify > 0 && need > c.inotify {
+		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyInstancesSysctl, c.inotify)
 	}
 	return ""
 }
 
-// peak is the sum of the n largest needs.
-func peak(needs []int64, n int) (sum int64) {
+func sumOfLargest(needs []int64, n int) (sum int64) {
 	slices.Sort(needs)
 	for _, need := range needs[max(0, len(needs)-n):] {
 		sum += need

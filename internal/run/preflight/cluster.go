@@ -30,19 +30,19 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	if c.Describe().Disposable {
 		role, file = slices.Concat(role, []byte("\n---\n"), fixtures.DisposableRBAC), file+" and rbac-disposable.yaml"
 	}
-	findings := []Finding{permissions(ctx, c.Client(), role, file)}
+	findings := []Finding{checkPermissions(ctx, c.Client(), role, file)}
 	if Err(findings) == nil {
-		findings = append(findings, admission(ctx, c)...)
+		findings = append(findings, checkAdmission(ctx, c)...)
 		if what := c.Describe(); what.Disposable && what.Has(spec.ManageServiceCIDRs) {
-			findings = append(findings, addedServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6(), what.Admission))
+			findings = append(findings, checkCanAddServiceCIDRs(ctx, c.Client(), what.ServiceCIDRPool, c.ServiceCIDRs()[0].Addr().Is6(), what.Admission))
 		}
 	}
 	if Err(findings) != nil {
 		return findings
 	}
-	findings = append(findings, unavailableAPIs(ctx, c.Client())...)
+	findings = append(findings, checkAPIServices(ctx, c.Client())...)
 	if traffic {
-		refusal := c.TryEqualSelectors(ctx, func() { findings = append(findings, dataPlane(ctx, c)...) })
+		refusal := c.TryEqualSelectors(ctx, func() { findings = append(findings, checkDataPlane(ctx, c)...) })
 		if what := c.Describe(); refusal != nil && what.Has(spec.DataPlane) {
 			detail := "checks that create two Services with the same selector will be unknown: " + refusal.Err.Error()
 			findings = append(findings, Finding{Name: admissionFinding, Severity: Warning, Detail: detail, Fix: refusal.Fix})
@@ -54,9 +54,9 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	return findings
 }
 
-func dataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
+func checkDataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	pods := Finding{Name: "test pods", Detail: "admitted, started and reachable through the API server"}
-	host := Finding{Name: hostNetwork, Detail: pods.Detail}
+	host := Finding{Name: hostNetworkFinding, Detail: pods.Detail}
 	known := c.NodesLeftOut()
 	switch err := c.TryAgent(ctx, false); {
 	case candidate.IsUnavailable(err):
@@ -89,10 +89,10 @@ func dataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	for _, m := range c.Describe().Misconfigurations {
 		findings = append(findings, Finding{Name: "kube-proxy", Severity: Warning, Detail: fmt.Sprintf("expect %s to fail: %s", m.Requirement, m.Explanation)})
 	}
-	return append(append(findings, pods, host, firewall(ctx, c)), paths(ctx, c)...)
+	return append(append(findings, pods, host, checkNodeConnectivity(ctx, c)), checkExternalClient(ctx, c)...)
 }
 
-func firewall(ctx context.Context, c *cluster.Cluster) Finding {
+func checkNodeConnectivity(ctx context.Context, c *cluster.Cluster) Finding {
 	switch blocked, err := c.TryPaths(ctx); {
 	case err != nil:
 		return Finding{Name: "paths between nodes", Severity: Warning, Detail: "not tried: " + err.Error()}
@@ -102,8 +102,8 @@ func firewall(ctx context.Context, c *cluster.Cluster) Finding {
 	return Finding{Name: network, Detail: "no path between nodes was found blocked"}
 }
 
-// paths looks for an external client, and lists the paths that the traffic checks will leave out.
-func paths(ctx context.Context, c *cluster.Cluster) []Finding {
+// checkExternalClient looks for an external client, and lists the network paths that the traffic checks will skip.
+func checkExternalClient(ctx context.Context, c *cluster.Cluster) []Finding {
 	client := Finding{Name: "external client", Detail: "the agent of --outside"}
 	switch sources, err := c.FindExternalClient(ctx); {
 	case err != nil:
@@ -118,7 +118,7 @@ func paths(ctx context.Context, c *cluster.Cluster) []Finding {
 	return findings
 }
 
-func admission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
+func checkAdmission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for _, r := range c.TryObjects(ctx) {
@@ -134,8 +134,8 @@ func admission(ctx context.Context, c *cluster.Cluster) (findings []Finding) {
 	return findings
 }
 
-// permissions asks the API server about each permission of the published ClusterRole.
-func permissions(ctx context.Context, client apiclient.Interface, roles []byte, file string) Finding {
+// checkPermissions asks the API server about each permission of the published ClusterRole.
+func checkPermissions(ctx context.Context, client apiclient.Interface, roles []byte, file string) Finding {
 	f := Finding{Name: "RBAC", Detail: "all permissions are granted"}
 	needed, err := neededPermissions(roles)
 	if err != nil {
@@ -148,7 +148,7 @@ func permissions(ctx context.Context, client apiclient.Interface, roles []byte, 
 	reviews.SetLimit(8)
 	for i, a := range needed {
 		reviews.Go(func() error {
-			ok, err := allowed(ctx, client, a)
+			ok, err := isAllowed(ctx, client, a)
 			if !ok {
 				denied[i] = strings.TrimSpace(a.Verb + " " + path.Join(a.Resource, a.Subresource) + " " + a.Name)
 			}
@@ -171,7 +171,7 @@ func permissions(ctx context.Context, client apiclient.Interface, roles []byte, 
 	return f
 }
 
-func allowed(ctx context.Context, client apiclient.Interface, a authorizationv1.ResourceAttributes) (bool, error) {
+func isAllowed(ctx context.Context, client apiclient.Interface, a authorizationv1.ResourceAttributes) (bool, error) {
 	review := authorizationv1.SelfSubjectAccessReview{Spec: authorizationv1.SelfSubjectAccessReviewSpec{ResourceAttributes: &a}}
 	body, err := json.Marshal(review)
 	if err == nil {
@@ -192,7 +192,7 @@ func neededPermissions(roles []byte) (all []authorizationv1.ResourceAttributes, 
 		if err := yaml.Unmarshal(document, &role); err != nil {
 			return nil, err
 		}
-		for _, rule := range role.Rules { // each names one resource
+		for _, rule := range role.Rules { // each rule in the fixtures has exactly one resource
 			a := authorizationv1.ResourceAttributes{Group: rule.APIGroups[0]}
 			a.Resource, a.Subresource, _ = strings.Cut(rule.Resources[0], "/")
 			if len(rule.ResourceNames) > 0 {

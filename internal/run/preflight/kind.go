@@ -25,7 +25,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// engineTimeout bounds all queries to an engine that hangs.
+// engineTimeout bounds the queries to the container engine, in case it hangs.
 const engineTimeout = 30 * time.Second
 
 // Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only
@@ -46,29 +46,29 @@ func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, wo
 	if info.OS == "windows" {
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
-	host := hostOf(info)
+	host := newKindHost(info)
 	host.workers = workers
 	host.engine, host.trafficChecks, host.query = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
 	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
-		host.check(clusters), kindConfigs(ctx, clusters, host.root != nil))
+		host.check(clusters), checkKindConfigs(ctx, clusters, host.root != nil))
 }
 
 // kindHost is the machine that runs the node containers.
 type kindHost struct {
 	containerengine.Info
-	engine    containerengine.Engine
-	query     func(args ...string) (string, error)
-	root      fs.FS // nil if the engine runs on another kernel
-	available int64 // memory in bytes; 0 if unknown
+	engine          containerengine.Engine
+	query           func(args ...string) (string, error)
+	root            fs.FS // nil if the engine runs on another kernel
+	availableMemory int64 // memory in bytes; 0 if unknown
 
 	trafficChecks, workers int
 }
 
-func hostOf(info containerengine.Info) kindHost {
+func newKindHost(info containerengine.Info) kindHost {
 	host := kindHost{Info: info}
 	if info.SharesKernel() {
 		host.root = os.DirFS("/")
-		host.available, _ = memory.Available() // 0 if unknown
+		host.availableMemory, _ = memory.Available() // 0 if unknown
 	}
 	return host
 }
@@ -86,16 +86,16 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 		ipv6 = ipv6 || slices.ContainsFunc(c.ServiceCIDRs, func(p netip.Prefix) bool { return p.Addr().Is6() })
 	}
 	for _, mode := range slices.Compact(modes) {
-		findings = append(findings, h.kernel(mode))
+		findings = append(findings, h.checkKernel(mode))
 	}
 	if ipv6 {
-		findings = append(findings, h.ipv6())
+		findings = append(findings, h.checkIPv6())
 	}
-	findings = append(findings, h.inotify(1+workers), h.memory(workers))
-	findings = slices.Concat(findings, h.rootless(clusters), h.firewall())
+	findings = append(findings, h.checkInotify(1+workers), h.checkMemory(workers))
+	findings = slices.Concat(findings, h.checkRootlessLimits(clusters), h.checkFirewallBackend())
 	slices.Sort(images)
 	for _, image := range slices.Compact(images) {
-		findings = append(findings, h.image(image))
+		findings = append(findings, h.checkNodeImage(image))
 	}
 	for _, b := range clusters[0].Binaries { // all clusters have the same
 		found := Finding{b.Name, fmt.Sprintf("%s (%s) replaces the node image's", b.Path, b.Digest), "", OK}
@@ -107,8 +107,8 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 	return findings
 }
 
-// read returns the content of a file of the host, or "" if it cannot be read.
-func (h *kindHost) read(path string) string {
+// readFile returns the content of a file of the host, or "" if it cannot be read.
+func (h *kindHost) readFile(path string) string {
 	if h.root == nil {
 		return ""
 	}
@@ -118,21 +118,21 @@ func (h *kindHost) read(path string) string {
 
 // sysctl returns a numeric setting of the host's kernel, or 0 if it cannot be read.
 func (h *kindHost) sysctl(name string) int {
-	n, _ := strconv.Atoi(strings.TrimSpace(h.read("proc/sys/" + strings.ReplaceAll(name, ".", "/"))))
+	n, _ := strconv.Atoi(strings.TrimSpace(h.readFile("proc/sys/" + strings.ReplaceAll(name, ".", "/"))))
 	return n
 }
 
 // kernelConfig returns the kernel's build configuration, or "" if it is not published.
 func (h *kindHost) kernelConfig() string {
-	if r, err := gzip.NewReader(strings.NewReader(h.read("proc/config.gz"))); err == nil {
+	if r, err := gzip.NewReader(strings.NewReader(h.readFile("proc/config.gz"))); err == nil {
 		if data, err := io.ReadAll(r); err == nil {
 			return string(data)
 		}
 	}
-	return h.read("boot/config-" + h.Kernel)
+	return h.readFile("boot/config-" + h.Kernel)
 }
 
-func (h *kindHost) kernel(mode string) Finding {
+func (h *kindHost) checkKernel(mode string) Finding {
 	const name, fix = "kernel", "use another --proxy-mode or another kernel"
 	option := map[string]string{"ipvs": "CONFIG_IP_VS", "nftables": "CONFIG_NF_TABLES", "iptables": "CONFIG_NETFILTER_XT_MATCH_STATISTIC"}[mode]
 	release, err := version.ParseGeneric(h.Kernel)
@@ -152,9 +152,9 @@ func (h *kindHost) kernel(mode string) Finding {
 	return Finding{name, fmt.Sprintf("Linux %s supports %s mode", h.Kernel, mode), "", OK}
 }
 
-func (h *kindHost) ipv6() Finding {
+func (h *kindHost) checkIPv6() Finding {
 	const name, otherwise = "IPv6", ", or test IPv4 only with --service-cidr 10.96.0.0/16"
-	if h.root != nil && h.read("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only its absence counts
+	if h.root != nil && h.readFile("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only a missing file shows that IPv6 is off
 		return Finding{name, "the kernel has no IPv6 support", "boot without ipv6.disable=1" + otherwise, Problem}
 	}
 	network, field := cmp.Or(os.Getenv("KIND_EXPERIMENTAL_DOCKER_NETWORK"), "kind"), "{{.EnableIPv6}}"
@@ -170,17 +170,17 @@ func (h *kindHost) ipv6() Finding {
 	return Finding{name, "kind enables it when it creates its container network", "", OK}
 }
 
-func (h *kindHost) inotify(nodes int) Finding {
+func (h *kindHost) checkInotify(nodes int) Finding {
 	// Allowances for a node that runs the pods of checks. All nodes count against the limits of one user.
 	const name, instancesPerNode, watchesPerNode = "inotify", 64, 8192
-	instances, watches := h.sysctl(inotifyLimit), h.sysctl("fs.inotify.max_user_watches")
+	instances, watches := h.sysctl(inotifyInstancesSysctl), h.sysctl("fs.inotify.max_user_watches")
 	if instances == 0 || watches == 0 {
 		return Finding{name, "not checked: the limits of the engine's kernel are not readable", "", OK}
 	}
 	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
 	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
 		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
-	switch need := inotifyInstances(nodes, h.trafficChecks, h.CgroupV1); {
+	switch need := estimateInotifyInstances(nodes, h.trafficChecks, h.CgroupV1); {
 	case h.workers > 0:
 		return Finding{name, fmt.Sprintf("%s: checks run only %d at a time, so that their pods fit; a higher limit is faster", detail, h.workers), fix, Warning}
 	case instances < need:
@@ -191,13 +191,13 @@ func (h *kindHost) inotify(nodes int) Finding {
 	return Finding{name, fmt.Sprintf(`%s: on a %d-node cluster, nodes or pods may fail with "too many open files"`, detail, nodes), fix, Warning}
 }
 
-const inotifyLimit = "fs.inotify.max_user_instances"
+const inotifyInstancesSysctl = "fs.inotify.max_user_instances"
 
 // containersPerPod includes the sandbox.
 const containersPerPod = 2
 
-// containers estimates how many containers and sandboxes a cluster runs at once.
-func containers(nodes, trafficChecks int) int {
+// estimateContainers estimates how many containers and sandboxes a cluster runs at once.
+func estimateContainers(nodes, trafficChecks int) int {
 	const (
 		systemPods, systemPodsPerNode = 7, 2
 		maxTestPods                   = 80
@@ -205,20 +205,20 @@ func containers(nodes, trafficChecks int) int {
 	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, maxTestPods))
 }
 
-// inotifyInstances estimates the minimum that a cluster needs. On cgroup v2, containerd holds an instance for every
+// estimateInotifyInstances estimates how many instances a cluster needs. On cgroup v2, containerd holds an instance for every
 // container and sandbox, to detect out-of-memory events. kube-proxy exits if it gets none.
-func inotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
+func estimateInotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
 	const daemonsPerNode = 6 // of systemd, containerd and the kubelet
 	if cgroupV1 {
 		return nodes * daemonsPerNode
 	}
-	return nodes*daemonsPerNode + containers(nodes, trafficChecks)
+	return nodes*daemonsPerNode + estimateContainers(nodes, trafficChecks)
 }
 
-func (h *kindHost) memory(workers int) Finding {
-	// Allowances in GiB. The control plane's includes six per-check API servers.
+func (h *kindHost) checkMemory(workers int) Finding {
+	// Memory estimates per node, in GiB. The control plane's estimate includes six extra API servers for checks.
 	const name, controlPlane, worker = "memory", 3.4, 0.6
-	have, need := float64(cmp.Or(h.available, h.Memory))/(1<<30), controlPlane+float64(workers)*worker
+	have, need := float64(cmp.Or(h.availableMemory, h.Memory))/(1<<30), controlPlane+float64(workers)*worker
 	detail := fmt.Sprintf("%.1f GiB available; the largest cluster needs up to %.1f GiB", have, need)
 	switch {
 	case have == 0:
@@ -229,7 +229,7 @@ func (h *kindHost) memory(workers int) Finding {
 	return Finding{name, detail, "", OK}
 }
 
-func (h *kindHost) image(image string) Finding {
+func (h *kindHost) checkNodeImage(image string) Finding {
 	const name = "node image"
 	short, _, _ := strings.Cut(image, "@")
 	out, err := h.query("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)

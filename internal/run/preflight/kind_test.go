@@ -56,7 +56,7 @@ func TestKindHostFindings(t *testing.T) {
 		"Docker on nftables": {func(e *environment) { e.host.NFTables = true }, Warning, "firewall-backend"},
 		"prepared runner":    {func(e *environment) { e.host.trafficChecks = 400 }, OK, ""},
 		"few watches":        {func(e *environment) { e.files[watches] = file("8192") }, Warning, "max_user_watches=524288"},
-		"little memory":      {func(e *environment) { e.host.available = 2 << 30 }, Warning, "2.0 GiB available"},
+		"little memory":      {func(e *environment) { e.host.availableMemory = 2 << 30 }, Warning, "2.0 GiB available"},
 		"cgroup v1":          {func(e *environment) { e.host.CgroupV1 = true }, Warning, "cgroup v2"},
 		"old node image":     {func(e *environment) { e.cluster.NodeImage = "node:v1.20.2" }, Warning, "1.20"},
 		"template":           {func(e *environment) { e.cluster.NodeImage = "node:{{ .Version }}" }, Warning, "render the template"},

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/kindconfig"
 )
 
-func kindConfigs(ctx context.Context, clusters []kindcluster.Options, local bool) (findings []Finding) {
+func checkKindConfigs(ctx context.Context, clusters []kindcluster.Options, local bool) (findings []Finding) {
 	add := func(f Finding) {
 		if !slices.Contains(findings, f) {
 			findings = append(findings, f)
@@ -44,7 +44,7 @@ func kindConfigs(ctx context.Context, clusters []kindcluster.Options, local bool
 	return findings
 }
 
-// portInUse binds a port for a moment. Other errors prove nothing, because the engine has more privileges.
+// portInUse briefly binds the port. Only EADDRINUSE counts: after another error, the more privileged container engine may still succeed.
 func portInUse(ctx context.Context, p kindconfig.HostPort) bool {
 	var (
 		config net.ListenConfig

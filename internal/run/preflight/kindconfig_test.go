@@ -27,7 +27,7 @@ nodes: [{extraMounts: [{hostPath: ./missing, containerPath: /a}, {hostPath: ., c
 	expect := func(local bool, want ...string) {
 		t.Helper()
 		var got []string
-		for _, f := range kindConfigs(t.Context(), []kindcluster.Options{o, o}, local) {
+		for _, f := range checkKindConfigs(t.Context(), []kindcluster.Options{o, o}, local) {
 			got = append(got, f.Severity.String()+" "+f.Name)
 		}
 		if !slices.Equal(got, want) {

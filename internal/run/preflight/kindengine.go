@@ -9,8 +9,8 @@ import (
 // SendBuffer is the net.core.wmem_default, in bytes, that nftables needs in a user namespace. hack/prepare-runner.sh sets the same.
 const SendBuffer = 16 << 20
 
-// rootless warns of the kernel limits that do not apply to root.
-func (h *kindHost) rootless(clusters []kindcluster.Options) (findings []Finding) {
+// checkRootlessLimits warns about kernel limits that are too low for a rootless container engine.
+func (h *kindHost) checkRootlessLimits(clusters []kindcluster.Options) (findings []Finding) {
 	if !h.Rootless {
 		return nil
 	}
@@ -29,7 +29,7 @@ func (h *kindHost) rootless(clusters []kindcluster.Options) (findings []Finding)
 		if c.APIOnly {
 			checks = 0
 		}
-		keys += nodes + containers(nodes, checks)
+		keys += nodes + estimateContainers(nodes, checks)
 	}
 	require("keyrings", "kernel.keys.maxkeys", keys, `pods may fail with "disk quota exceeded"`, "kernel.keys.maxkeys=20000 kernel.keys.maxbytes=2000000")
 	if h.trafficChecks > 0 {
@@ -39,8 +39,8 @@ func (h *kindHost) rootless(clusters []kindcluster.Options) (findings []Finding)
 	return findings
 }
 
-// firewall warns if Docker writes its DNS rules with nftables. The entrypoint of kind's nodes adapts only iptables rules.
-func (h *kindHost) firewall() []Finding {
+// checkNodeConnectivity warns if Docker writes its DNS rules with nftables. The entrypoint of kind's nodes adapts only iptables rules.
+func (h *kindHost) checkFirewallBackend() []Finding {
 	if !h.NFTables {
 		return nil
 	}

@@ -21,16 +21,16 @@ const (
 
 func (s Severity) String() string { return [...]string{"ok", "warning", "problem"}[s] }
 
-// Names of the findings of Cluster whose warnings mean that MUST requirements will be unknown.
+// Names of the findings that rule out a certificate if they are warnings, because some MUST requirements then cannot be tested.
 const (
-	hostNetwork      = "host network"
-	network          = "network"
-	capacityFinding  = "capacity"
-	admissionFinding = "admission"
+	hostNetworkFinding = "host network"
+	network            = "network"
+	capacityFinding    = "capacity"
+	admissionFinding   = "admission"
 )
 
-// ForCertificate adds a finding for each gap in a certificate. If required is set, the gaps and any warnings that rule out a
-// certificate become problems.
+// ForCertificate appends a finding for each of the gaps, which are reasons why the certificate would be incomplete. If required is set, those
+// findings, and any warnings that rule out a certificate, get the severity Problem.
 func ForCertificate(findings []Finding, gaps []string, required bool) []Finding {
 	const name = "certificate"
 	severity, possible := Warning, len(gaps) == 0 && Err(findings) == nil
@@ -38,7 +38,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 		severity = Problem
 	}
 	for i, f := range findings {
-		if f.Severity == Warning && slices.Contains([]string{hostNetwork, network, capacityFinding, admissionFinding, Claim}, f.Name) {
+		if f.Severity == Warning && slices.Contains([]string{hostNetworkFinding, network, capacityFinding, admissionFinding, Claim}, f.Name) {
 			findings[i].Severity, possible = severity, false
 		}
 	}
@@ -51,7 +51,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 	return findings
 }
 
-// Claim names a finding about a part of the claim that cannot be tested.
+// Claim is the Finding.Name for a claimed suite, profile or feature that cannot be tested.
 const Claim = "claim"
 
 // Finding is the result of one preflight check: what was checked, what was found and, unless Detail already says so, how to fix it.

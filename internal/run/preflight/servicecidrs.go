@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// addedServiceCIDRs finds out with a dry run whether checks can add ServiceCIDRs of one IP family.
-func addedServiceCIDRs(ctx context.Context, client apiclient.Interface, pool candidate.ServiceCIDRPool, ipv6 bool, found *candidate.Admission) Finding {
+// checkCanAddServiceCIDRs finds out with a dry run whether checks can add ServiceCIDRs of one IP family.
+func checkCanAddServiceCIDRs(ctx context.Context, client apiclient.Interface, pool candidate.ServiceCIDRPool, ipv6 bool, found *candidate.Admission) Finding {
 	const (
 		name        = "ServiceCIDRs"
 		consequence = "so band offsets are tested only on the cluster's own Service CIDR, and distribution may be conformant only in part"

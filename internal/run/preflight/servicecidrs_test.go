@@ -42,7 +42,7 @@ func TestAPolicyAgainstServiceCIDRsIsFoundBeforeTheRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := addedServiceCIDRs(t.Context(), client, pool, false, &candidate.Admission{}); !strings.HasPrefix(f.Severity.String()+" "+f.String(), want) {
+		if f := checkCanAddServiceCIDRs(t.Context(), client, pool, false, &candidate.Admission{}); !strings.HasPrefix(f.Severity.String()+" "+f.String(), want) {
 			t.Errorf("pool %q: %s %s, want %s", flag, f.Severity, f, want)
 		}
 	}
