@@ -53,14 +53,14 @@ func main() {
 	client, err := cluster.Connect(os.Getenv("KUBECONFIG"))
 	must(errors.Join(err, os.MkdirAll(*dir, 0o755)))
 	core, p := client.CoreV1().RESTClient(), providers[*name]
-	p.client, p.ledger, p.teardown, p.balancers = client, ledger(*dir), *teardown, map[types.UID]*balancer{}
-	services := inform(ctx, cache.NewListWatchFromClient(core, "services", "", fields.Everything()), &corev1.Service{}, func(old, now *corev1.Service) {
+	p.client, p.ledger, p.teardown, p.balancers = client, ledger(*dir), *teardown, map[types.UID]*loadBalancer{}
+	services := startInformer(ctx, cache.NewListWatchFromClient(core, "services", "", fields.Everything()), &corev1.Service{}, func(old, now *corev1.Service) {
 		if *listeners {
-			followHealthCheck(p.ledger, old, now)
+			trackHealthCheckListener(p.ledger, old, now)
 		}
 	})
 	if *quota {
-		inform(ctx, cache.NewListWatchFromClient(core, "namespaces", "", fields.Everything()), &corev1.Namespace{}, func(old, now *corev1.Namespace) {
+		startInformer(ctx, cache.NewListWatchFromClient(core, "namespaces", "", fields.Everything()), &corev1.Namespace{}, func(old, now *corev1.Namespace) {
 			if old == nil {
 				addQuota(ctx, client, now.Name)
 			}
@@ -68,9 +68,9 @@ func main() {
 	}
 	if all := client.DiscoveryV1().EndpointSlices(""); *emptyStatus {
 		list := func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return all.List(ctx, o) }
-		inform(ctx, &cache.ListWatch{ListWithContextFunc: list, WatchFuncWithContext: all.Watch}, &discoveryv1.EndpointSlice{}, func(_, now *discoveryv1.EndpointSlice) {
+		startInformer(ctx, &cache.ListWatch{ListWithContextFunc: list, WatchFuncWithContext: all.Watch}, &discoveryv1.EndpointSlice{}, func(_, now *discoveryv1.EndpointSlice) {
 			if now != nil {
-				p.emptyStatus(ctx, now.Namespace, now.Labels[discoveryv1.LabelServiceName])
+				p.clearForeignStatus(ctx, now.Namespace, now.Labels[discoveryv1.LabelServiceName])
 			}
 		})
 	}
@@ -81,8 +81,8 @@ func main() {
 	}
 }
 
-// inform calls changed for each event. old is nil for a new object, and now for a deleted one.
-func inform[T runtime.Object](ctx context.Context, source cache.ListerWatcher, kind T, changed func(old, now T)) cache.Store {
+// startInformer calls changed for each event. The argument old is nil for a new object, and now is nil for a deleted one.
+func startInformer[T runtime.Object](ctx context.Context, source cache.ListerWatcher, kind T, changed func(old, now T)) cache.Store {
 	var none T
 	store, informer := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: source, ObjectType: kind, Handler: cache.ResourceEventHandlerFuncs{
 		AddFunc:    func(now any) { changed(none, now.(T)) },
@@ -107,9 +107,9 @@ func addQuota(ctx context.Context, client apiclient.Interface, namespace string)
 	}
 }
 
-// followHealthCheck imitates the listener bookkeeping of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go.
+// trackHealthCheckListener imitates the listener bookkeeping of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go.
 // It opens no port.
-func followHealthCheck(l ledger, old, now *corev1.Service) {
+func trackHealthCheckListener(l ledger, old, now *corev1.Service) {
 	has := func(svc *corev1.Service) bool { return svc != nil && svc.Spec.HealthCheckNodePort != 0 }
 	absentOrCluster := func(svc *corev1.Service) bool {
 		return svc == nil || svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyCluster

@@ -16,17 +16,17 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// provider holds a Service with a finalizer until its load balancer is gone, and ignores a Service that has vanished.
-// Without a hostname, it publishes the addresses of nodes, so that all traffic stays on this machine.
+// provider is a fake load balancer controller. It holds a Service with a finalizer until the load balancer is gone, and ignores a vanished
+// Service. Without a hostname, it publishes the node IPs as ingress, so that all traffic stays local.
 type provider struct {
 	finalizer, class, hostname string
-	// takenPorts are host ports. If there are any, a load balancer stays pending while one of its ports is in use.
+	// takenPorts are host ports that are already in use. If it is set, a load balancer stays pending while one of its ports is in use.
 	takenPorts []int32
 
 	client    apiclient.Interface
 	ledger    ledger
 	teardown  time.Duration
-	balancers map[types.UID]*balancer
+	balancers map[types.UID]*loadBalancer
 }
 
 var providers = map[string]provider{
@@ -40,16 +40,16 @@ var providers = map[string]provider{
 	"k3s": {finalizer: candidate.BalancerCleanup, takenPorts: []int32{80, 443}},
 }
 
-type balancer struct {
-	ports    []int32
-	unwanted time.Time
+type loadBalancer struct {
+	ports           []int32
+	teardownStarted time.Time
 }
 
 func (p *provider) owns(svc *corev1.Service) bool {
 	return p.finalizer != "" && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && ptr.Deref(svc.Spec.LoadBalancerClass, p.class) == p.class
 }
 
-// reconcile takes one step. If a request fails, the next call repeats it.
+// reconcile moves the Service one step toward its desired state. If a request fails, the next call repeats it.
 func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 	wanted, held, b := p.owns(svc) && svc.DeletionTimestamp == nil, slices.Contains(svc.Finalizers, p.finalizer), p.balancers[svc.UID]
 	if !wanted && !held {
@@ -63,7 +63,7 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})
 	case wanted && b == nil:
 		log.Printf("ordered a load balancer for %s/%s", svc.Namespace, svc.Name)
-		p.balancers[svc.UID] = &balancer{}
+		p.balancers[svc.UID] = &loadBalancer{}
 		p.ledger.set("load-balancer", svc, true)
 	case wanted:
 		same := func(a, b corev1.LoadBalancerIngress) bool { return a.IP == b.IP }
@@ -71,11 +71,11 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 			svc.Status.LoadBalancer.Ingress = ingress
 			_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
 		}
-		b.unwanted = time.Time{}
-	case b != nil && b.unwanted.IsZero():
-		b.unwanted, svc.Status.LoadBalancer.Ingress = time.Now(), nil
+		b.teardownStarted = time.Time{}
+	case b != nil && b.teardownStarted.IsZero():
+		b.teardownStarted, svc.Status.LoadBalancer.Ingress = time.Now(), nil
 		_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
-	case b == nil || time.Since(b.unwanted) > p.teardown:
+	case b == nil || time.Since(b.teardownStarted) > p.teardown:
 		delete(p.balancers, svc.UID)
 		p.ledger.set("load-balancer", svc, false)
 		svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return f == p.finalizer })
@@ -83,8 +83,8 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 	}
 }
 
-// ingress returns the hostname, or the addresses of the workers. With externalTrafficPolicy Local, they need a ready endpoint.
-func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *balancer) (all []corev1.LoadBalancerIngress) {
+// ingress returns the hostname, or else the worker nodes' IPs. With externalTrafficPolicy Local, only nodes with a ready endpoint are listed.
+func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *loadBalancer) (all []corev1.LoadBalancerIngress) {
 	if p.hostname != "" {
 		return []corev1.LoadBalancerIngress{{Hostname: p.hostname}}
 	}
@@ -120,10 +120,10 @@ func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *balancer
 	return all
 }
 
-// emptyStatus imitates updateStatus in k3s-io/k3s, pkg/cloudprovider/servicelb.go, which does not look at the class.
-func (p *provider) emptyStatus(ctx context.Context, namespace, name string) {
+// clearForeignStatus imitates updateStatus in k3s-io/k3s, pkg/cloudprovider/servicelb.go, which does not look at the class.
+func (p *provider) clearForeignStatus(ctx context.Context, namespace, name string) {
 	services := p.client.CoreV1().Services(namespace)
 	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.owns(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
-		_ = candidate.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // it may be gone
+		_ = candidate.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // the Service may have been deleted
 	}
 }
