@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
-		both := net.Expose(ctx, kit.Exposed("both")) // TCP and UDP on one number
+		both := net.Expose(ctx, kit.Exposed("both")) // has a TCP and a UDP port with the same number
 		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
 			expectLinkVariables(g, env, "SINGLE", single)
 			expectLinkVariables(g, env, "BOTH", both)
@@ -102,7 +102,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		elsewhere := net.NewNamespace(ctx)
 		foreign := net.Expose(ctx, kit.Exposed("foreign", check.InNamespace(elsewhere)))
 		own := net.Expose(ctx, kit.Exposed("own"))
-		server := serviceOfAPIServer(ctx, net)
+		server := getKubernetesService(ctx, net)
 		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, env *environment) {
 			expectServiceVariables(g, env, "OWN", own)
 			expectServiceVariables(g, env, "KUBERNETES", server)
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *environment) { expectServiceVariables(g, env, "APP", app) })
-		// The node knows the Service now.
+		// The node has now seen the Service, so missing variables cannot be due to lag.
 		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
 			hosts := []string{}
 			for name := range env.variables {
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 
 	check.It(spec.ProxyEnvironmentAPIServerAlways, "sets environment variables for the kubernetes Service even when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
-		server := serviceOfAPIServer(ctx, net)
+		server := getKubernetesService(ctx, net)
 		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
 			expectServiceVariables(g, env, "KUBERNETES", server)
 		})
@@ -160,7 +160,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		expectApp("a Service is created")
 		former := app.Spec.ClusterIP
 		net.Unexpose(ctx, app.Name)
-		// The next Service of that name must get another address. If this request is rejected, some other Service holds the old one.
+		// Occupy the old cluster IP, so that the recreated Service gets another one. If this is rejected, some other Service already has that IP.
 		net.Create(ctx, kit.Exposed("holder", check.WithClusterIP(former)))
 		other := net.Expose(ctx, kit.Exposed("other"))
 		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, env *environment) {
@@ -202,8 +202,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	})
 })
 
-// serviceOfAPIServer returns the Service default/kubernetes.
-func serviceOfAPIServer(ctx context.Context, net *check.Network) *corev1.Service {
+func getKubernetesService(ctx context.Context, net *check.Network) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	svc, err := net.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 	check.Must(err)

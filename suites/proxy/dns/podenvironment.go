@@ -16,14 +16,14 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// environment is what a container started with. An env entry that admission added to the stored Pod overrides the Service
-// variable of the same name, so it is no evidence about Service variables, and is kept apart.
+// environment holds the variables that a container started with. Those that admission added to the Pod are kept separately, in injected, because
+// they override Service variables of the same name and so say nothing about them.
 type environment struct {
 	variables, injected map[string]string
-	entries             []corev1.EnvVar // that admission added
+	entries             []corev1.EnvVar // the env entries that admission added to the Pod
 }
 
-func environmentOf(pod *candidate.Pod, all map[string]string) *environment {
+func newEnvironment(pod *candidate.Pod, all map[string]string) *environment {
 	env := &environment{variables: maps.Clone(all), injected: map[string]string{}, entries: pod.Injected}
 	for _, entry := range pod.Injected {
 		if value, found := all[entry.Name]; found {
@@ -34,7 +34,7 @@ func environmentOf(pod *candidate.Pod, all map[string]string) *environment {
 	return env
 }
 
-func (e *environment) overrides(name string) bool {
+func (e *environment) isSetByAdmission(name string) bool {
 	return slices.ContainsFunc(e.entries, func(entry corev1.EnvVar) bool { return entry.Name == name })
 }
 
@@ -61,7 +61,7 @@ func (e *environment) withPrefix(prefix string) map[string]string {
 // expect asserts the value of a variable of the Service with this prefix, unless the stored Pod overrides it.
 func (e *environment) expect(g Gomega, prefix, name, value string, description ...any) {
 	ginkgo.GinkgoHelper()
-	if !e.overrides(name) {
+	if !e.isSetByAdmission(name) {
 		g.Expect(e.withPrefix(prefix)).To(HaveKeyWithValue(name, value), description...)
 	}
 }
@@ -81,7 +81,7 @@ func expectEnvironment(ctx context.Context, net *check.Network, what string, pod
 		}
 		variables := net.Environment(ctx, started)
 		net.Remove(ctx, started)
-		assert(g, environmentOf(&started, variables))
+		assert(g, newEnvironment(&started, variables))
 	})
 }
 
@@ -89,11 +89,11 @@ func expectEnvironment(ctx context.Context, net *check.Network, what string, pod
 func expectServiceVariables(g Gomega, env *environment, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	host, port := prefix+"_SERVICE_HOST", prefix+"_SERVICE_PORT"
-	if env.overrides(host) && env.overrides(port) {
+	if env.isSetByAdmission(host) && env.isSetByAdmission(port) {
 		check.Abort("admission overrides both %s and %s in test pods; exempt namespaces with the label %s from that policy", host, port, candidate.RunLabel)
 	}
-	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.overrides(host) && env.variables[link] != "" {
-		host = link // it shows the same address
+	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.isSetByAdmission(host) && env.variables[link] != "" {
+		host = link // the Docker link variable also holds the cluster IP
 	}
 	env.expect(g, prefix, host, svc.Spec.ClusterIP, "address of Service %s", svc.Name)
 	env.expect(g, prefix, port, fmt.Sprint(svc.Spec.Ports[0].Port), "first port of Service %s", svc.Name)

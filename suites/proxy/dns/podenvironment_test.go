@@ -30,7 +30,7 @@ func TestAVariableThatTheStoredPodOverridesIsNoServiceVariable(t *testing.T) {
 	} {
 		var failure string
 		g := gomega.NewGomega(func(message string, _ ...int) { failure += message })
-		expectServiceVariables(g, environmentOf(&candidate.Pod{Injected: c.injected}, c.variables), "KUBERNETES", svc)
+		expectServiceVariables(g, newEnvironment(&candidate.Pod{Injected: c.injected}, c.variables), "KUBERNETES", svc)
 		if (failure == "") != (c.failure == "") || !strings.Contains(failure, c.failure) {
 			t.Errorf("%s: got %q, want %q", name, failure, c.failure)
 		}
@@ -38,7 +38,7 @@ func TestAVariableThatTheStoredPodOverridesIsNoServiceVariable(t *testing.T) {
 }
 
 func TestInjectedVariablesAreKeptApart(t *testing.T) {
-	env := environmentOf(&candidate.Pod{Injected: []corev1.EnvVar{
+	env := newEnvironment(&candidate.Pod{Injected: []corev1.EnvVar{
 		{Name: "APP_TRACING", Value: "on"}, {Name: "APP_URL", Value: "$(HOST)"}, {Name: "APP_NODE", ValueFrom: &corev1.EnvVarSource{}},
 	}}, map[string]string{"APP_TRACING": "off", "APP_URL": "a", "APP_NODE": "b", "APP_SERVICE_HOST": "10.96.0.9"})
 	if got := env.withPrefix("APP"); !maps.Equal(got, map[string]string{"APP_SERVICE_HOST": "10.96.0.9"}) {
