@@ -28,7 +28,7 @@ type KubeProxyConfiguration struct {
 		UDPStreamTimeout string `json:"udpStreamTimeout"`
 	} `json:"conntrack"`
 	FeatureGates map[string]bool `json:"featureGates"`
-	// Traffic is read from the top level of the same file.
+	// Traffic holds further top-level fields of the same file, which are unmarshaled separately.
 	Traffic KubeProxyTraffic `json:"-"`
 }
 
@@ -41,8 +41,8 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
-// tierFields are the configuration fields that the tier sets, each with the flag that a user can pass instead, if there is one.
-var tierFields = map[string]string{
+// fieldsSetByTier are the configuration fields that the tier sets, each with the flag that a user can pass instead, if there is one.
+var fieldsSetByTier = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
@@ -62,7 +62,7 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 		return nil, errors.New("it sets no fields; add KubeProxyConfiguration fields, such as nodePortAddresses: [primary]")
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		if flag, setByTier := tierFields[name]; setByTier {
+		if flag, setByTier := fieldsSetByTier[name]; setByTier {
 			if flag != "" {
 				return nil, fmt.Errorf("%s is set by %s; remove it from the file", name, flag)
 			}
@@ -79,17 +79,17 @@ func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]s
 	return p.DeclarationsOf(mode, "")
 }
 
-// DeclarationsOf returns KubeProxyDeclarations for a mode, adjusted to this configuration and to a version of kube-proxy.
-// It leaves out what they do not determine.
+// DeclarationsOf returns the KubeProxyDeclarations of the given proxy mode, adjusted to this configuration and kube-proxy version. It omits a
+// declaration whose value cannot be derived from the configuration and the version.
 func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.Declarable]string {
 	d := maps.Clone(KubeProxyDeclarations(mode))
 	if !defaultHealthzAddresses[p.HealthzBindAddress] {
 		delete(d, spec.ProxyHealth)
 	}
 	switch local := p.IPTables.LocalhostNodePorts; {
-	case mode == IPTables && (local != nil && !*local || !p.onLoopback()):
+	case mode == IPTables && (local != nil && !*local || !p.iptablesServesLoopback()):
 		d[spec.NodePortLoopback] = "not-served"
-	case mode == NFTables && p.namesLoopback():
+	case mode == NFTables && p.listsLoopbackExplicitly():
 		enabled, set := p.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
 		v, err := spec.ParseVersion(version)
 		if !set && err != nil {
@@ -103,16 +103,16 @@ func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.D
 	return d
 }
 
-// namesLoopback reports whether nodePortAddresses includes 127.0.0.1 other than by covering all addresses, as nftables
+// listsLoopbackExplicitly reports whether nodePortAddresses includes 127.0.0.1 other than by covering all addresses, as nftables
 // mode requires (ContainsExplicitLoopback in pkg/proxy/util/nodeport_addresses.go, v1.38.0-rc.0).
-func (p *KubeProxyConfiguration) namesLoopback() bool {
+func (p *KubeProxyConfiguration) listsLoopbackExplicitly() bool {
 	return slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Bits() > 0 && cidr.Contains(netip.AddrFrom4([4]byte{127, 0, 0, 1}))
 	})
 }
 
-// onLoopback reports whether iptables mode serves node ports on loopback (pkg/proxy/iptables/proxier.go, v1.37.1, lines 223-227).
-func (p *KubeProxyConfiguration) onLoopback() bool {
+// iptablesServesLoopback reports whether iptables mode serves node ports on loopback (pkg/proxy/iptables/proxier.go, v1.37.1, lines 223-227).
+func (p *KubeProxyConfiguration) iptablesServesLoopback() bool {
 	return len(p.NodePortAddresses) == 0 || slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Addr().Is4() && (cidr.Bits() == 0 || cidr.Addr().IsLoopback())
 	})

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// A file that changes nothing, or sets a field that the tier sets, must get a clear error.
+// A file that changes nothing, or sets a field that is set automatically for the test nodes, must get a clear error.
 func TestChangesOfKubeProxyAreThoseThatAUserMayMake(t *testing.T) {
 	const head = "apiVersion: kubeproxy.config.k8s.io/v1alpha1\nkind: KubeProxyConfiguration\n"
 	for text, want := range map[string]string{

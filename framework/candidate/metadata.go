@@ -16,7 +16,7 @@ type Metadata struct {
 	NamespaceAnnotations map[string]string `json:"namespaceAnnotations,omitempty"`
 	// ObjectLabels are set on each object in those namespaces, unless a check sets the same key.
 	ObjectLabels map[string]string `json:"objectLabels,omitempty"`
-	// NoPodSecurityLabel says that the cluster has rejected the run's own PodSecurityLabel, so CreateNamespace does not try it again.
+	// NoPodSecurityLabel is true if the cluster has rejected the default PodSecurityLabel, so that CreateNamespace omits it.
 	NoPodSecurityLabel bool `json:"noPodSecurityLabel,omitempty"`
 }
 
@@ -32,12 +32,12 @@ func (m Metadata) AddTo(ns *corev1.Namespace) {
 	}
 }
 
-// CreateNamespace is Create for a namespace. Its PodSecurityLabel is optional unless NamespaceLabels has it: only pods in the host
-// network may need it, and many clusters admit those anyway. withoutLabel reports that the namespace was created without it.
+// CreateNamespace creates ns. If the cluster rejects it, it retries without PodSecurityLabel, unless NamespaceLabels sets that label: only
+// host-network pods may need the label, and many clusters admit those anyway. withoutLabel reports that the label was dropped.
 func (m Metadata) CreateNamespace(ctx context.Context, client createGetter[*corev1.Namespace], ns *corev1.Namespace) (withoutLabel bool, err error) {
 	optional := ns.Labels[PodSecurityLabel] != "" && m.NamespaceLabels[PodSecurityLabel] == ""
 	if !optional || !m.NoPodSecurityLabel {
-		if _, err = Create(ctx, client, ns); !optional || !rejected(err) {
+		if _, err = Create(ctx, client, ns); !optional || !mayBeAdmissionDenial(err) {
 			return false, err
 		}
 	}
@@ -47,8 +47,8 @@ func (m Metadata) CreateNamespace(ctx context.Context, client createGetter[*core
 	return err == nil, err
 }
 
-// rejected reports whether admission may have denied a request. A webhook chooses its own status code and reason.
-func rejected(err error) bool {
+// mayBeAdmissionDenial reports whether admission may have denied a request. A webhook chooses its own status code and reason.
+func mayBeAdmissionDenial(err error) bool {
 	status, ok := errors.AsType[*apierrors.StatusError](err)
 	return ok && status.Status().Code/100 == 4 && !apierrors.IsAlreadyExists(err) && !apierrors.IsTooManyRequests(err) && !GaveUp(err)
 }

@@ -10,14 +10,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// labelPolicy answers a request for a namespace that has a Pod Security label with a status code.
-type labelPolicy struct {
+// podSecurityLabelPolicy is a fake client that responds with the status in code if a new namespace has a Pod Security label.
+type podSecurityLabelPolicy struct {
 	createGetter[*corev1.Namespace]
 	code     int32
 	requests int
 }
 
-func (p *labelPolicy) Create(_ context.Context, ns *corev1.Namespace, _ metav1.CreateOptions) (*corev1.Namespace, error) {
+func (p *podSecurityLabelPolicy) Create(_ context.Context, ns *corev1.Namespace, _ metav1.CreateOptions) (*corev1.Namespace, error) {
 	p.requests++
 	if p.code != http.StatusCreated && ns.Labels[PodSecurityLabel] != "" {
 		return nil, &apierrors.StatusError{ErrStatus: metav1.Status{Code: p.code}}
@@ -40,7 +40,7 @@ func TestTheRunsOwnPodSecurityLabelIsOptional(t *testing.T) {
 		"the user's own":      {metadata: Metadata{NamespaceLabels: labels}, code: http.StatusForbidden, requests: 1, fails: true},
 		"a busy server":       {code: http.StatusTooManyRequests, requests: 1, fails: true},
 	} {
-		policy := &labelPolicy{code: c.code}
+		policy := &podSecurityLabelPolicy{code: c.code}
 		withoutLabel, err := c.metadata.CreateNamespace(t.Context(), policy, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Labels: labels}})
 		if policy.requests != c.requests || withoutLabel != c.withoutLabel || (err != nil) != c.fails {
 			t.Errorf("%s: %d requests, without the label %t, error %v", name, policy.requests, withoutLabel, err)

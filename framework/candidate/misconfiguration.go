@@ -10,10 +10,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Misconfiguration is a setting of the service proxy that makes it break a requirement. It explains a failure, and never excuses one.
+// Misconfiguration is a service proxy setting that violates a requirement. It explains why a check fails; the check still counts as failed.
 type Misconfiguration struct {
 	Requirement spec.ID `json:"requirement"`
-	// From is the only kind of client that it affects, as known deviations name it. Empty means any.
+	// From is the kind of client that is affected, such as "pod", spelled as in known deviations. Empty means all clients.
 	From string `json:"from,omitempty"`
 	// Explanation names the setting, its effect and the fix.
 	Explanation string `json:"explanation"`
@@ -32,23 +32,23 @@ type KubeProxyTraffic struct {
 	} `json:"nftables"`
 }
 
-// Misconfigurations returns what these settings break in a mode of kube-proxy, for Services of these ranges on these nodes.
-// podCIDRs has the spec.podCIDRs of each node.
+// Misconfigurations returns the requirements that these settings violate, given the kube-proxy mode, the Service CIDRs and the nodes. podCIDRs
+// maps each node name to its spec.podCIDRs.
 func (t *KubeProxyTraffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []Node, podCIDRs map[string][]string) (all []Misconfiguration) {
 	for _, cidr := range serviceCIDRs {
 		// IPVS mode uses local traffic detection only for masquerading.
-		if missing := t.localDetectionLacks(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != IPVS {
+		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != IPVS {
 			all = append(all, Misconfiguration{spec.ProxyExternalLocalFromCluster, "pod", "kube-proxy treats traffic from pods as external, because " + missing})
 		}
 		for _, node := range nodes {
-			if a := ofFamily(node.Addresses, cidr.Addr()); a.IsValid() && !t.servesNodePortsOn(a) {
+			if a := firstAddressOfFamily(node.Addresses, cidr.Addr()); a.IsValid() && !t.servesNodePortsOn(a) {
 				all = append(all, Misconfiguration{spec.ProxyNodePortReachable, "", fmt.Sprintf(
 					"kube-proxy's nodePortAddresses (%s) do not include %s, the address of node %s", strings.Join(t.NodePortAddresses, ", "), a, node.Name)})
 				break
 			}
 		}
 	}
-	section, masqueradeAll := IPTables, t.IPTables.MasqueradeAll // IPVS mode reads it there too
+	section, masqueradeAll := IPTables, t.IPTables.MasqueradeAll // IPVS mode also uses iptables.masqueradeAll
 	if mode == NFTables {
 		section, masqueradeAll = NFTables, t.NFTables.MasqueradeAll
 	}
@@ -58,9 +58,9 @@ func (t *KubeProxyTraffic) Misconfigurations(mode string, serviceCIDRs []netip.P
 	return all
 }
 
-// localDetectionLacks says why kube-proxy cannot recognize pods in the IP family of like, or returns ""
+// whyPodsAreNotDetected says why kube-proxy cannot recognize pods in the IP family of the given address, or returns ""
 // (getLocalDetectors in cmd/kube-proxy/app/server_linux.go, v1.37.1).
-func (t *KubeProxyTraffic) localDetectionLacks(like netip.Addr, nodes []Node, podCIDRs map[string][]string) string {
+func (t *KubeProxyTraffic) whyPodsAreNotDetected(like netip.Addr, nodes []Node, podCIDRs map[string][]string) string {
 	family := map[bool]string{true: "IPv4", false: "IPv6"}[like.Is4()]
 	covers := func(text string) bool {
 		cidr, err := netip.ParsePrefix(strings.TrimSpace(text))
@@ -81,14 +81,14 @@ func (t *KubeProxyTraffic) localDetectionLacks(like netip.Addr, nodes []Node, po
 	return ""
 }
 
-// servesNodePortsOn reports whether nodePortAddresses admits the primary IP of a node. An IP family that it does not mention is
+// servesNodePortsOn reports whether nodePortAddresses covers the primary IP of a node. An IP family that it does not mention is
 // unrestricted (NewNodePortAddresses in pkg/proxy/util/nodeport_addresses.go, v1.37.1).
 func (t *KubeProxyTraffic) servesNodePortsOn(primary netip.Addr) bool {
 	cidrs := slices.DeleteFunc(NodePortCIDRs(t.NodePortAddresses, primary), func(cidr netip.Prefix) bool { return cidr.Addr().Is4() != primary.Is4() })
 	return len(cidrs) == 0 || slices.ContainsFunc(cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(primary) })
 }
 
-func ofFamily(addresses []netip.Addr, like netip.Addr) netip.Addr {
+func firstAddressOfFamily(addresses []netip.Addr, like netip.Addr) netip.Addr {
 	if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return a.Is4() == like.Is4() }); i >= 0 {
 		return addresses[i]
 	}
