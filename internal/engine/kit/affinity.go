@@ -23,9 +23,9 @@ func Sticky() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
 }
 
-// affinityProbes is how many connections each of many clients makes in one assertion. Without affinity, the probability
+// connectionsPerClient is how many connections each of many clients makes in one assertion. Without affinity, the probability
 // that every client stays on one pod by chance is far below check.FalseAlarm.
-const affinityProbes = 4
+const connectionsPerClient = 4
 
 // ManyClients returns an external client for each available source IP, all with the same gateway node.
 func ManyClients(gateway string) []candidate.Client {
@@ -50,7 +50,7 @@ func FromEach(clients []candidate.Client, to netip.AddrPort, protocol corev1.Pro
 func Settle(ctx context.Context, net *check.Network, what string, cases []check.Case, pods ...candidate.Pod) []candidate.PodName {
 	ginkgo.GinkgoHelper()
 	for i := range cases {
-		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), affinityProbes
+		cases[i].Want, cases[i].Shots = check.AlwaysBySame(pods...), connectionsPerClient
 	}
 	outcomes := check.NeedSent(net.Expect(ctx, what, cases...))
 	Settled(ctx, net, pods[0], Hosts(net)...)
@@ -63,11 +63,11 @@ func Settle(ctx context.Context, net *check.Network, what string, cases []check.
 	return chosen
 }
 
-// Stay asserts that each case is still answered by its pod in chosen, the result of Settle.
+// Stay asserts that each case is still answered by the same pod as before. chosen is the result of Settle.
 func Stay(ctx context.Context, net *check.Network, what string, cases []check.Case, chosen []candidate.PodName) {
 	ginkgo.GinkgoHelper()
 	for i := range cases {
-		cases[i].Want, cases[i].Shots = check.AnsweredBy(candidate.Pod{PodName: chosen[i]}), affinityProbes
+		cases[i].Want, cases[i].Shots = check.AnsweredBy(candidate.Pod{PodName: chosen[i]}), connectionsPerClient
 	}
 	net.ExpectNow(ctx, what, cases...)
 }

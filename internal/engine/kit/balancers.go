@@ -47,7 +47,7 @@ func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Serv
 }
 
 // BalancerOf waits for the load balancer of a Service, and returns its ingress IPs with the first port. observe, if not nil, is called
-// with the Service once it has an ingress point. The wait decides proxy-loadbalancer-created and the requirements in deciding.
+// with the Service once it has an ingress point. A timeout fails proxy-loadbalancer-created and the requirements listed in deciding.
 func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, observe func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {
@@ -80,7 +80,7 @@ func AtFirstPort(svc *corev1.Service, ips []netip.Addr) (addresses []netip.AddrP
 	return addresses
 }
 
-// ThroughBalancer are calls to the addresses through the load balancer that has them.
+// ThroughBalancer returns a case for each load balancer address, sent from a client of the load balancer.
 func ThroughBalancer(addresses []netip.AddrPort, want check.Want) []check.Case {
 	if len(addresses) == 0 {
 		check.LeaveUnjudged("load balancers with IP addresses", "the load balancer has only a hostname, but the check needs its IP address")
@@ -92,7 +92,7 @@ func ThroughBalancer(addresses []netip.AddrPort, want check.Want) []check.Case {
 	return cases
 }
 
-// Provisions is the option of a check that waits for load balancers, of which it has n at a time.
+// Provisions returns the option for a check that provisions up to n load balancers at a time. It also extends the timeout.
 func Provisions(n int) check.Option {
 	return func(d *check.Declaration) {
 		check.Timeout(BalancersTimeout)(d)

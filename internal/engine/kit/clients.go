@@ -23,7 +23,7 @@ func HealthOf(net *check.Network, node candidate.Node, healthz, livez int) []che
 	}
 }
 
-// PrimaryOf is the address of a node in the primary family.
+// PrimaryOf returns the address of node in the cluster's primary IP family.
 func PrimaryOf(net *check.Network, node candidate.Node) netip.Addr {
 	return check.AddressOf(node.Addresses, net.PrimaryFamily())
 }
@@ -71,8 +71,8 @@ func Outsiders(net *check.Network) []candidate.Client {
 	return []candidate.Client{check.Outside(net.Node(0)), check.Outside(net.Node(1)), check.Outside(net.Node(2))}
 }
 
-// RoutedOrPod is a client that sends to an external address through the i-th node: an external one if there is one, and
-// else a pod on that node. It suits requirements that say nothing about where the client is.
+// RoutedOrPod returns an external client routed through the i-th node or, if the environment has none, a pod on that node.
+// Use it for requirements that hold wherever the client is.
 func RoutedOrPod(ctx context.Context, net *check.Network, i int) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.RoutedClient) {

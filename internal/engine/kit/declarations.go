@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AsDeclared ends the check unless the implementation declares value for d: as not tested without a declaration, else as not applicable.
+// AsDeclared skips the check unless d is declared as value. It is "not tested" if d is undeclared, and "not applicable" for another value.
 func AsDeclared(net *check.Network, d spec.Declarable, value string) {
 	ginkgo.GinkgoHelper()
 	switch declared := net.Declared(d); declared {

@@ -1,2 +1,2 @@
-// Package kit has the Services, pods, clients and expected results that the engine and the traffic checks share. Start at Exposed.
+// Package kit provides the Services, pods, clients and expected results shared by the engine and the traffic checks. Start at Exposed.
 package kit

@@ -69,9 +69,9 @@ func AddressesOf(family corev1.IPFamily, pods ...candidate.Pod) []string {
 	return addresses
 }
 
-// differences summarizes the missing and the unexpected entries, with a few examples, or returns "" if the lists match.
+// summarizeDifferences summarizes the missing and the unexpected entries, with a few examples, or returns "" if the lists match.
 // It suits long lists, which ConsistOf is slow to compare and to print.
-func differences(got, want []string) string {
+func summarizeDifferences(got, want []string) string {
 	count := map[string]int{}
 	for _, w := range want {
 		count[w]++
@@ -98,9 +98,9 @@ func differences(got, want []string) string {
 		len(missing), missing[:min(some, len(missing))], len(extra), extra[:min(some, len(extra))])
 }
 
-// Compared returns the differences between two lists, or "", and a failure subject. Pass both to Expect, and match BeEmpty.
+// Compared returns a summary of how got differs from want ("" if equal), and a failure description. Use it as Expect(Compared(...)).To(BeEmpty()).
 func Compared(got, want []string, subject string) (string, *check.Subject) {
-	text, about := differences(got, want), check.As("%s", subject)
+	text, about := summarizeDifferences(got, want), check.As("%s", subject)
 	if slices.ContainsFunc(want, func(address string) bool { return !slices.Contains(got, address) }) {
 		about.Kind(bug.Missing)
 	}
@@ -145,7 +145,7 @@ func EndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Servic
 	return object
 }
 
-// ObjectAddresses are the addresses that an Endpoints object lists: those that are ready, and those that are not.
+// ObjectAddresses returns the ready and the not-ready addresses of an Endpoints object.
 func ObjectAddresses(object *corev1.Endpoints) (ready, notReady []string) {
 	if object == nil {
 		return nil, nil
@@ -161,7 +161,7 @@ func ObjectAddresses(object *corev1.Endpoints) (ready, notReady []string) {
 	return ready, notReady
 }
 
-// AddressesOfObject are the addresses that the Endpoints object of the Service lists, ready or not.
+// AddressesOfObject returns all addresses, ready or not, in the Endpoints object of the Service.
 func AddressesOfObject(ctx context.Context, net *check.Network, svc *corev1.Service) []string {
 	ginkgo.GinkgoHelper()
 	ready, notReady := ObjectAddresses(EndpointsObject(ctx, net, svc))

@@ -20,7 +20,7 @@ func Selecting(app string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = map[string]string{"app": app} })
 }
 
-// OnNodePorts makes the type NodePort.
+// OnNodePorts sets the Service type to NodePort.
 func OnNodePorts() check.ServiceOption { return check.OfType(corev1.ServiceTypeNodePort) }
 
 // Balanced makes the Service a LoadBalancer of a class that no controller implements, so that the check can write the status itself.
@@ -54,12 +54,12 @@ var (
 	ExternalLocal   = withExternalPolicy(corev1.ServiceExternalTrafficPolicyLocal)
 )
 
-// OnNode is the first node port of the Service at the i-th node.
+// OnNode returns the address of the i-th node with the Service's first node port.
 func OnNode(net *check.Network, i int, svc *corev1.Service) netip.AddrPort {
 	return OnNodePort(net, i, svc, 0)
 }
 
-// OnNodePort is the k-th node port of the Service at the i-th node.
+// OnNodePort returns the address of the i-th node with the Service's k-th node port.
 func OnNodePort(net *check.Network, i int, svc *corev1.Service, k int) netip.AddrPort {
 	return netip.AddrPortFrom(NodeAddress(net, i), uint16(svc.Spec.Ports[k].NodePort))
 }
@@ -69,7 +69,7 @@ func NodeAddress(net *check.Network, i int) netip.Addr {
 	return check.AddressOf(net.Nodes()[i].Addresses, net.PrimaryFamily())
 }
 
-// Announce writes the addresses to status.loadBalancer.ingress, as a load balancer does that delivers their traffic to the nodes.
+// Announce writes the addresses to status.loadBalancer.ingress, as a load balancer controller would.
 func Announce(ctx context.Context, net *check.Network, svc *corev1.Service, addresses ...netip.Addr) {
 	ginkgo.GinkgoHelper()
 	AnnounceAs(ctx, net, svc, "", addresses...)

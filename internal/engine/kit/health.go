@@ -23,7 +23,7 @@ func HealthAt(net *check.Network, i int, svc *corev1.Service, want check.Want) c
 	return check.Case{From: check.Outside(net.Node(i)), To: to, Path: candidate.HealthCheckPath, Want: want}
 }
 
-// Health expects the health check status of a node with this many local endpoints: 200, or 503 for none.
+// Health expects the health check status for a node with the given number of local endpoints: 200, or 503 if there are none.
 func Health(local int) check.Want {
 	if local > 0 {
 		return check.HTTPStatus(http.StatusOK)

@@ -33,25 +33,25 @@ func EveryRequest(ctx context.Context, net *check.Network, change func(), cases 
 		change()
 		return
 	}
-	lost := losses(ctx, net, change, cases...)
-	Expect(lost, lostTraffic(lost)).To(BeEmpty(), "traffic during the change")
+	lost := probeDuringChange(ctx, net, change, cases...)
+	Expect(lost, lostTrafficSubject(lost)).To(BeEmpty(), "traffic during the change")
 }
 
-// Lossless is EveryRequest, but a lost probe fails the requirement id instead of the check's own.
+// Lossless is like EveryRequest, but a lost probe fails requirement id instead of the requirement that the check declares.
 func Lossless(ctx context.Context, net *check.Network, id spec.ID, change func(), cases ...check.Case) {
 	ginkgo.GinkgoHelper()
 	cases = net.WithinClaims(check.About(id, cases...)...)
-	if lost := losses(ctx, net, change, cases...); len(cases) > 0 {
-		lostTraffic(lost).AssertAbout(id, strings.Join(lost, "\n"))
+	if lost := probeDuringChange(ctx, net, change, cases...); len(cases) > 0 {
+		lostTrafficSubject(lost).AssertAbout(id, strings.Join(lost, "\n"))
 	}
 }
 
-func lostTraffic(lost []string) *check.Subject {
+func lostTrafficSubject(lost []string) *check.Subject {
 	return check.As("traffic that failed during the change").Expected("none").Observed("%s", strings.Join(lost, "\n"))
 }
 
-// losses sends the cases throughout a change, and describes each one that had an unexpected outcome.
-func losses(ctx context.Context, net *check.Network, change func(), cases ...check.Case) (lost []string) {
+// probeDuringChange sends the cases throughout a change, and describes each one that had an unexpected outcome.
+func probeDuringChange(ctx context.Context, net *check.Network, change func(), cases ...check.Case) (lost []string) {
 	ginkgo.GinkgoHelper()
 	if len(cases) == 0 {
 		change()
@@ -63,7 +63,7 @@ func losses(ctx context.Context, net *check.Network, change func(), cases ...che
 	}
 	outcomes := net.During(ctx, candidate.Probe{From: c.From, To: c.To, Protocol: c.Protocol, Path: c.Path, SourcePort: c.SourcePort, Connection: c.Connection}, func() {
 		ginkgo.GinkgoHelper()
-		lost = losses(ctx, net, change, cases[1:]...)
+		lost = probeDuringChange(ctx, net, change, cases[1:]...)
 	})
 	failed := map[string]int{}
 	for _, o := range outcomes {

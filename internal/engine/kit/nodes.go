@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// DeletesNode ends a check that deletes a Node as not tested if real kubelets run, because a kubelet would not re-create the Node.
+// DeletesNode is called by checks that delete a Node. It ends them as not tested if real kubelets run, which would not re-create the Node.
 func DeletesNode(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	if !net.Has(spec.PodObjects) { // with PodObjects, no kubelet runs
@@ -47,7 +47,7 @@ func OnLoopback(port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), port)
 }
 
-// Stoppable returns a node whose proxy the check may stop: a node of its own, or a shared one if the check runs alone (AloneUnless).
+// Stoppable returns a node whose proxy the check may stop: a newly added node, or a shared one if the check runs alone (see AloneUnless).
 func Stoppable(ctx context.Context, net *check.Network) candidate.Node {
 	ginkgo.GinkgoHelper()
 	if net.Has(spec.ProxyStops) && !net.Has(spec.OwnNodes) {

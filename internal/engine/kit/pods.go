@@ -53,7 +53,7 @@ func Listening(ctx context.Context, net *check.Network, app string, numbers []in
 	return ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}}, numbers, nodes...)
 }
 
-// ListeningOn is Listening with like as the template for the pods. They are named after their app label.
+// ListeningOn is Listening for pods that are copied from a template pod. They are named after its app label.
 func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	ports := TCPAndUDP(numbers...)
@@ -66,7 +66,7 @@ func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, nu
 	return pods
 }
 
-// OwnBackends starts a backend on each of the nodes that is not shared with any other check.
+// OwnBackends starts one backend on each of the nodes. The backends are not shared with other checks.
 func OwnBackends(ctx context.Context, net *check.Network, labels map[string]string, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	pods := make([]candidate.Pod, len(nodes))

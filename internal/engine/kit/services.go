@@ -39,7 +39,7 @@ func WithHintsEnabled(net *check.Network, svc *corev1.Service) *corev1.Service {
 	return svc
 }
 
-// Finalizer is the finalizer that some checks hold a Service with.
+// Finalizer is the finalizer that some checks add to a Service to delay its deletion.
 const Finalizer = "conformance.example.com/keep"
 
 // InBothFamilies makes the Service dual stack.
