@@ -14,11 +14,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The Service CIDR of most clusters is too large to fill. An added ServiceCIDR has bands by the same formula, and with most of its
-// upper band reserved, a few dozen allocations show exactly where they meet.
+// The Service CIDR of most clusters is too large to fill. An added ServiceCIDR is split into bands by the same formula. If most of
+// its upper band is reserved, a few dozen allocations reveal the exact boundary between the bands.
 
-// addedSizes maps the host bits of each added CIDR to the requirements that state its band offset.
-var addedSizes = map[int][]spec.ID{
+// requirementsByHostBits maps the host bits of each added CIDR to the requirements that state its band offset.
+var requirementsByHostBits = map[int][]spec.ID{
 	6:  {spec.AllocBandOffsetMinimum},
 	9:  {spec.AllocBandOffsetSteps},
 	10: {spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize},
@@ -27,26 +27,26 @@ var addedSizes = map[int][]spec.ID{
 }
 
 const (
-	// unreserved is how many addresses stay free at the start of each upper band. It is the whole upper band of an IPv4 /26.
-	unreserved = 46
-	// minCIDRShare is the smallest share of allocations from which a ServiceCIDR counts as being used. kube-apiserver iterates over
+	// unreservedCount is how many addresses stay free at the start of each upper band. It is the whole upper band of an IPv4 /26.
+	unreservedCount = 46
+	// minCIDRShare is the smallest share of all allocations that a ServiceCIDR in use is assumed to get. kube-apiserver iterates over
 	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
 	minCIDRShare = 1. / 16
 	// maxAmbiguity bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
 	maxAmbiguity = 0.2
 
-	smallCIDR = "of at most a /20"
+	smallCIDRHint = "of at most a /20"
 )
 
-// FillAddedCIDRs adds ServiceCIDRs of several sizes, and finds where their bands meet.
+// FillAddedCIDRs adds ServiceCIDRs of several sizes, and tests the boundary between the lower and upper band of each.
 func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 	if cp.Has(spec.ChosenServiceCIDR) && !cp.Has(spec.VirtualClock) {
 		check.NeedSlow("other checks fill Service CIDRs of their own, which is faster")
 	}
-	sizes := slices.Sorted(maps.Keys(addedSizes))
+	sizes := slices.Sorted(maps.Keys(requirementsByHostBits))
 	for attempt := 1; len(sizes) > 0; attempt++ {
 		fills, remove := addReservedCIDRs(ctx, cp, sizes)
-		fillAdded(ctx, cp, fills)
+		allocateFromAddedCIDRs(ctx, cp, fills)
 		var lower netip.Addr
 		largest := largestUpperFirst(fills)
 		cp.Unlisted(func() {
@@ -58,17 +58,17 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 		if lower.IsValid() {
 			check.Separately(func() { largest.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
 		}
-		sizes = assertAdded(fills, attempt == check.TrialsUntil(1-maxAmbiguity))
+		sizes = assertAddedBands(fills, attempt == check.TrialsUntil(1-maxAmbiguity))
 	}
 }
 
-// fillAdded creates Services until the added CIDRs stop getting allocations, ignoring CIDRs whose lower band has been sampled
+// allocateFromAddedCIDRs creates Services until the added CIDRs stop getting allocations, ignoring CIDRs whose lower band has been sampled
 // enough. The smallest CIDR is then full, and the server has had many chances to allocate one of its addresses twice.
-func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
+func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	ginkgo.GinkgoHelper()
 	elsewhere, needed := 0, 0
 	for idle := 0; idle < check.TrialsUntil(minCIDRShare); idle++ {
-		check.Progress(needed+idle, len(fills)*(unreserved+smallestBand)+check.TrialsUntil(minCIDRShare), "allocations")
+		check.Progress(needed+idle, len(fills)*(unreservedCount+minBandSize)+check.TrialsUntil(minCIDRShare), "allocations")
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			check.Abort("a Service was rejected although several ServiceCIDRs have free addresses: %s", a)
@@ -81,7 +81,7 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 		}
 		f := fills[i]
 		f.rest = append(f.rest, ClusterIP(a))
-		if len(f.rest) <= unreserved+smallestBand {
+		if len(f.rest) <= unreservedCount+minBandSize {
 			idle = 0
 			needed++
 		}
@@ -93,8 +93,8 @@ func fillAdded(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	}
 }
 
-// assertAdded asserts the band order and offset of each fill. It returns the sizes to retry because their order fits several offsets.
-func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
+// assertAddedBands asserts the band order and offset of each fill. It returns the CIDR sizes whose result was ambiguous and needs a retry.
+func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 	ginkgo.GinkgoHelper()
 	for _, f := range fills {
 		check.Deciding(f.expectUsable, spec.AllocDynamicNotNetworkOrBroadcast)
@@ -102,24 +102,24 @@ func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 	}
 	for _, f := range fills {
 		f.abortIfReserved()
-		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
-		// The smallest CIDR comes first. If its higher addresses did not come first at any offset, the order is wrong, not the offset.
-		if divided, _ := f.division(); f.bands.Offset == smallestBand && !divided {
+		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
+		// The smallest CIDR is asserted first. If no boundary splits its allocations into high and then low, blame the order, not the offset.
+		if divided, _ := f.splitsHighThenLow(); f.bands.Offset == minBandSize && !divided {
 			check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		}
 		check.Deciding(f.expectUpperFirst, about...)
 	}
 	for _, f := range fills {
-		about := append([]spec.ID{spec.AllocBandOffsetFormula}, addedSizes[hostBits(f.cidr)]...)
+		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
 		switch {
-		case len(f.rest) < unreserved:
-			check.NeedOtherServiceCIDR(smallCIDR, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
-		case len(f.rest) < unreserved+smallestBand:
-			// This withholds a certificate, but is no failure: the server may prefer the upper band of any other ServiceCIDR.
+		case len(f.rest) < unreservedCount:
+			check.NeedOtherServiceCIDR(smallCIDRHint, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
+		case len(f.rest) < unreservedCount+minBandSize:
+			// This prevents a certificate but is not a failure, because the server may prefer the upper band of another ServiceCIDR.
 			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",
-				f.cidr, len(f.rest)-unreserved)
+				f.cidr, len(f.rest)-unreservedCount)
 		case !f.fitsAnotherOffset():
-		case lastAttempt, slices.IsSortedFunc(f.rest[unreserved:], func(a, b netip.Addr) int { return b.Compare(a) }):
+		case lastAttempt, slices.IsSortedFunc(f.rest[unreservedCount:], func(a, b netip.Addr) int { return b.Compare(a) }):
 			check.InPart("the order of allocations from "+f.cidr.String()+" fits the band offset, but others too", about...)
 		default:
 			again = append(again, hostBits(f.cidr))
@@ -129,10 +129,10 @@ func assertAdded(fills []*Filled, lastAttempt bool) (again []int) {
 	return again
 }
 
-// fitsAnotherOffset reports whether the allocations could also come from bands that meet elsewhere: at some other moment, exactly
-// the highest free addresses had been allocated.
+// fitsAnotherOffset reports whether the allocation order is also consistent with a different band boundary. That is so if, at some
+// other point in the fill, the allocated addresses were exactly the highest free ones.
 func (f *Filled) fitsAnotherOffset() bool {
-	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreserved))
+	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreservedCount))
 	boundary := lowest
 	for _, addr := range f.rest {
 		boundary = boundary.Prev()

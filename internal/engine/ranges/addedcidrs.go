@@ -24,11 +24,11 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	ginkgo.GinkgoHelper()
 	cidrs, spare := cp.Client().NetworkingV1().ServiceCIDRs(), SpareCIDRs(ctx, cp, sizes...)
 	var names []string
-	remove = sync.OnceFunc(func() { removeAdded(context.WithoutCancel(ctx), cp, names, fills) })
+	remove = sync.OnceFunc(func() { removeAddedCIDRs(context.WithoutCancel(ctx), cp, names, fills) })
 	ginkgo.DeferCleanup(remove)
 	allowed := func(err error) {
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			check.NeedOtherServiceCIDR(smallCIDR, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
+			check.NeedOtherServiceCIDR(smallCIDRHint, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
 		}
 		check.Must(err)
 	}
@@ -41,7 +41,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	}
 	for _, f := range fills {
 		var rest []netip.Addr
-		for addr := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreserved)); f.bands.InDynamic(addr); addr = addr.Next() {
+		for addr := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreservedCount)); f.bands.InDynamic(addr); addr = addr.Next() {
 			rest = append(rest, addr)
 		}
 		allowed(f.reserve(ctx, cp, rest))
@@ -49,8 +49,8 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	return fills, remove
 }
 
-// removeAdded returns once the ServiceCIDRs are gone, so that no later check gets one of their addresses.
-func removeAdded(ctx context.Context, cp *check.ControlPlane, names []string, fills []*Filled) {
+// removeAddedCIDRs returns once the ServiceCIDRs are gone, so that no later check gets one of their addresses.
+func removeAddedCIDRs(ctx context.Context, cp *check.ControlPlane, names []string, fills []*Filled) {
 	ctx, cancel := context.WithTimeout(ctx, FillTimeout)
 	defer cancel()
 	cidrs := cp.Client().NetworkingV1().ServiceCIDRs()

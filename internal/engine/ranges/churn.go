@@ -22,20 +22,20 @@ import (
 // server without bands would almost certainly have allocated a value of the lower band.
 const (
 	// sampleClients is how many clients sample cluster IPs, each holding one at a time. Node ports are sampled by one client,
-	// samplePorts at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
-	sampleClients = 8
-	samplePorts   = 32
-	// largestSample bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
-	largestSample = 6000
-	// quickSample is the sample size in a run without slow checks, if other checks can fill a Service CIDR.
-	quickSample = 1000
-	// quickPorts is the corresponding sample size for node ports, if other checks fill the range on their own API servers.
-	quickPorts = 4 * samplePorts
-	// sampleNames is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
+	// nodePortsPerService at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
+	sampleClients       = 8
+	nodePortsPerService = 32
+	// maxSampleSize bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
+	maxSampleSize = 6000
+	// quickSampleSize is the sample size in a run without slow checks, if other checks can fill a Service CIDR.
+	quickSampleSize = 1000
+	// quickPortSampleSize is the node port sample size in a run without slow checks, if other checks fill the range on dedicated API servers.
+	quickPortSampleSize = 4 * nodePortsPerService
+	// namesPerClient is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
 	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
-	sampleNames = 32
-	// maxHeld bounds how many statically allocated addresses the sample has to avoid.
-	maxHeld = 64
+	namesPerClient = 32
+	// maxHeldAddresses limits how many upper-band addresses are requested explicitly beforehand, to test that dynamic allocation skips them.
+	maxHeldAddresses = 64
 )
 
 // SampleClusterIPs tests the bands of the Service CIDR by repeatedly creating and deleting Services.
@@ -44,14 +44,14 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	b := check.BandsOf(cidr)
 	free := RoomIn(ctx, cp, cidr)
 	n := free.sampleSize()
-	if n > quickSample && cp.Has(spec.SmallServiceCIDR) {
+	if n > quickSampleSize && cp.Has(spec.SmallServiceCIDR) {
 		check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 	}
-	partial := n == largestSample
-	if n > quickSample && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // FillAddedCIDRs finds the edge of the bands exactly
-		n, partial = quickSample, true
+	partial := n == maxSampleSize
+	if n > quickSampleSize && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // FillAddedCIDRs finds the edge of the bands exactly
+		n, partial = quickSampleSize, true
 	}
-	held := holdUpperAddresses(ctx, cp, min(maxHeld, b.Offset, free.Upper/8))
+	held := holdUpperAddresses(ctx, cp, min(maxHeldAddresses, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
 	addrs := churnAddresses(ctx, cp, n, sampleClients)
 	maps.Copy(taken, cp.AddressesInUse(ctx, cidr))
@@ -64,7 +64,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	}, spec.AllocDynamicInRange)
 	check.Deciding(func() {
 		for _, addr := range addrs {
-			Expect(addr, check.As("a dynamically allocated cluster IP").After(createdDynamic, len(addrs))).To(check.BeInRange(cidr))
+			Expect(addr, check.As("a dynamically allocated cluster IP").After(afterDynamicCreates, len(addrs))).To(check.BeInRange(cidr))
 		}
 	}, spec.AllocDynamicNotNetworkOrBroadcast)
 	check.Deciding(func() {
@@ -72,8 +72,8 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 			Expect(slices.Contains(different, addr), HeldTwice("cluster IP", addr, "a Service that requested it", "a later one without a clusterIP")).To(BeFalse(), "%s was allocated dynamically while another Service had it", addr)
 		}
 	}, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic)
-	bounds := addressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
-	check.InPart(bounds.record(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
+	bounds := newAddressSample(cidr, addrs, slices.Collect(maps.Keys(taken)))
+	check.InPart(bounds.recordBounds(), spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)
 	if partial {
 		check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cidr), spec.AllocUpperBandFirst, spec.AllocDynamicFree)
 	}
@@ -81,7 +81,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 		if slices.ContainsFunc(addrs, b.InStatic) {
 			RoomIn(ctx, cp, cidr).Need() // others may have filled the upper band meanwhile
 		}
-		subject := allInBand(check.Upper, cidr, addrs, 0)
+		subject := bandSubject(check.Upper, cidr, addrs, 0)
 		for _, addr := range addrs {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.Upper)
 		}
@@ -89,7 +89,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	allocateAfterLowerAddress(ctx, cp)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
-		// Other Services may occupy whole quarters. Another requirement covers the full use of a CIDR larger than a /16.
+		// Skip this if other Services may fill whole quarters of the band, or above a /16, which another requirement covers.
 		if LastRequestable(b).IsValid() && free.Upper > int(b.DynamicCount().Int64())/2 {
 			expectSpread(cidr, addrs)
 		}
@@ -121,16 +121,16 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 	}
 	free := room()
 	n := free.sampleSize()
-	if n > quickPorts && cp.Has(spec.ChosenServiceCIDR) && !check.SlowAsked() {
-		n = quickPorts
+	if n > quickPortSampleSize && cp.Has(spec.ChosenServiceCIDR) && !check.SlowAsked() {
+		n = quickPortSampleSize
 		check.InPart(fmt.Sprintf("a sample of %d covers little of the %s", n, free.what), spec.AllocNodePortUpperBandFirst)
 	}
-	ports := churn(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
-		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))
+	ports := createAndDelete(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
+		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(nodePortsPerService))
 	}, NodePorts)
 	after := room()
-	bounds := portSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
-	check.InPart(bounds.record(), spec.AllocNodePortBandOffset)
+	bounds := newPortSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
+	check.InPart(bounds.recordBounds(), spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		if slices.Min(ports) < first+lower {
 			after.Need()
@@ -160,20 +160,20 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 	return held
 }
 
-// churnAddresses is churn for cluster IPs. Dry runs cannot replace it: kube-apiserver returns the network address for them
+// churnAddresses creates and deletes Services to sample n cluster IPs. Dry runs would not do: kube-apiserver gives them the network address
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
-	if dualWrites(cp) { // a create can draw an address that a delete has only half released, which alloc-history-explained tests
+	if usesBitmapAndIPAddress(cp) { // a concurrent create could pick an address that a delete has only half released; alloc-history-explained tests that
 		clients = 1
 	}
-	return churn(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
+	return createAndDelete(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },
 		func(svc *corev1.Service) []netip.Addr { return []netip.Addr{ClusterIP(check.Response{Service: svc})} })
 }
 
-// churn creates Services and deletes each at once, until at least n values were allocated. One client creates the first Services,
-// so that their order can be tested, and then the clients run concurrently. If the range runs out, the requirement release fails.
-func churn[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
+// createAndDelete creates Services and deletes each at once, until at least n values were allocated. One client creates the first Services,
+// so that their order can be tested, and then the clients run concurrently. release is the requirement to fail if the range runs out.
+func createAndDelete[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
 	ginkgo.GinkgoHelper()
 	var mu sync.Mutex
 	var all []T
@@ -181,7 +181,7 @@ func churn[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, r
 	names := make([][]string, clients) // the names of each client's deleted Services, oldest first
 	once := func(client int) bool {
 		svc, own := service(), &names[client]
-		if len(*own) == sampleNames {
+		if len(*own) == namesPerClient {
 			svc.Name, *own = (*own)[0], (*own)[1:]
 		}
 		a := cp.Create(ctx, svc)

@@ -22,38 +22,38 @@ import (
 type Filled struct {
 	cidr  netip.Prefix
 	bands check.Bands
-	// before holds the addresses that were already in use, and reserved those that the check reserved with IPAddress objects.
-	before, reserved map[netip.Addr]bool
-	// bulk was allocated to concurrent clients, while the upper band had room for all of them. rest was then allocated to
-	// a single client, in this order.
+	// alreadyInUse holds the addresses that were already in use, and reserved those that the check reserved with IPAddress objects.
+	alreadyInUse, reserved map[netip.Addr]bool
+	// bulk holds the addresses allocated to concurrent clients while the upper band had room. rest holds those that a single
+	// client got afterward, in order.
 	bulk, rest []netip.Addr
 	// overtaken counts, for each index of bulk, the addresses that other clients received during that request.
 	overtaken map[int]int
-	// refusal is the response to the create after the last address. early is a rejection while the upper band had room, if any.
-	refusal, early check.Response
+	// finalRejection is the response to the create that found the CIDR full. earlyRejection is any rejection while the upper band had room.
+	finalRejection, earlyRejection check.Response
 }
 
 const (
 	// LargestFill is the size of the largest CIDR that a check fills. It matters when --service-cidr replaces the default CIDRs.
 	LargestFill = 1 << 16
-	// quickFill is the size of the largest CIDR that a run without slow checks fills: a /20.
-	quickFill = 1 << 12
-	// quickReserved replaces quickFill if most addresses can be reserved: a /19, the smallest range whose band offset is capped.
-	quickReserved = 1 << 13
-	// plainFill is the size of the largest CIDR that a run without slow checks fills with Services alone, although it
-	// could reserve addresses: a /23, which has addresses that end in .0 and .255.
-	plainFill   = 1 << 9
-	fillClients = 8
-	// orderedTail is how many addresses of the upper band are left for the one client whose order is observed.
-	orderedTail = 16
+	// maxQuickFillSize is the size of the largest CIDR that a run without slow checks fills: a /20.
+	maxQuickFillSize = 1 << 12
+	// maxQuickReservedSize replaces maxQuickFillSize if most addresses can be reserved. A /19 is the smallest CIDR with a capped band offset.
+	maxQuickReservedSize = 1 << 13
+	// maxPlainFillSize is the largest CIDR size that a run without slow checks fills entirely with Services. Larger CIDRs are partly reserved
+	// with IPAddress objects. It is a /23, so that the fill includes addresses that end in .0 and .255.
+	maxPlainFillSize = 1 << 9
+	fillClients      = 8
+	// sequentialTailSize is how many upper-band addresses are left for a single client, so that their allocation order can be observed.
+	sequentialTailSize = 16
 )
 
-// largestPlain returns the size of the largest CIDR that this run fills with Services alone, although it could reserve addresses.
-func largestPlain() int64 {
+// largestPlainFill returns the largest CIDR size that this run fills entirely with Services, instead of reserving part of it.
+func largestPlainFill() int64 {
 	if check.SlowAsked() {
-		return quickFill
+		return maxQuickFillSize
 	}
-	return plainFill
+	return maxPlainFillSize
 }
 
 // Fill creates Services with dynamic cluster IPs until the Service CIDR is exhausted. Several clients do so
@@ -61,32 +61,32 @@ func largestPlain() int64 {
 // creates the rest.
 func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	ginkgo.GinkgoHelper()
-	f := &Filled{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), before: cp.AddressesInUse(ctx, cp.CIDR())}
+	f := &Filled{cidr: cp.CIDR(), bands: check.BandsOf(cp.CIDR()), alreadyInUse: cp.AddressesInUse(ctx, cp.CIDR())}
 	switch {
 	case f.bands.Usable.Cmp(big.NewInt(LargestFill)) > 0:
 		check.NeedOtherServiceCIDR("of at most a /20", "Service CIDR %s is too large to fill", f.cidr)
-	case f.bands.Usable.Int64() > quickReserved, f.bands.Usable.Int64() > quickFill && (!cp.Has(spec.ManageServiceCIDRs) || dualWrites(cp)):
+	case f.bands.Usable.Int64() > maxQuickReservedSize, f.bands.Usable.Int64() > maxQuickFillSize && (!cp.Has(spec.ManageServiceCIDRs) || usesBitmapAndIPAddress(cp)):
 		check.NeedSlow("filling Service CIDR %s takes minutes on a real server, unlike a /20", f.cidr)
 	}
-	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlain() && usable <= quickReserved && f.canReserve(ctx, cp) || usable > quickReserved) {
+	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlainFill() && usable <= maxQuickReservedSize && f.canReserve(ctx, cp) || usable > maxQuickReservedSize) {
 		f.reserveInside(ctx, cp)
 	}
-	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-orderedTail)
+	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-sequentialTailSize)
 	most := int(f.bands.Usable.Int64()) - len(f.reserved) + 1
 	for len(f.bulk)+len(f.rest) <= most {
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
-			f.refusal = a
+			f.finalRejection = a
 			break
 		}
 		f.rest = append(f.rest, ClusterIP(a))
-		check.Progress(len(f.rest), most-1-len(f.before)-len(f.bulk), "last addresses")
+		check.Progress(len(f.rest), most-1-len(f.alreadyInUse)-len(f.bulk), "last addresses")
 	}
 	f.abortIfShared(ctx, cp)
 	f.abortIfReserved()
-	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.bulk)+len(f.rest), min(len(f.rest), 2*orderedTail), f.rest[max(0, len(f.rest)-2*orderedTail):])
-	if f.refusal.Code != 0 {
-		words += "; then " + f.refusal.String()
+	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.bulk)+len(f.rest), min(len(f.rest), 2*sequentialTailSize), f.rest[max(0, len(f.rest)-2*sequentialTailSize):])
+	if f.finalRejection.Code != 0 {
+		words += "; then " + f.finalRejection.String()
 	}
 	check.RecordAddresses("addresses handed out", words, f.cidr, slices.Concat(f.bulk, f.rest), len(f.bulk))
 	return f
@@ -100,7 +100,7 @@ func (f *Filled) abortIfShared(ctx context.Context, cp *check.ControlPlane) {
 		own[addr] = true
 	}
 	for addr, owner := range cp.AddressOwners(ctx, f.cidr) {
-		if !own[addr] && !f.before[addr] && !strings.HasPrefix(owner, cp.Namespace()+"/") {
+		if !own[addr] && !f.alreadyInUse[addr] && !strings.HasPrefix(owner, cp.Namespace()+"/") {
 			check.Abort("unrelated Service %s was allocated %s while the check was filling %s", owner, addr, f.cidr)
 		}
 	}
@@ -131,7 +131,7 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 			}
 		}
 	})
-	f.early = refused
+	f.earlyRejection = refused
 }
 
 // FreeIn is the number of addresses of a band that were free before the fill.
@@ -140,7 +140,7 @@ func (f *Filled) FreeIn(band check.Band) int {
 	if band == check.Upper {
 		in, size = f.bands.InDynamic, int(f.bands.DynamicCount().Int64())
 	}
-	for _, taken := range []map[netip.Addr]bool{f.before, f.reserved} {
+	for _, taken := range []map[netip.Addr]bool{f.alreadyInUse, f.reserved} {
 		for addr := range taken {
 			if in(addr) {
 				size--

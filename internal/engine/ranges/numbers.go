@@ -20,7 +20,7 @@ type Numbers struct {
 	Usable, Lower int
 	// LowerEnd is the last address of the lower band, and Last the last usable address of the CIDR.
 	LowerEnd, Last string
-	// OfSize is the requirements that state Usable, OfLast those that state Last, and OfBands those that state Lower and LowerEnd.
+	// OfSize lists the requirements that document Usable. OfLast does so for Last, and OfBands for Lower and LowerEnd.
 	OfSize, OfLast, OfBands []spec.ID
 }
 
@@ -32,11 +32,11 @@ const (
 	SlowFillTimeout = 30 * time.Minute
 )
 
-// DeepensFormula marks a check that only adds a data point for the offset formula. The /27, /23 and /19 decide the formula.
+// DeepensFormula marks a check that only adds a data point for the offset formula. The checks of the /27, /23 and /19 suffice for a verdict.
 var DeepensFormula = check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize,
 	spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused)
 
-func options(all ...check.Option) check.Option {
+func combineOptions(all ...check.Option) check.Option {
 	return func(d *check.Declaration) {
 		for _, o := range all {
 			o(d)
@@ -44,44 +44,46 @@ func options(all ...check.Option) check.Option {
 	}
 }
 
-// anyFill holds the options of every check that fills a CIDR, and bandedFill those for a CIDR with bands.
+// commonFillOptions holds the options of every check that fills a CIDR, and bandedFillOptions those for a CIDR with bands.
 var (
-	anyFill = options(check.Exclusive(), check.Timeout(FillTimeout),
+	commonFillOptions = combineOptions(check.Exclusive(), check.Timeout(FillTimeout),
 		check.Also(spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicInRange, spec.AllocDynamicFree, spec.AllocUnique, spec.AllocExhaustedRefused),
 		check.Aside(spec.AllocExhaustedOthersUnaffected))
-	bandedFill = options(check.Also(spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetFormula), anyFill)
+	bandedFillOptions = combineOptions(check.Also(spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetFormula), commonFillOptions)
 )
 
-// Filling returns the options of the check that compares a fill with the numbers: what it tests, and which runs may leave it out.
+// Filling returns the options for the check that fills n.CIDR: the requirements that it tests, and which runs may skip it.
 func (n Numbers) Filling() check.Option {
 	if n.Lower == 0 {
-		return options(anyFill, check.OnServiceCIDR(n.CIDR), check.Deepens(spec.AllocUnique, spec.AllocDynamicFree, spec.AllocExhaustedRefused))
+		return combineOptions(commonFillOptions, check.OnServiceCIDR(n.CIDR), check.Deepens(spec.AllocUnique, spec.AllocDynamicFree, spec.AllocExhaustedRefused))
 	}
-	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.ofSize(), n.OfLast, n.OfBands))))
-	Filled := options(bandedFill, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
+	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.sizeRequirements(), n.OfLast, n.OfBands))))
+	Filled := combineOptions(bandedFillOptions, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
 	switch {
 	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // its numbers follow from the formula and its maximum
-		return options(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
+		return combineOptions(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
 			spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused,
 		}, n.OfSize, n.OfLast)...))
 	case n.StartsEarly():
-		return options(Filled, check.Long())
-	case n.Usable > plainFill:
-		return options(Filled, DeepensFormula)
+		return combineOptions(Filled, check.Long())
+	case n.Usable > maxPlainFillSize:
+		return combineOptions(Filled, DeepensFormula)
 	}
 	return Filled
 }
 
-// StartsEarly reports whether this is the largest CIDR that every run fills.
-func (n Numbers) StartsEarly() bool { return quickFill < n.Usable && n.Usable <= quickReserved }
+// StartsEarly reports whether n.CIDR is the largest CIDR that every run fills. That check takes long, so it is started early.
+func (n Numbers) StartsEarly() bool {
+	return maxQuickFillSize < n.Usable && n.Usable <= maxQuickReservedSize
+}
 
-// FillingOthers is Filling for the CIDRs of the matrix, or of --service-cidr, that have no documented numbers.
+// FillingOthers is like Filling, for the Service CIDRs under test (built in, or from --service-cidr) for which documented returns false.
 func FillingOthers(documented func(cidr string) bool) check.Option {
-	return options(bandedFill, check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR),
+	return combineOptions(bandedFillOptions, check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR),
 		check.OnEachServiceCIDR(slices.DeleteFunc(check.ServiceCIDRMatrix(check.Fill), documented)...))
 }
 
-func (n Numbers) ofSize() []spec.ID {
+func (n Numbers) sizeRequirements() []spec.ID {
 	if len(n.OfSize) == 0 { // without a documented size, the count shows only that no address is skipped
 		return []spec.ID{spec.AllocDynamicSkipsStatic}
 	}
@@ -97,7 +99,7 @@ func (f *Filled) ExpectNumbers(n Numbers) {
 		return
 	}
 	f.expectBandOrder(n.OfBands...)
-	check.Deciding(func() { f.expectCompleteIn(check.Upper); f.expectSize(n) }, n.ofSize()...)
+	check.Deciding(func() { f.expectCompleteIn(check.Upper); f.expectSize(n) }, n.sizeRequirements()...)
 	if len(n.OfLast) > 0 {
 		check.Deciding(func() { f.expectLast(n) }, n.OfLast...)
 	}
@@ -114,13 +116,13 @@ func (f *Filled) ExpectFormula() {
 // expectSize asserts that the CIDR has the documented number of usable addresses.
 func (f *Filled) expectSize(n Numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(len(f.All())+len(f.before)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.takenBefore()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.takenBefore())
+	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
 }
 
 // expectLast asserts that the highest allocated address is the documented one.
 func (f *Filled) expectLast(n Numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.before)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
+	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.alreadyInUse)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
 }
 
 // expectBands asserts that the bands have the documented sizes and boundary.
@@ -130,9 +132,9 @@ func (f *Filled) expectBands(n Numbers) {
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }
 	dynamic := slices.IndexFunc(all, inStatic)
 	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(AfterFill)).To(BeNumerically(">", 0), "addresses allocated before the first one from the lower band, which ends at %s", end)
-	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.before)), inStatic)
+	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.alreadyInUse)), inStatic)
 	upper := slices.Concat(all[:dynamic], upperBefore)
 	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the lower band", end)
 	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(AfterFill)).To(Equal(end.Next()), "the lowest address allocated from the upper band")
-	Expect(len(all)+len(f.before)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the lower band")
+	Expect(len(all)+len(f.alreadyInUse)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the lower band")
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// smallestBand is the lower limit in the band offset formulas.
-const smallestBand = 16
+// minBandSize is the lower limit in the band offset formulas.
+const minBandSize = 16
 
 // bandSample bounds the band offset of a range that cannot be filled. Cluster IPs and node ports are given as positions,
 // which count from 0 at the first usable value. The positions of an IPv6 CIDR do not fit an int.
@@ -27,7 +27,7 @@ type bandSample struct {
 	taken     []float64 // the values that other Services had at the start or the end of the sample
 }
 
-func addressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample {
+func newAddressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample {
 	b := check.BandsOf(cidr)
 	first := new(big.Int).SetBytes(b.First.AsSlice())
 	positions := func(addrs []netip.Addr) []float64 {
@@ -42,7 +42,7 @@ func addressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample
 	return &bandSample{"Service CIDR " + cidr.String(), size, float64(b.Offset), positions(allocated), positions(taken)}
 }
 
-func portSample(what string, first, last int, allocated, taken []int) *bandSample {
+func newPortSample(what string, first, last int, allocated, taken []int) *bandSample {
 	positions := func(ports []int) []float64 {
 		all := make([]float64, len(ports))
 		for i, port := range ports {
@@ -53,17 +53,17 @@ func portSample(what string, first, last int, allocated, taken []int) *bandSampl
 	return &bandSample{what, float64(last - first + 1), float64(check.NodePortBand(first, last)), positions(allocated), positions(taken)}
 }
 
-// atMost is the upper bound of the band offset: the lowest allocated value is not in the static band.
-func (s *bandSample) atMost() float64 { return slices.Min(s.allocated) }
+// maxOffset returns an upper bound on the band offset: the lowest allocated position, which must lie above the static band.
+func (s *bandSample) maxOffset() float64 { return slices.Min(s.allocated) }
 
-// gap is the longest run of free values at the start of the dynamic band that the sample skips with this probability.
-func (s *bandSample) gap(probability float64) float64 {
+// maxSkippedRun returns how many free values at the start of the dynamic band a uniform sample misses with the given probability.
+func (s *bandSample) maxSkippedRun(probability float64) float64 {
 	return math.Floor(check.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
 }
 
 // freeBelowLowest counts the free values from a position up to the lowest allocated one.
 func (s *bandSample) freeBelowLowest(from float64) float64 {
-	lowest := s.atMost()
+	lowest := s.maxOffset()
 	free := lowest - from
 	for _, p := range s.taken {
 		if p >= from && p < lowest {
@@ -73,11 +73,11 @@ func (s *bandSample) freeBelowLowest(from float64) float64 {
 	return free
 }
 
-// atLeast is the lower bound of the band offset. It is wrong with at most this probability if allocation is uniform.
-func (s *bandSample) atLeast(probability float64) float64 {
-	bound := s.atMost() - s.gap(probability)
+// minOffset returns a lower bound on the band offset. If allocation is uniform, the bound is wrong with at most the given probability.
+func (s *bandSample) minOffset(probability float64) float64 {
+	bound := s.maxOffset() - s.maxSkippedRun(probability)
 	for _, p := range slices.Backward(slices.Sorted(slices.Values(s.taken))) {
-		if p >= bound-1 && p < s.atMost() {
+		if p >= bound-1 && p < s.maxOffset() {
 			bound--
 		}
 	}
@@ -85,7 +85,7 @@ func (s *bandSample) atLeast(probability float64) float64 {
 }
 
 // looksUniform reports whether the sample has no fixed order and reaches every quarter of the dynamic band. An allocator
-// need not be random, and only a random one is bound to come near the start of the band.
+// need not be random, and only a random one is certain to allocate near the start of the band.
 func (s *bandSample) looksUniform() bool {
 	var reached [4]bool
 	for _, p := range s.allocated {
@@ -99,36 +99,36 @@ func (s *bandSample) looksUniform() bool {
 	return !slices.Contains(reached[:], false) && !ascending && !slices.IsSorted(head)
 }
 
-// record adds the bounds to the evidence, and returns a summary of them.
-func (s *bandSample) record() string {
+// recordBounds adds the bounds to the evidence, and returns a summary of them.
+func (s *bandSample) recordBounds() string {
 	const name = "band offset"
 	if !s.looksUniform() {
 		check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and no lower bound because they are not uniformly random",
-			s.offset, s.what, len(s.allocated), s.atMost())
-		return fmt.Sprintf("a sample shows that the offset of the %s is at most %.0f; it should be %.0f", s.what, s.atMost(), s.offset)
+			s.offset, s.what, len(s.allocated), s.maxOffset())
+		return fmt.Sprintf("a sample shows that the offset of the %s is at most %.0f; it should be %.0f", s.what, s.maxOffset(), s.offset)
 	}
 	check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and at least %.0f with 99%% confidence (at least %.0f with an error probability of %g)",
-		s.offset, s.what, len(s.allocated), s.atMost(), s.atLeast(0.01), s.atLeast(check.FalseAlarm), check.FalseAlarm)
-	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.what, s.atLeast(check.FalseAlarm), s.atMost(), s.offset)
+		s.offset, s.what, len(s.allocated), s.maxOffset(), s.minOffset(0.01), s.minOffset(check.FalseAlarm), check.FalseAlarm)
+	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.what, s.minOffset(check.FalseAlarm), s.maxOffset(), s.offset)
 }
 
 // staticBandRequirements returns the requirements to fail if the sample enters the static band. A sample that never
 // leaves that band, or keeps returning to one value in it, shows a wrong band order but nothing about the size. minimum
 // holds the requirements on the smallest size.
 func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec.ID) []spec.ID {
-	switch lowest := s.atMost(); {
+	switch lowest := s.maxOffset(); {
 	case slices.Max(s.allocated) < s.offset, s.repeatsLowest():
 		return []spec.ID{order}
-	case lowest >= smallestBand && lowest < s.offset:
+	case lowest >= minBandSize && lowest < s.offset:
 		return []spec.ID{order, size}
 	}
 	return append([]spec.ID{order, size}, minimum...)
 }
 
-// repeatsLowest reports whether the sample has only one value of the static band, and has it so often that a dynamic band which
-// started there would have shown another.
+// repeatsLowest reports whether the sample contains just one value of the static band, and contains it too often for chance.
+// The server is then reusing that value, rather than starting its dynamic band there.
 func (s *bandSample) repeatsLowest() bool {
-	lowest := s.atMost()
+	lowest := s.maxOffset()
 	fromLowest := func(positions []float64) []float64 {
 		return slices.DeleteFunc(slices.Clone(positions), func(p float64) bool { return p < lowest || p >= s.offset })
 	}
@@ -143,9 +143,9 @@ func (s *bandSample) expectReachesStaticBand() {
 	if !s.looksUniform() {
 		return
 	}
-	// Other clients may have held a few of the skipped values in between.
-	allowed := s.gap(check.FalseAlarm) + sampleClients
-	Expect(s.freeBelowLowest(s.offset), check.As("the size of the lower band of the %s", s.what).After("took a sample of %d dynamic allocations", len(s.allocated)).Expected("%.0f", s.offset).Observed("about %.0f: the sample skipped the first %.0f free values of the upper band", s.atMost(), s.freeBelowLowest(s.offset))).To(BeNumerically("<=", allowed),
+	// Allow for a few skipped values that the concurrent clients were holding at the time.
+	allowed := s.maxSkippedRun(check.FalseAlarm) + sampleClients
+	Expect(s.freeBelowLowest(s.offset), check.As("the size of the lower band of the %s", s.what).After("took a sample of %d dynamic allocations", len(s.allocated)).Expected("%.0f", s.offset).Observed("about %.0f: the sample skipped the first %.0f free values of the upper band", s.maxOffset(), s.freeBelowLowest(s.offset))).To(BeNumerically("<=", allowed),
 		"free values at the start of the upper band of the %s that %d random allocations all skipped: the band offset should be %.0f, but appears to be about %.0f",
-		s.what, len(s.allocated), s.offset, s.atMost())
+		s.what, len(s.allocated), s.offset, s.maxOffset())
 }

@@ -14,13 +14,13 @@ func TestTheBoundsOfASampleContainTheOffset(t *testing.T) {
 	for _, c := range []struct{ size, formula, actual int }{{254, 16, 16}, {254, 16, 64}, {4094, 256, 256}, {65534, 256, 256}, {65534, 256, 1024}, {1<<20 - 2, 256, 256}} {
 		for range 20 {
 			s := bandSample{size: float64(c.size), offset: float64(c.formula), taken: []float64{0, 9, float64(c.actual)}}
-			for range min(largestSample, check.TrialsUntil(s.offset/s.size)) {
+			for range min(maxSampleSize, check.TrialsUntil(s.offset/s.size)) {
 				s.allocated = append(s.allocated, float64(c.actual+1+random.IntN(c.size-c.actual-1)))
 			}
-			if least, most := s.atLeast(check.FalseAlarm), s.atMost(); least > float64(c.actual) || most < float64(c.actual) {
+			if least, most := s.minOffset(check.FalseAlarm), s.maxOffset(); least > float64(c.actual) || most < float64(c.actual) {
 				t.Fatalf("%+v: bounds %v to %v", c, least, most)
 			}
-			if skips := s.freeBelowLowest(s.offset) > s.gap(check.FalseAlarm)+sampleClients; skips != (c.actual > c.formula) {
+			if skips := s.freeBelowLowest(s.offset) > s.maxSkippedRun(check.FalseAlarm)+sampleClients; skips != (c.actual > c.formula) {
 				t.Fatalf("%+v: the band counts as too large: %t", c, skips)
 			}
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// expectInRange asserts that every address lies in the range.
 func (f *Filled) expectInRange() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.All() {
@@ -35,7 +34,7 @@ func (f *Filled) expectUsable() {
 func (f *Filled) ExpectFree() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.All() {
-		Expect(f.before[addr], HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated although it was already in use", addr)
+		Expect(f.alreadyInUse[addr], HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated although it was already in use", addr)
 	}
 }
 
@@ -53,23 +52,23 @@ func (f *Filled) expectUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
 	addrs := f.All()[:min(upper, len(f.All()))]
-	subject := cmp.Or(f.wrongOffset(), allInBand(check.Upper, f.cidr, addrs, 0))
+	subject := cmp.Or(f.wrongOffsetSubject(), bandSubject(check.Upper, f.cidr, addrs, 0))
 	for i, addr := range addrs {
 		Expect(addr, subject).To(check.BeInBand(check.Upper, f.cidr), "after allocating %d of the %d free addresses in the upper band", i, upper)
 	}
 }
 
-// wrongOffset returns a failure subject if the order of allocations fits exactly one band offset, and that is not the
+// wrongOffsetSubject returns a failure subject if the order of allocations fits exactly one band offset, and that is not the
 // documented offset. Otherwise it returns nil.
-func (f *Filled) wrongOffset() *check.Subject {
+func (f *Filled) wrongOffsetSubject() *check.Subject {
 	all, boundaries := f.All(), []netip.Addr{}
 	descending := slices.SortedFunc(slices.Values(all), func(a, b netip.Addr) int { return b.Compare(a) })
 	var lowest netip.Addr
-	for i, addr := range all[:max(0, len(all)-smallestBand/2)] { // the last few can be in order by chance, and so can the first
+	for i, addr := range all[:max(0, len(all)-minBandSize/2)] { // ignore both ends, where a few addresses can be in order by chance
 		if i == 0 || addr.Less(lowest) {
 			lowest = addr
 		}
-		if lowest == descending[i] && i >= smallestBand/2 && descending[i-1].Prev() == lowest {
+		if lowest == descending[i] && i >= minBandSize/2 && descending[i-1].Prev() == lowest {
 			boundaries = append(boundaries, lowest)
 		}
 	}
@@ -78,7 +77,7 @@ func (f *Filled) wrongOffset() *check.Subject {
 	}
 	size := new(big.Int).SetBytes(boundaries[0].AsSlice())
 	size.Sub(size, new(big.Int).SetBytes(f.bands.First.AsSlice()))
-	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(createdDynamic, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
+	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(afterDynamicCreates, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
 }
 
 // expectLowerNext asserts that all addresses allocated after the upper band are in the lower band.
@@ -86,15 +85,15 @@ func (f *Filled) expectLowerNext() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
 	addrs := f.All()[min(upper, len(f.All())):]
-	subject := allInBand(check.Lower, f.cidr, addrs, upper)
+	subject := bandSubject(check.Lower, f.cidr, addrs, upper)
 	for _, addr := range addrs {
 		Expect(addr, subject).To(check.BeInBand(check.Lower, f.cidr), "after allocating all %d free addresses in the upper band", upper)
 	}
 }
 
-// division reports whether the addresses came in two parts, the higher ones first, even if the boundary is in the wrong place.
-// Concurrent requests have no order, so their responses may overlap at the boundary. That needs parts too large to form by chance.
-func (f *Filled) division() (divided, overlapping bool) {
+// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. overlapping means that
+// this holds only if concurrent requests are reordered, which is accepted only if both parts are too large to arise by chance.
+func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	all := f.All()
 	order := make([]int, len(all)) // indexes of all, from the highest address to the lowest
 	for i := range order {
@@ -105,7 +104,7 @@ func (f *Filled) division() (divided, overlapping bool) {
 	for i := len(all) - 2; i >= 0; i-- {
 		firstLower[i] = min(firstLower[i], firstLower[i+1])
 	}
-	lastReceived, lastSent := 0, 0 // in the higher part
+	lastReceived, lastSent := 0, 0 // the latest response and request among the higher addresses, as indexes into all
 	for size := 1; size < len(all); size++ {
 		i := order[size-1]
 		lastReceived, lastSent = max(lastReceived, i), max(lastSent, i-f.overtaken[i])
@@ -125,11 +124,11 @@ func (f *Filled) expectCompleteIn(band check.Band) {
 	ginkgo.GinkgoHelper()
 	in := f.bands.InStatic
 	if band == check.Upper {
-		Expect(f.early.Code, check.As("a create while the upper band of %s still had free addresses", f.cidr).Got(f.early).Expected("the request to be accepted")).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.early)
+		Expect(f.earlyRejection.Code, check.As("a create while the upper band of %s still had free addresses", f.cidr).Got(f.earlyRejection).Expected("the request to be accepted")).To(BeZero(), "a create was rejected while the upper band of %s still had free addresses: %s", f.cidr, f.earlyRejection)
 		in = f.bands.InDynamic
 	}
 	allocated := slices.DeleteFunc(f.All(), func(addr netip.Addr) bool { return !in(addr) })
-	Expect(allocated, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.takenBefore()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(allocated))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.takenBefore())
+	Expect(allocated, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.describeUnavailable()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(allocated))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.describeUnavailable())
 }
 
 // ExpectComplete asserts that every free address of both bands was allocated.
@@ -144,7 +143,7 @@ func (f *Filled) ExpectComplete() {
 func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	ginkgo.GinkgoHelper()
 	f.expectValid()
-	divided, overlapping := f.division()
+	divided, overlapping := f.splitsHighThenLow()
 	if overlapping {
 		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
 	}
@@ -170,10 +169,10 @@ func (f *Filled) expectValid() {
 	check.Deciding(f.expectDistinct, spec.AllocUnique)
 }
 
-// ExpectExhausted asserts that the create after the last address was rejected, and that a Service without a cluster IP is not.
+// ExpectExhausted asserts that a create was rejected once the CIDR was full, and that a headless Service is still accepted.
 func (f *Filled) ExpectExhausted(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
-	check.Deciding(func() { Expect(f.refusal).To(check.BeExhausted()) }, spec.AllocExhaustedRefused)
+	check.Deciding(func() { Expect(f.finalRejection).To(check.BeExhausted()) }, spec.AllocExhaustedRefused)
 	if cp.Claims(spec.FeatureHeadlessService) {
 		check.Deciding(func() {
 			Expect(cp.Create(ctx, check.Service("headless", check.Unserved(), check.Headless()))).To(check.BeAccepted(), "while %s is exhausted", f.cidr)

@@ -28,7 +28,7 @@ func TestOnlyConcurrentResponsesMayOverlapBetweenTheBands(t *testing.T) {
 			for _, last := range c.received {
 				f.bulk = append(f.bulk, netip.AddrFrom4([4]byte{10, 96, 0, last}))
 			}
-			if got, overlap := f.division(); got != c.want || overlap != (c.want && c.overtaken != nil) {
+			if got, overlap := f.splitsHighThenLow(); got != c.want || overlap != (c.want && c.overtaken != nil) {
 				t.Errorf("division() = %t, %t; want divided = %t", got, overlap, c.want)
 			}
 		})

@@ -39,8 +39,8 @@ func allocateAfterLowerPort(ctx context.Context, cp *check.ControlPlane, room fu
 	}
 }
 
-// reportRecycled fails a requirement, and lets the check go on. The band invariant is not enough here: it counts every value of the
-// sample as taken, and yields to a later failure of the check.
+// reportRecycled reports that the server reused a just-released lower-band value. The check continues. The band invariant would miss
+// this, because it counts every sampled value as still in use, and a later failure of the check can suppress its finding.
 func reportRecycled(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
 	free.Need()
 	for _, v := range cp.Trial(func() {

@@ -25,28 +25,28 @@ import (
 // To fill a large range, Services take only its edges, and IPAddress objects reserve the rest (KEP-1880). kube-apiserver
 // counts all allocated addresses on each create, so 65,278 Services would cost it an hour and a half of CPU time.
 const (
-	// freeEdge is how many addresses stay free at each end of the upper band.
-	freeEdge = 16
-	// freeInside is how many randomly chosen addresses stay free between the two ends.
-	freeInside = 128
-	// reservedPage is how many reservations one request deletes.
-	reservedPage = 500
+	// freeAtEachEnd is how many addresses stay free at each end of the upper band.
+	freeAtEachEnd = 16
+	// freeInMiddle is how many randomly chosen addresses stay free between the two ends.
+	freeInMiddle = 128
+	// deletePageSize is how many reservations one request deletes.
+	deletePageSize = 500
 )
 
-// dualWrites reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their IPAddress. It
+// usesBitmapAndIPAddress reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their IPAddress. It
 // rejects the Service if that object exists (pkg/registry/core/service/ipallocator/cidrallocator.go, v1.33.4, lines 366-373).
 // Probing for this would leak an address in the bitmap.
-func dualWrites(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
+func usesBitmapAndIPAddress(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
 
-// canReserve tests with one address whether an IPAddress object keeps Services from getting it. Another requirement
-// covers that, so the check of a range that Services can fill must not depend on it.
+// canReserve tests, with one address, whether an IPAddress object keeps Services from getting that address. If not, the caller
+// fills the range with Services alone, so that a bug covered by another requirement does not fail this check.
 func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	ginkgo.GinkgoHelper()
-	if dualWrites(cp) {
+	if usesBitmapAndIPAddress(cp) {
 		return false
 	}
 	addr := f.bands.DynamicFirst
-	for f.before[addr] {
+	for f.alreadyInUse[addr] {
 		addr = addr.Next()
 	}
 	ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: check.RunLabels()}}
@@ -69,16 +69,16 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	size := int(f.bands.DynamicCount().Int64())
 	free := map[int]bool{} // keyed by the distance from the start of the band
-	for i := range freeEdge {
+	for i := range freeAtEachEnd {
 		free[i], free[size-1-i] = true, true
 	}
-	for len(free) < 2*freeEdge+freeInside {
+	for len(free) < 2*freeAtEachEnd+freeInMiddle {
 		free[cp.Rand().IntN(size)] = true
 	}
 	var inside []netip.Addr
 	for i := range size {
 		addr := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(int64(i)))
-		if !free[i] && !f.before[addr] {
+		if !free[i] && !f.alreadyInUse[addr] {
 			inside = append(inside, addr)
 		}
 	}
@@ -86,7 +86,7 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp, len(f.reserved)) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))
-	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeEdge, freeInside)
+	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeAtEachEnd, freeInMiddle)
 }
 
 // reserve creates an IPAddress object for each address.
@@ -95,7 +95,7 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	creating.SetLimit(fillClients)
 	f.reserved = map[netip.Addr]bool{}
 	for i, addr := range addrs {
-		labels := shareLabels(i % fillClients)
+		labels := deletionShardLabels(i % fillClients)
 		f.reserved[addr] = true
 		check.Progress(len(f.reserved), len(addrs), "reservations")
 		creating.Go(func() error {
@@ -107,8 +107,8 @@ func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []ne
 	return creating.Wait()
 }
 
-// shareLabels mark the reservations that one client deletes. kube-apiserver deletes a collection one object at a time.
-func shareLabels(client int) map[string]string {
+// deletionShardLabels returns the labels of the reservations that one client deletes. Sharding helps because deletecollection is sequential.
+func deletionShardLabels(client int) map[string]string {
 	labels := check.RunLabels()
 	labels["service-conformance/share"] = strconv.Itoa(client)
 	return labels
@@ -118,13 +118,13 @@ func shareLabels(client int) map[string]string {
 func removeReserved(ctx context.Context, cp *check.ControlPlane, total int) {
 	var pages atomic.Int64
 	check.Concurrently(fillClients, func(client int) {
-		removeShare(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*reservedPage), total, "reservations deleted") })
+		deleteShard(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
 	})
 }
 
-func removeShare(ctx context.Context, cp *check.ControlPlane, client int, deletedPage func()) {
+func deleteShard(ctx context.Context, cp *check.ControlPlane, client int, deletedPage func()) {
 	ginkgo.GinkgoHelper()
-	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(shareLabels(client)))
+	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(deletionShardLabels(client)))
 	for {
 		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 1})
 		if apierrors.IsForbidden(err) { // then the run cannot have created any either
@@ -134,7 +134,7 @@ func removeShare(ctx context.Context, cp *check.ControlPlane, client int, delete
 		if len(left.Items) == 0 {
 			return
 		}
-		a := cp.Do(ctx, "DELETE", fmt.Sprintf("%s?labelSelector=%s&limit=%d", IPAddresses, url.QueryEscape(selector), reservedPage), "", nil)
+		a := cp.Do(ctx, "DELETE", fmt.Sprintf("%s?labelSelector=%s&limit=%d", IPAddresses, url.QueryEscape(selector), deletePageSize), "", nil)
 		if !a.Accepted() {
 			check.Abort("cannot delete the IPAddress objects that reserve addresses: %s", a)
 		}
@@ -151,10 +151,10 @@ func (f *Filled) abortIfReserved() {
 	}
 }
 
-// takenBefore describes, for a failure message, how many addresses were unavailable to the fill.
-func (f *Filled) takenBefore() string {
+// describeUnavailable describes, for a failure message, how many addresses were unavailable to the fill.
+func (f *Filled) describeUnavailable() string {
 	if len(f.reserved) == 0 {
-		return fmt.Sprintf("%d of them already in use", len(f.before))
+		return fmt.Sprintf("%d of them already in use", len(f.alreadyInUse))
 	}
-	return fmt.Sprintf("%d of them already in use and %d reserved", len(f.before), len(f.reserved))
+	return fmt.Sprintf("%d of them already in use and %d reserved", len(f.alreadyInUse), len(f.reserved))
 }

@@ -39,11 +39,11 @@ func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room
 	return free
 }
 
-// Need ends the check as not tested if the upper band is nearly full, because the server may then rightly use the lower band.
+// Need ends the check as not tested if the upper band is nearly full, because the server is then allowed to use the lower band.
 func (f Room) Need() {
 	ginkgo.GinkgoHelper()
-	if f.Upper < 3*samplePorts {
-		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the upper band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.what, samplePorts)
+	if f.Upper < 3*nodePortsPerService {
+		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the upper band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.what, nodePortsPerService)
 	}
 }
 
@@ -56,10 +56,10 @@ func (f Room) sampleSize() int {
 		check.LeaveUnjudged(check.ByFreeRange, "the lower band of the %s is full", f.what)
 	}
 	n := check.TrialsUntil(float64(f.lower) / (float64(f.lower) + float64(f.Upper)))
-	return max(min(n, largestSample), check.OrderedBy())
+	return max(min(n, maxSampleSize), check.OrderedBy())
 }
 
-// LastRequestable returns the last address of a range, or the zero Addr above a /16, where another requirement covers that address.
+// LastRequestable returns the last usable address of b. For a CIDR larger than a /16, which another requirement covers, it returns the zero Addr.
 func LastRequestable(b check.Bands) netip.Addr {
 	if b.Usable.Cmp(big.NewInt(LargestFill)) < 0 {
 		return b.Last

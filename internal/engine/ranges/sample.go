@@ -15,9 +15,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sample returns the addresses of at least n Services, the first of them in order of allocation. It deletes each at once where
-// keeping them would crowd the Service CIDR or other clients.
-func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.Addr) {
+// sampleAddresses creates at least n Services and returns their cluster IPs, the first ones in allocation order. It deletes each
+// Service at once if the Service CIDR is small or shared with other clients.
+func sampleAddresses(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	if b := check.BandsOf(cp.CIDR()); !cp.Has(spec.ExhaustibleRange) || b.DynamicCount().Cmp(big.NewInt(int64(4*n))) < 0 {
 		addrs = churnAddresses(ctx, cp, n, sampleClients)
@@ -33,7 +33,7 @@ func sample(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.A
 }
 
 // ExpectRandom asserts that dynamic addresses lie in the upper band of the CIDR, reach every quarter of it, and come in
-// no order. band holds the requirements that they lie in the upper band, and spread those that they are spread over it.
+// no fixed order. band lists the requirements to fail for an address outside the band, and spread those for a non-random sample.
 func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, spread ...spec.ID) {
 	b := check.BandsOf(cp.CIDR())
 	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // a uniform sample of this size reaches every quarter
@@ -43,7 +43,7 @@ func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, s
 	}
 	var addrs []netip.Addr
 	check.Deciding(func() {
-		addrs = sample(ctx, cp, n)
+		addrs = sampleAddresses(ctx, cp, n)
 		Expect(slices.Contains(addrs, netip.Addr{}), check.As("spec.clusterIP").Expected("an allocated address").Observed("none")).To(BeFalse(), "a Service got no cluster IP")
 	}, spec.AllocDynamicAssigned)
 	check.InPart(fmt.Sprintf("a sample of %d covers little of %s", n, cp.CIDR()), spec.AllocUpperBandFirst)
@@ -54,7 +54,7 @@ func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, s
 	}, spec.AllocDynamicInRange)
 	addrs = slices.DeleteFunc(addrs, func(a netip.Addr) bool { return !cp.CIDR().Contains(a) })
 	check.Deciding(func() {
-		subject := allInBand(check.Upper, cp.CIDR(), addrs, 0)
+		subject := bandSubject(check.Upper, cp.CIDR(), addrs, 0)
 		for _, addr := range addrs {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cp.CIDR()))
 		}
@@ -77,7 +77,7 @@ func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
 		from := check.AddressPlus(b.DynamicFirst, new(big.Int).Mul(quarter, big.NewInt(i)))
 		to := check.AddressPlus(from, quarter)
 		in := func(addr netip.Addr) bool { return !addr.Less(from) && (i == 3 || addr.Less(to)) }
-		Expect(slices.ContainsFunc(addrs, in), check.As("cluster IPs in quarter %d of the upper band of %s, from %s", i+1, cidr, from).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
+		Expect(slices.ContainsFunc(addrs, in), check.As("cluster IPs in quarter %d of the upper band of %s, from %s", i+1, cidr, from).After(afterDynamicCreates, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
 	}
 }
 
@@ -105,12 +105,12 @@ func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd
 	if excess < 256 {
 		check.LeaveUnjudged(check.ByFreeRange, "only %.0f addresses are free between %s and %s", excess, staticEnd, limit)
 	}
-	addrs := sample(ctx, cp, check.TrialsUntil(excess/(size-256)))
+	addrs := sampleAddresses(ctx, cp, check.TrialsUntil(excess/(size-256)))
 	check.InPart(fmt.Sprintf("a sample shows only that the lower band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
 	for _, addr := range addrs {
-		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(createdDynamic, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the lower band, which ends at %s", addr, staticEnd)
+		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(afterDynamicCreates, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the lower band, which ends at %s", addr, staticEnd)
 	}
-	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(createdDynamic, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
+	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(afterDynamicCreates, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }
 
 // distinct returns addrs without duplicates, in their original order.
@@ -131,10 +131,10 @@ func ExpectCappedNodePortBand(ctx context.Context, cp *check.ControlPlane) {
 	size, lower := last-first+1, check.NodePortBand(first, last)
 	var ports []int
 	for n := check.TrialsUntil(float64(size/32-lower) / float64(2*size)); len(ports) == 0 || slices.Min(ports) >= first+size/32 && len(ports) < n; {
-		ports = append(ports, NodePorts(cp.Arrange(ctx, check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(samplePorts))))...)
+		ports = append(ports, NodePorts(cp.Arrange(ctx, check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(nodePortsPerService))))...)
 	}
-	bounds := portSample(fmt.Sprintf("node port range %d-%d", first, last), first, last, ports, nil)
-	check.InPart(bounds.record(), spec.AllocNodePortBandOffset)
+	bounds := newPortSample(fmt.Sprintf("node port range %d-%d", first, last), first, last, ports, nil)
+	check.InPart(bounds.recordBounds(), spec.AllocNodePortBandOffset)
 	bounds.expectReachesStaticBand()
 	check.Asserted() // the band invariant has already checked that no port is too low
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// ClusterIP returns the cluster IP in a response, or the zero Addr, which is in no range, if there is none.
+// ClusterIP returns the cluster IP of the Service in a response. If there is none, it returns the zero Addr, which no CIDR contains.
 func ClusterIP(a check.Response) netip.Addr {
 	if a.Service == nil {
 		return netip.Addr{}

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-func annotated(t *testing.T, value string) []byte {
+func objectWithAnnotation(t *testing.T, value string) []byte {
 	t.Helper()
 	document, err := json.Marshal(map[string]any{"annotations": map[string]string{"example.com/network": value}})
 	if err != nil {
@@ -35,7 +35,7 @@ func TestAnAddedCIDRAvoidsTheNetworksInAnnotations(t *testing.T) {
 		"node:2001:db8:52::/120":                  "2001:db8:52::100/122",
 	} {
 		ranges := candidate.ServiceCIDRPool{}.Ranges(strings.Contains(want, ":"))
-		if got := spareCIDR(ranges, 6, networksIn(annotated(t, value))); got.String() != want {
+		if got := spareCIDR(ranges, 6, networksIn(objectWithAnnotation(t, value))); got.String() != want {
 			t.Errorf("%q: %s, want %s", value, got, want)
 		}
 	}
@@ -47,7 +47,7 @@ func TestTheSmallestPoolHoldsAllAddedCIDRs(t *testing.T) {
 		t.Fatal(err)
 	}
 	var taken []netip.Prefix
-	for _, bits := range slices.Sorted(maps.Keys(addedSizes)) {
+	for _, bits := range slices.Sorted(maps.Keys(requirementsByHostBits)) {
 		taken = append(taken, spareCIDR(pool.Ranges(false), bits, taken))
 		if !pool.Allows(taken[len(taken)-1]) {
 			t.Fatalf("added %v", taken)
@@ -62,7 +62,7 @@ func FuzzNetworksIn(f *testing.F) {
 	f.Add(`{"default":[`, "]}")
 	f.Fuzz(func(t *testing.T, before, after string) {
 		for _, cidr := range []string{"198.18.0.0/24", "fd00:5::/64"} {
-			if text := before + `"` + cidr + `"` + after; !slices.Contains(networksIn(annotated(t, text)), netip.MustParsePrefix(cidr)) {
+			if text := before + `"` + cidr + `"` + after; !slices.Contains(networksIn(objectWithAnnotation(t, text)), netip.MustParsePrefix(cidr)) {
 				t.Errorf("%s was not found in %q", cidr, text)
 			}
 		}

@@ -9,11 +9,11 @@ import (
 
 // This file has the failure descriptions (check.Subject) that several checks share.
 
-// These describe what a check did before an assertion about many allocations.
+// These texts describe, in a failure message, what the check did before the assertion.
 const (
-	createdDynamic = "created %d Services without a clusterIP"
-	AfterFill      = "created Services without a clusterIP until the Service CIDR was full"
-	AfterPorts     = "had %d node ports allocated dynamically"
+	afterDynamicCreates = "created %d Services without a clusterIP"
+	AfterFill           = "created Services without a clusterIP until the Service CIDR was full"
+	AfterPorts          = "had %d node ports allocated dynamically"
 )
 
 // ClusterIPOf returns the cluster IP in a response and its failure subject, to be passed to Expect.
@@ -21,30 +21,30 @@ func ClusterIPOf(a check.Response) (netip.Addr, *check.Subject) {
 	return ClusterIP(a), check.As("spec.clusterIP").Got(a)
 }
 
-// InCIDR is the subject of the assertion that an address is in a Service CIDR.
+// InCIDR returns the failure description for an address that is outside the Service CIDR.
 func InCIDR(addr netip.Addr, cidr netip.Prefix) *check.Subject {
 	return check.As("a dynamically allocated cluster IP").Expected("an address in Service CIDR %s", cidr).Observed("%s", addr)
 }
 
-// HeldTwice is the subject of the assertion that no two Services have the same value.
+// HeldTwice returns the failure description for two Services that have the same cluster IP or node port.
 func HeldTwice(what string, value any, first, second string) *check.Subject {
 	return check.As("Services with %s %v", what, value).Expected("one").Observed("two: %s and %s", first, second)
 }
 
-// InOrder is the subject of the assertion that values are not sorted.
+// InOrder returns the failure description for values that were allocated in sorted order instead of randomly.
 func InOrder[T any](what, order string, values []T) *check.Subject {
 	return check.As("the order of dynamically allocated %s", what).Expected("random").Observed("%s: %v", order, values[:min(len(values), 8)])
 }
 
-// allInBand is the subject of the assertion that addrs are all in one band. earlier is the number of allocations before them.
-func allInBand(band check.Band, cidr netip.Prefix, addrs []netip.Addr, earlier int) *check.Subject {
+// bandSubject returns the failure description for addrs that are not all in band. earlier is the number of allocations before addrs.
+func bandSubject(band check.Band, cidr netip.Prefix, addrs []netip.Addr, earlier int) *check.Subject {
 	b := check.BandsOf(cidr)
 	in, other, while := b.InDynamic, "lower", "while the upper band had free addresses"
 	if band == check.Lower {
 		in, other, while = b.InStatic, "upper", "after as many as the upper band should hold"
 	}
 	subject := check.As("cluster IPs allocated from %s", cidr).
-		After(createdDynamic+", %s", len(addrs), while).Expected("none in the %s band", other)
+		After(afterDynamicCreates+", %s", len(addrs), while).Expected("none in the %s band", other)
 	if first := slices.IndexFunc(addrs, func(a netip.Addr) bool { return !in(a) }); first >= 0 {
 		wrong := slices.DeleteFunc(slices.Clone(addrs), in)
 		subject.Observed("%d in the %s band; the first was %s, on create %d", len(wrong), other, wrong[0], earlier+first+1)

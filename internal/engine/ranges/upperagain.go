@@ -13,22 +13,22 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// releasedUpper is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
-const releasedUpper = 8
+// upperReleaseCount is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
+const upperReleaseCount = 8
 
 // largestUpperFirst returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. A
 // wrong offset in another ServiceCIDR must not hide a wrong order.
 func largestUpperFirst(fills []*Filled) *Filled {
 	for _, f := range slices.Backward(fills) {
-		if len(f.rest) > unreserved && !slices.ContainsFunc(f.rest[:releasedUpper], f.bands.InStatic) {
+		if len(f.rest) > unreservedCount && !slices.ContainsFunc(f.rest[:upperReleaseCount], f.bands.InStatic) {
 			return f
 		}
 	}
 	return nil
 }
 
-// lowerAfterRelease releases addresses in the full upper band of an added ServiceCIDR. If the server then keeps allocating from the
-// lower band for ReuseLag, although it grants a released address on request, it returns the last such address.
+// lowerAfterRelease frees addresses in the full upper band of an added ServiceCIDR. If the server still allocates from the lower band
+// after ReuseLag, although a freed address can be requested explicitly, it returns the last lower-band address. Otherwise it returns the zero Addr.
 func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	owners := cp.AddressOwners(ctx, f.cidr)
@@ -38,14 +38,14 @@ func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) 
 		}
 	}
 	// The lower band may be full too. Free some of it, and make the last allocation before the release come from it.
-	release(f.rest[max(unreserved, len(f.rest)-releasedUpper):])
+	release(f.rest[max(unreservedCount, len(f.rest)-upperReleaseCount):])
 	f.allocateOnce(ctx, cp)
-	release(f.rest[:releasedUpper])
+	release(f.rest[:upperReleaseCount])
 	lag := ReuseLag
 	if cp.Simulated() {
 		lag /= 100
 	}
-	for late, deadline := 0, time.Now().Add(lag); late < releasedUpper; {
+	for late, deadline := 0, time.Now().Add(lag); late < upperReleaseCount; {
 		if time.Now().After(deadline) {
 			late++
 		}
@@ -78,7 +78,7 @@ func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip
 
 func (f *Filled) expectUpperAgain(lower netip.Addr) {
 	ginkgo.GinkgoHelper()
-	subject := check.As("a cluster IP allocated from the added ServiceCIDR %s", f.cidr).After("filled the upper band, then deleted %d of its Services", releasedUpper)
+	subject := check.As("a cluster IP allocated from the added ServiceCIDR %s", f.cidr).After("filled the upper band, then deleted %d of its Services", upperReleaseCount)
 	Expect(lower.IsValid(), subject.Expected("an address of the upper band, such as %s", f.rest[0]).Observed("%s, in the lower band", lower)).
 		To(BeFalse(), "%s was allocated although the upper band had room again", lower)
 }
