@@ -21,10 +21,10 @@ import (
 // client sends one request at a time.
 type client struct {
 	*Run
-	id, server int
-	random     *rand.Rand
-	own        []*ownedService
-	object     string // the name of the ServiceCIDR that this client added, if any
+	id, server    int
+	random        *rand.Rand
+	services      []*ownedService
+	addedCIDRName string // the name of the ServiceCIDR that this client added, if any
 }
 
 // ownedService is a Service that a client created, and the client's view of it.
@@ -44,12 +44,12 @@ type lost struct {
 	wanted    string // the requested cluster IP or node port, if any
 }
 
-// value returns the expected value of the Service's register.
-func (c *client) value(own *ownedService) string {
+// registerValue returns the value that the history should have for the Service: what it holds, or history.Free if it does not exist.
+func (c *client) registerValue(own *ownedService) string {
 	if own.gone {
 		return history.Free
 	}
-	return c.stateOf(own.holds)
+	return c.registerValueFor(own.holds)
 }
 
 // send sends a request. died is true if the server was killed meanwhile, so that the outcome is unknown.
@@ -67,7 +67,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 		if !c.wasDown(o.Begin, o.End) {
 			check.Must(err)
 		}
-		c.died.Add(1)
+		c.unansweredCount.Add(1)
 		o.End, o.Answer = history.Never, "the API server was down"
 		return a, o, true
 	}
@@ -75,9 +75,9 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 	return a, o, false
 }
 
-// live returns the Services that the client may change: those without a lost request.
-func (c *client) live() (live []*ownedService) {
-	for _, o := range c.own {
+// changeableServices returns the Services that the client may change: those without a lost request.
+func (c *client) changeableServices() (live []*ownedService) {
+	for _, o := range c.services {
 		if o.lost == nil {
 			live = append(live, o)
 		}
@@ -85,15 +85,15 @@ func (c *client) live() (live []*ownedService) {
 	return live
 }
 
-// phaseLength is how many requests each growing or shrinking phase lasts. The phases make the range fill up now and then.
+// phaseLength is the number of requests in each phase. Phases alternately favor creates and deletes, so the range sometimes fills up.
 const phaseLength = 300
 
 // step sends one random request.
 func (c *client) step(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	roll, live := c.random.IntN(100), c.live()
+	roll, live := c.random.IntN(100), c.changeableServices()
 	some := func() *ownedService { return live[c.random.IntN(len(live))] }
-	creates := 55 // a roll below this that no earlier case takes is a create
+	creates := 55 // the threshold for roll below which the switch may choose a create
 	if c.requests.Load()/phaseLength%2 == 0 {
 		creates = 94
 	}
@@ -104,21 +104,21 @@ func (c *client) step(ctx context.Context) {
 		// IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries to write the
 		// node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
 		c.requests.Add(-1)
-		c.get(ctx)
+		c.readRecentService(ctx)
 	case roll < 2:
 		c.list(ctx)
 	case roll < 20:
-		c.get(ctx)
+		c.readRecentService(ctx)
 	case roll < 22 && c.id == 0 && c.togglesCIDR:
 		c.toggleCIDR(ctx)
 	case roll < 30 && c.servers[0].Claims(spec.FeatureDryRun):
 		c.dryRun(ctx, live)
 	case len(live) == 0 || roll < creates && len(live) < c.maxServices:
 		f := c.randomState()
-		c.create(ctx, f, f.named.pick(c.random))
+		c.create(ctx, f, f.requestable.pick(c.random))
 	case roll < (creates+100)/2:
 		own := some()
-		if f := c.nextState(own); f != nil && (len(f.gains(own.holds)) == 0 || c.now()-own.createdAt >= c.minAgeForUpdate) {
+		if f := c.nextState(own); f != nil && (len(f.poolsGained(own.holds)) == 0 || c.now()-own.createdAt >= c.minAgeForUpdate) {
 			c.change(ctx, own, f, c.pickFor(own, f))
 		}
 	default:
@@ -150,53 +150,53 @@ func (c *client) nextState(own *ownedService) *state {
 	return own.state.next[c.random.IntN(len(own.state.next))]
 }
 
-// pickFor picks the value that an update requests, or "". An update that replaces a value has to request the new one.
+// pickFor picks the address or node port to request in an update to state f, or "". Replacing a value always needs an explicit request.
 func (c *client) pickFor(own *ownedService, f *state) string {
 	p := f.requestablePool(own.holds)
-	if p != nil && len(f.gains(own.holds)) == 0 {
-		return p.named[c.random.IntN(len(p.named))]
+	if p != nil && len(f.poolsGained(own.holds)) == 0 {
+		return p.requestable[c.random.IntN(len(p.requestable))]
 	}
 	return p.pick(c.random)
 }
 
 const (
-	merge     = "application/merge-patch+json"
-	plainJSON = "application/json"
+	mergePatchType = "application/merge-patch+json"
+	jsonType       = "application/json"
 )
 
 func newService(name, specification string) string {
 	return fmt.Sprintf(`{"apiVersion":"v1","kind":"Service","metadata":{"name":%q},"spec":{%s}}`, name, specification)
 }
 
-func patchTo(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
+func specPatch(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
 // writeEffects returns the effects of a create or update to state f, and applies them to the client's view of the Service.
 func (c *client) writeEffects(o *history.Operation, a check.Response, own *ownedService, f *state, wanted string) []history.Effect {
-	gains := f.gains(own.holds)
+	gains := f.poolsGained(own.holds)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
-		return nil // a server that has just started may know no range yet
+		return nil // a server that has just restarted may not have loaded its ranges yet
 	case !a.Accepted() && wanted != "":
-		if c.named(wanted) {
+		if c.isRequestable(wanted) {
 			return []history.Effect{history.Refuse(wanted, own.name)}
 		}
 		return nil // the added ServiceCIDR may not have existed
 	case !a.Accepted():
 		for _, p := range gains {
 			if p.upper != nil {
-				o.Held = p.named
-				c.full.Add(1)
+				o.Held = p.requestable
+				c.rangeFullCount.Add(1)
 				return nil
 			}
 		}
-		return []history.Effect{impossible(service(own.name))}
+		return []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	case a.Service == nil:
-		return []history.Effect{impossible(service(own.name))}
+		return []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	}
-	before, holds := c.value(own), c.holds(a.Service)
-	effects := []history.Effect{history.Turn(service(own.name), before, c.stateOf(holds))}
-	if !f.has(holds, wanted) {
-		effects = []history.Effect{impossible(service(own.name))}
+	before, holds := c.registerValue(own), c.holds(a.Service)
+	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, c.registerValueFor(holds))}
+	if !f.matchesHoldings(holds, wanted) {
+		effects = []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	}
 	for _, r := range own.holds {
 		if !slices.Contains(holds, r) {
@@ -209,9 +209,9 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 		}
 		effects = append(effects, history.Take(r, own.name))
 		for _, p := range gains {
-			if r != wanted && p.upper != nil && slices.Contains(p.named, r) && !slices.Contains(p.upper, r) {
+			if r != wanted && p.upper != nil && slices.Contains(p.requestable, r) && !slices.Contains(p.upper, r) {
 				o.Held, o.Fallback = p.upper, r
-				c.lower.Add(1)
+				c.lowerBandCount.Add(1)
 			}
 		}
 	}
@@ -219,8 +219,8 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 	return effects
 }
 
-// has reports whether holds has one value from each pool of the state, including wanted if that is set.
-func (f *state) has(holds []string, wanted string) bool {
+// matchesHoldings reports whether holds has one value from each pool of the state, and includes wanted if that is set.
+func (f *state) matchesHoldings(holds []string, wanted string) bool {
 	if len(holds) != len(f.pools) || wanted != "" && !slices.Contains(holds, wanted) {
 		return false
 	}
@@ -236,18 +236,18 @@ func (f *state) has(holds []string, wanted string) bool {
 func (c *client) create(ctx context.Context, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
 	own := &ownedService{name: c.servers[0].Name("s"), state: f, gone: true}
-	a, o, died := c.send(ctx, http.MethodPost, c.path(""), plainJSON, newService(own.name, f.set(nil, wanted)))
+	a, o, died := c.send(ctx, http.MethodPost, c.path(""), jsonType, newService(own.name, f.specJSON(nil, wanted)))
 	if died {
 		own.lost = &lost{o, f, wanted}
-		c.own = append(c.own, own)
+		c.services = append(c.services, own)
 		return
 	}
-	c.add(o, c.writeEffects(o, a, own, f, wanted)...)
+	c.addOperation(o, c.writeEffects(o, a, own, f, wanted)...)
 	if own.gone {
 		return
 	}
 	own.createdAt = o.End
-	c.own = append(c.own, own)
+	c.services = append(c.services, own)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.names = append(c.names, own.name)
@@ -256,12 +256,12 @@ func (c *client) create(ctx context.Context, f *state, wanted string) {
 // change updates a Service to state f.
 func (c *client) change(ctx context.Context, own *ownedService, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
-	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), merge, patchTo(f.set(own.holds, wanted)))
+	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), mergePatchType, specPatch(f.specJSON(own.holds, wanted)))
 	if died {
 		own.lost = &lost{o, f, wanted}
 		return
 	}
-	c.add(o, c.writeEffects(o, a, own, f, wanted)...)
+	c.addOperation(o, c.writeEffects(o, a, own, f, wanted)...)
 }
 
 func (c *client) delete(ctx context.Context, own *ownedService) {
@@ -272,24 +272,24 @@ func (c *client) delete(ctx context.Context, own *ownedService) {
 		return
 	}
 	if !a.Accepted() {
-		c.add(o, impossible(service(own.name)))
+		c.addOperation(o, impossibleEffect(serviceRegister(own.name)))
 	} else {
-		c.add(o, c.deletionEffects(own)...)
+		c.addOperation(o, c.deletionEffects(own)...)
 	}
-	c.own = slices.DeleteFunc(c.own, func(x *ownedService) bool { return x == own })
+	c.services = slices.DeleteFunc(c.services, func(x *ownedService) bool { return x == own })
 }
 
 // deletionEffects returns the effects of deleting a Service: it disappears and releases its values.
 func (c *client) deletionEffects(own *ownedService) []history.Effect {
-	effects := []history.Effect{history.Turn(service(own.name), c.value(own), history.Free)}
+	effects := []history.Effect{history.Turn(serviceRegister(own.name), c.registerValue(own), history.Free)}
 	for _, r := range own.holds {
 		effects = append(effects, history.Give(r, own.name))
 	}
 	return effects
 }
 
-// get reads one of the Services that any client created recently.
-func (c *client) get(ctx context.Context) {
+// readRecentService reads one of the Services that any client created recently.
+func (c *client) readRecentService(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	const recentCount = 24
 	c.mu.Lock()
@@ -308,15 +308,15 @@ func (c *client) read(ctx context.Context, name string) *corev1.Service {
 	switch {
 	case died:
 	case a.Code == http.StatusNotFound:
-		c.add(o, history.See(service(name), history.Free))
+		c.addOperation(o, history.See(serviceRegister(name), history.Free))
 	case a.Service == nil:
-		c.add(o, impossible(service(name)))
+		c.addOperation(o, impossibleEffect(serviceRegister(name)))
 	default:
-		effects := []history.Effect{history.See(service(name), c.stored(a.Service))}
+		effects := []history.Effect{history.See(serviceRegister(name), c.registerValueOf(a.Service))}
 		for _, r := range c.holds(a.Service) {
 			effects = append(effects, history.See(r, name))
 		}
-		c.add(o, effects...)
+		c.addOperation(o, effects...)
 	}
 	return a.Service
 }
@@ -333,7 +333,7 @@ func (c *client) list(ctx context.Context) {
 	holders := map[string]string{}
 	for i := range list.Items {
 		svc := &list.Items[i]
-		effects = append(effects, history.See(service(svc.Name), c.stored(svc)))
+		effects = append(effects, history.See(serviceRegister(svc.Name), c.registerValueOf(svc)))
 		for _, r := range c.holds(svc) {
 			if other, twice := holders[r]; twice {
 				holders[r] = other + holderSeparator + svc.Name
@@ -346,30 +346,30 @@ func (c *client) list(ctx context.Context) {
 		effects = append(effects, history.See(register, holder))
 	}
 	o.Answer += fmt.Sprintf(", %d Services", len(list.Items))
-	c.add(o, effects...)
+	c.addOperation(o, effects...)
 }
 
 // dryRun sends a dry run, which has no effect whatever the response.
 func (c *client) dryRun(ctx context.Context, live []*ownedService) {
 	ginkgo.GinkgoHelper()
 	f := c.randomState()
-	method, path, kind, body := http.MethodPost, c.path(""), plainJSON, newService(c.servers[0].Name("dry"), f.set(nil, f.named.pick(c.random)))
+	method, path, kind, body := http.MethodPost, c.path(""), jsonType, newService(c.servers[0].Name("dry"), f.specJSON(nil, f.requestable.pick(c.random)))
 	if len(live) > 0 && c.random.IntN(2) == 0 {
 		own := live[c.random.IntN(len(live))]
 		method, path, kind, body = http.MethodDelete, c.path(own.name), "", ""
 		if f := c.nextState(own); f != nil && c.random.IntN(2) == 0 {
-			method, kind, body = http.MethodPatch, merge, patchTo(f.set(own.holds, c.pickFor(own, f)))
+			method, kind, body = http.MethodPatch, mergePatchType, specPatch(f.specJSON(own.holds, c.pickFor(own, f)))
 		}
 	}
 	if _, o, died := c.send(ctx, method, path, kind, body, check.DryRun()); !died {
-		c.add(o)
+		c.addOperation(o)
 	}
 }
 
 // toggleCIDR creates the added ServiceCIDR, or deletes it if it exists.
 func (c *client) toggleCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if c.object != "" {
+	if c.addedCIDRName != "" {
 		c.removeCIDR(ctx)
 		return
 	}
@@ -378,10 +378,10 @@ func (c *client) toggleCIDR(ctx context.Context) {
 		return
 	}
 	name := cp.Name(cp.Namespace())
-	if _, o, died := c.send(ctx, http.MethodPost, check.ServiceCIDRs, plainJSON, string(check.ServiceCIDR(name, addedCIDR))); !died {
-		c.add(o)
+	if _, o, died := c.send(ctx, http.MethodPost, check.ServiceCIDRs, jsonType, string(check.ServiceCIDR(name, addedCIDR))); !died {
+		c.addOperation(o)
 	}
-	c.object = name
+	c.addedCIDRName = name
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
 		c.servers[len(c.servers)-1].Do(ctx, http.MethodDelete, check.ServiceCIDRs+"/"+name, "", nil)
 	})
@@ -389,52 +389,52 @@ func (c *client) toggleCIDR(ctx context.Context) {
 
 func (c *client) removeCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if c.object == "" {
+	if c.addedCIDRName == "" {
 		return
 	}
-	if _, o, died := c.send(ctx, http.MethodDelete, check.ServiceCIDRs+"/"+c.object, "", ""); !died {
-		c.add(o)
+	if _, o, died := c.send(ctx, http.MethodDelete, check.ServiceCIDRs+"/"+c.addedCIDRName, "", ""); !died {
+		c.addOperation(o)
 	}
-	c.object = ""
+	c.addedCIDRName = ""
 }
 
 // cleanUp resolves the lost requests, and deletes the client's Services.
 func (c *client) cleanUp(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	for _, own := range slices.Clone(c.own) {
+	for _, own := range slices.Clone(c.services) {
 		if own.lost != nil {
-			c.resolve(ctx, own)
+			c.resolveLostRequest(ctx, own)
 		}
 		if !own.gone {
 			c.delete(ctx, own)
 		}
 	}
-	c.own = nil
+	c.services = nil
 }
 
-// resolve reads the Service to learn the effects of a lost request. Values that an unpersisted request allocated may leak until repaired.
-func (c *client) resolve(ctx context.Context, own *ownedService) {
+// resolveLostRequest reads the Service to learn whether its lost request took effect. If not, the values that it allocated may have leaked.
+func (c *client) resolveLostRequest(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
-	l, before, held := own.lost, c.value(own), own.holds
+	l, before, held := own.lost, c.registerValue(own), own.holds
 	svc := c.read(ctx, own.name)
 	own.lost, own.gone, own.holds = nil, svc == nil, nil
 	if svc != nil {
 		own.holds = c.holds(svc)
 	}
-	after := c.value(own)
+	after := c.registerValue(own)
 	if after == before {
 		switch {
 		case l.state == nil: // a delete allocates nothing
 		case l.wanted != "":
-			c.mayLeak(l.operation.Begin, l.wanted)
+			c.recordPossibleLeak(l.operation.Begin, l.wanted)
 		default:
-			for _, p := range l.state.gains(held) {
-				c.mayLeak(l.operation.Begin, p.named...)
+			for _, p := range l.state.poolsGained(held) {
+				c.recordPossibleLeak(l.operation.Begin, p.requestable...)
 			}
 		}
 		return
 	}
-	effects := []history.Effect{history.Turn(service(own.name), before, after)}
+	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, after)}
 	for _, r := range held {
 		if !slices.Contains(own.holds, r) {
 			effects = append(effects, history.Give(r, own.name))
@@ -445,5 +445,5 @@ func (c *client) resolve(ctx context.Context, own *ownedService) {
 			effects = append(effects, history.Take(r, own.name))
 		}
 	}
-	c.add(l.operation, effects...)
+	c.addOperation(l.operation, effects...)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// object is a watch event for an IPAddress.
-type object struct {
+// ipAddressEvent is a watch event for an IPAddress.
+type ipAddressEvent struct {
 	at   time.Duration
 	kind watch.EventType
 	ip   *networkingv1.IPAddress
@@ -37,36 +37,36 @@ func (s *Run) watchIPAddresses(ctx context.Context) {
 	existing, err := addresses.List(ctx, metav1.ListOptions{})
 	check.Must(err)
 	for i := range existing.Items {
-		s.objects = append(s.objects, object{s.now(), watch.Added, &existing.Items[i]})
+		s.ipAddressEvents = append(s.ipAddressEvents, ipAddressEvent{s.now(), watch.Added, &existing.Items[i]})
 	}
 	events, err := rewatch.Start(ctx, addresses.Watch, metav1.ListOptions{ResourceVersion: existing.ResourceVersion})
 	check.Must(err)
 	ginkgo.DeferCleanup(events.Stop)
-	s.watched, s.objectsChanged = true, make(chan struct{}, 1)
+	s.watchesIPAddresses, s.eventsChanged = true, make(chan struct{}, 1)
 	go func() {
-		defer close(s.objectsChanged)
+		defer close(s.eventsChanged)
 		for e := range events.ResultChan() {
 			ip, isAddress := e.Object.(*networkingv1.IPAddress)
 			if !isAddress {
 				continue
 			}
 			s.mu.Lock()
-			s.objects = append(s.objects, object{s.now(), e.Type, ip})
+			s.ipAddressEvents = append(s.ipAddressEvents, ipAddressEvent{s.now(), e.Type, ip})
 			s.mu.Unlock()
 			select {
-			case s.objectsChanged <- struct{}{}:
+			case s.eventsChanged <- struct{}{}:
 			default:
 			}
 		}
 	}()
 }
 
-// recordObjects adds the events of the IPAddress for ip to the evidence.
-func (s *Run) recordObjects(ip string) {
+// recordIPAddressEvents adds the watch events of the IPAddress object for ip to the report's evidence.
+func (s *Run) recordIPAddressEvents(ip string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var descriptions []string
-	for _, o := range s.objects {
+	for _, o := range s.ipAddressEvents {
 		if o.ip.Name == ip {
 			parent := "no parent"
 			if o.ip.Spec.ParentRef != nil {
@@ -84,7 +84,7 @@ func (s *Run) recordObjects(ip string) {
 // Service that is gone. See check.ControlPlane.AddressObject.
 func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 	ginkgo.GinkgoHelper()
-	if !s.watched {
+	if !s.watchesIPAddresses {
 		return nil
 	}
 	last := s.servers[len(s.servers)-1]
@@ -92,7 +92,7 @@ func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 	check.Must(err)
 	left := map[string]*networkingv1.IPAddress{}
 	for i := range now.Items {
-		if ip := &now.Items[i]; s.history.Initially[ip.Name] == history.Free && s.named(ip.Name) {
+		if ip := &now.Items[i]; s.history.Initially[ip.Name] == history.Free && s.isRequestable(ip.Name) {
 			left[ip.Name] = ip
 		}
 	}
@@ -104,7 +104,7 @@ func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		seen := map[string]bool{}
-		for _, o := range s.objects {
+		for _, o := range s.ipAddressEvents {
 			now := left[o.ip.Name]
 			switch {
 			case now == nil:
@@ -122,7 +122,7 @@ func (s *Run) recreatedAddresses(ctx context.Context) (again []string) {
 			return again
 		}
 		select {
-		case _, open := <-s.objectsChanged:
+		case _, open := <-s.eventsChanged:
 			if !open {
 				again, _ = scan()
 				return again

@@ -1,5 +1,5 @@
 // Package workload has several clients create, update and delete Services concurrently, and records their operations.
-// Package history decides whether the record is linearizable. Start at Record and Run.Validate.
+// Package history checks whether the recorded history is linearizable. Start at Record and Run.Validate.
 package workload
 
 import (
@@ -41,7 +41,7 @@ func Record(ctx context.Context, workload func(*check.ControlPlane) *Workload, s
 	return s
 }
 
-// RecordWithRestart is Record that kills and restarts the first server halfway.
+// RecordWithRestart is like Record, but kills and restarts the first server halfway through.
 func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	s := newRun(ctx, workload, servers...)
@@ -53,26 +53,26 @@ func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *
 // rejected request never holds a value, even briefly, so every conflict is with an accepted request.
 type Run struct {
 	*Workload
-	servers []*check.ControlPlane
-	began   time.Time
-	latest  atomic.Int64 // the last result of now
-	took    time.Duration
-	sent    int
+	servers   []*check.ControlPlane
+	began     time.Time
+	latest    atomic.Int64 // the last result of now
+	duration  time.Duration
+	sentCount int
 
-	requests atomic.Int64 // requests started
-	died     atomic.Int64 // requests without a response
-	full     atomic.Int64 // requests rejected because the range was full
-	lower    atomic.Int64 // dynamic allocations from the lower band
-	mu       sync.Mutex
-	history  history.History
-	names    []string // the names of all Services created so far
-	down     []window // when the first server was down
+	requests        atomic.Int64 // requests started
+	unansweredCount atomic.Int64 // requests without a response
+	rangeFullCount  atomic.Int64 // requests rejected because the range was full
+	lowerBandCount  atomic.Int64 // dynamic allocations from the lower band
+	mu              sync.Mutex
+	history         history.History
+	names           []string // the names of all Services created so far
+	outages         []window // when the first server was down
 	// minAgeForUpdate is how old a Service must be before an update gives it an address. kube-apiserver may take the
 	// address away from a Service that was created in the same second, which AllocUpgradeSecondaryUnique covers.
-	minAgeForUpdate time.Duration
-	watched         bool          // whether the server has IPAddress objects
-	objects         []object      // the watch events of the IPAddress objects
-	objectsChanged  chan struct{} // signals that objects may have grown
+	minAgeForUpdate    time.Duration
+	watchesIPAddresses bool             // whether the server has IPAddress objects
+	ipAddressEvents    []ipAddressEvent // the watch events of the IPAddress objects
+	eventsChanged      chan struct{}    // signals that ipAddressEvents may have grown
 }
 
 // window is the time span of an outage or a request. to is history.Never until the span ends.
@@ -81,14 +81,14 @@ type window struct{ from, to time.Duration }
 func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	cp := servers[0]
-	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // so that the report lists them whatever the seed
+	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // Claims records the use of a feature; call it now, so that the report does not depend on the seed
 		cp.Claims(f)
 	}
 	s := &Run{Workload: what(cp), servers: servers}
 	if s.togglesCIDR && cp.Has(spec.ManageServiceCIDRs) {
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
-	s.history.Initially = s.initially(ctx, cp)
+	s.history.Initially = s.initialRegisters(ctx, cp)
 	// Dynamic allocation may look for free addresses in a cache, which lags by at most this time. The reference's cache is faster.
 	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
@@ -99,9 +99,9 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 	return s
 }
 
-// named reports whether register is a value that clients may request, other than one of the added ServiceCIDR.
-func (s *Run) named(register string) bool {
-	return slices.ContainsFunc(s.pools, func(p *pool) bool { return slices.Contains(p.named, register) })
+// isRequestable reports whether register is an address or node port that clients request. Those of the added ServiceCIDR do not count.
+func (s *Run) isRequestable(register string) bool {
+	return slices.ContainsFunc(s.pools, func(p *pool) bool { return slices.Contains(p.requestable, register) })
 }
 
 // now returns the time since the run began. It is strictly increasing, whichever CPU reads the clock.
@@ -146,12 +146,12 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 			clients[i].step(ctx)
 		}
 	})
-	s.took, s.sent = s.now()-begun, len(s.history.Operations)
+	s.duration, s.sentCount = s.now()-begun, len(s.history.Operations)
 	check.Concurrently(clientCount, func(i int) { clients[i].cleanUp(ctx) })
 	clients[0].removeCIDR(ctx)
 	for _, p := range s.pools {
-		alone := s.states[slices.IndexFunc(s.states, func(f *state) bool { return f.named == p })]
-		for i, register := range p.named {
+		alone := s.states[slices.IndexFunc(s.states, func(f *state) bool { return f.requestable == p })]
+		for i, register := range p.requestable {
 			if s.history.Initially[register] == history.Free {
 				last := clients[i%len(clients)]
 				last.create(ctx, alone, register)
@@ -165,11 +165,11 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 func (s *Run) restart(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	s.mu.Lock()
-	s.down = append(s.down, window{s.now(), history.Never})
+	s.outages = append(s.outages, window{s.now(), history.Never})
 	s.mu.Unlock()
 	s.servers[0].Restart(ctx)
 	s.mu.Lock()
-	s.down[len(s.down)-1].to = s.now()
+	s.outages[len(s.outages)-1].to = s.now()
 	s.mu.Unlock()
 }
 
@@ -177,7 +177,7 @@ func (s *Run) restart(ctx context.Context) {
 func (s *Run) wasDown(from, to time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.down, func(w window) bool { return w.from <= to && from <= w.to })
+	return slices.ContainsFunc(s.outages, func(w window) bool { return w.from <= to && from <= w.to })
 }
 
 // downTime returns how long the first server has been down in total.
@@ -185,22 +185,21 @@ func (s *Run) downTime() (sum time.Duration) {
 	now := s.now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, w := range s.down {
+	for _, w := range s.outages {
 		sum += min(w.to, now) - w.from
 	}
 	return sum
 }
 
-// add puts an operation into the history.
-func (s *Run) add(o *history.Operation, effects ...history.Effect) {
+func (s *Run) addOperation(o *history.Operation, effects ...history.Effect) {
 	o.Effects = effects
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.history.Operations = append(s.history.Operations, *o)
 }
 
-// mayLeak records that a lost request may have leaked the registers.
-func (s *Run) mayLeak(from time.Duration, registers ...string) {
+// recordPossibleLeak records that a request without a response may have leaked the given addresses or node ports.
+func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range registers {
@@ -208,34 +207,36 @@ func (s *Run) mayLeak(from time.Duration, registers ...string) {
 	}
 }
 
-// service returns the name of a Service's register in the history.
-func service(name string) string { return servicePrefix + name }
+// serviceRegister returns the name of a Service's register in the history.
+func serviceRegister(name string) string { return servicePrefix + name }
 
 const servicePrefix = "Service "
 
 // holderSeparator joins the Services that hold one value at the same time, or the values that one Service holds.
 const holderSeparator = " and "
 
-// impossible returns an effect that no order of requests explains, for a response that is always wrong.
-func impossible(register string) history.Effect { return history.See(register, "an impossible state") }
+// impossibleEffect returns an effect that makes the history non-linearizable. It records a response that is wrong in any order.
+func impossibleEffect(register string) history.Effect {
+	return history.See(register, "an impossible state")
+}
 
-// stateOf returns the value of the register of a Service that holds these addresses or node ports.
-func (s *Run) stateOf(holds []string) string {
+// registerValueFor returns the value of the register of a Service that holds these addresses or node ports.
+func (s *Run) registerValueFor(holds []string) string {
 	if len(holds) == 0 {
-		return s.without
+		return s.emptyDescription
 	}
 	return strings.Join(holds, holderSeparator)
 }
 
-// stored returns the register value of a Service that was read.
-func (s *Run) stored(svc *corev1.Service) string { return s.stateOf(s.holds(svc)) }
+// registerValueOf returns the register value of a Service that was read.
+func (s *Run) registerValueOf(svc *corev1.Service) string { return s.registerValueFor(s.holds(svc)) }
 
 func (s *Run) describeResponse(a check.Response) string {
 	switch {
 	case a.Status != nil && a.Status.Status == metav1.StatusFailure:
 		return fmt.Sprintf("%d %s: %s", a.Code, a.Status.Reason, a.Status.Message)
 	case a.Service != nil:
-		return fmt.Sprintf("%d, %s", a.Code, s.stored(a.Service))
+		return fmt.Sprintf("%d, %s", a.Code, s.registerValueOf(a.Service))
 	}
 	return fmt.Sprint(a.Code)
 }

@@ -15,23 +15,23 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Validate asserts that the history is linearizable. Reads that overlap the update that releases a value fail a separate requirement.
+// Validate asserts that the history is linearizable, or fails id. A wrong read during an update that releases a value fails another requirement.
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, ip := range s.recreatedAddresses(ctx) {
-		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // another requirement covers whether it stays free
+		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // ignore this address; another requirement tests that it stays free
 	}
-	check.Record("responses", "%s", s.tally())
-	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.took.Seconds(), float64(s.sent)/s.took.Seconds())
+	check.Record("responses", "%s", s.summarizeResponses())
+	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.duration.Seconds(), float64(s.sentCount)/s.duration.Seconds())
 	began := time.Now()
 	s.validateBands()
-	if s.expectLinearizable(s.withoutUpdates(), id) { // if this fails, the whole history would only repeat the failure
+	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // if this fails, the whole history would only repeat the failure
 		s.expectLinearizable(&s.history, spec.AllocUpdateFreesWhenStored)
 	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
 
-// validateBands comes first, because it is about a MUST and kube-apiserver is known to fail what follows.
+// validateBands asserts that the upper band was used first. It runs before the linearizability tests, which kube-apiserver is known to fail.
 func (s *Run) validateBands() {
 	ginkgo.GinkgoHelper()
 	o, free := s.history.EarlyFallback(searchLimit)
@@ -43,13 +43,13 @@ func (s *Run) validateBands() {
 		id = spec.AllocNodePortUpperBandFirst
 	}
 	observed := fmt.Sprintf("%s, although %d values of the upper band were free throughout, such as %s", o.Fallback, len(free), free[0])
-	check.As("a dynamic allocation").After(concurrently).Expected("a value of the upper band").Observed("%s", observed).
+	check.As("a dynamic allocation").After(afterConcurrentWrites).Expected("a value of the upper band").Observed("%s", observed).
 		AssertAbout(id, "expected a value of the upper band\nobserved "+observed)
 }
 
-const concurrently = "several clients created, updated and deleted Services at the same time"
+const afterConcurrentWrites = "several clients created, updated and deleted Services at the same time"
 
-const linearizable = "a sequential order of all requests that explains every response"
+const expectedLinearizable = "a sequential order of all requests that explains every response"
 
 // expectLinearizable asserts that some order of the requests explains all responses. It returns false if none does.
 func (s *Run) expectLinearizable(h *history.History, id spec.ID) bool {
@@ -57,17 +57,17 @@ func (s *Run) expectLinearizable(h *history.History, id spec.ID) bool {
 	unexplained, undecided := h.Decide(searchLimit)
 	check.Shown(id)
 	if unexplained != nil {
-		s.recordObjects(unexplained.Register)
+		s.recordIPAddressEvents(unexplained.Register)
 		observed := describeViolation(unexplained) + s.describeHolders(unexplained)
-		check.As("the responses about %s", unexplained.Register).After(concurrently).
-			Kind(kindOf(unexplained)).Expected(linearizable).Observed("%s", observed).AssertAbout(id, "expected "+linearizable+"\nobserved that "+observed)
+		check.As("the responses about %s", unexplained.Register).After(afterConcurrentWrites).
+			Kind(bugKindOf(unexplained)).Expected(expectedLinearizable).Observed("%s", observed).AssertAbout(id, "expected "+expectedLinearizable+"\nobserved that "+observed)
 	} else if len(undecided) > 0 {
 		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), searchLimit)
 	}
 	return unexplained == nil
 }
 
-func kindOf(u *history.Unexplained) string {
+func bugKindOf(u *history.Unexplained) string {
 	switch {
 	case u.Twice:
 		return bug.Duplicate
@@ -79,14 +79,14 @@ func kindOf(u *history.Unexplained) string {
 	return bug.Missing
 }
 
-// withoutUpdates returns the history without the reads of an address or node port that overlap an update that releases it.
-func (s *Run) withoutUpdates() *history.History {
+// withoutReadsDuringRelease returns the history without the reads of an address or node port that overlap an update that releases it.
+func (s *Run) withoutReadsDuringRelease() *history.History {
 	updates := map[string][]window{} // by register and holder
 	key := func(register, holder string) string { return register + " of " + holder }
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]
 		for _, e := range o.Effects {
-			if !e.Others && e.From != history.Free && e.To == history.Free && !deletes(o, e.From) && !strings.HasPrefix(e.Register, servicePrefix) {
+			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, servicePrefix) {
 				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], window{o.Begin, o.End})
 			}
 		}
@@ -104,9 +104,9 @@ func (s *Run) withoutUpdates() *history.History {
 	return &h
 }
 
-// deletes reports whether an operation deletes a Service.
-func deletes(o *history.Operation, name string) bool {
-	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == service(name) && e.To == history.Free })
+// deletesService reports whether an operation deletes a Service.
+func deletesService(o *history.Operation, name string) bool {
+	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == serviceRegister(name) && e.To == history.Free })
 }
 
 // describeViolation lists the requests and their responses for the report, in the order in which they began.
@@ -127,8 +127,8 @@ func describeOperation(o *history.Operation, register string) string {
 	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, formatOffset(o.Begin), end, o.Answer, describeListed(o, register), o.Command)
 }
 
-// describeHolders lists the writes that allocated or released a value that a list showed in several Services. The
-// violation itself has only the list.
+// describeHolders applies if a list response showed one value in several Services. It describes the writes that allocated or
+// released that value, which u does not include.
 func (s *Run) describeHolders(u *history.Unexplained) string {
 	var holders []string
 	for _, e := range u.Last.Effects {
@@ -162,8 +162,8 @@ func describeListed(o *history.Operation, register string) string {
 	return ""
 }
 
-// tally summarizes the kinds of response for the report.
-func (s *Run) tally() string {
+// summarizeResponses summarizes the kinds of response for the report.
+func (s *Run) summarizeResponses() string {
 	var conflicts, given int
 	for i := range s.history.Operations {
 		for _, e := range s.history.Operations[i].Effects {
@@ -176,7 +176,7 @@ func (s *Run) tally() string {
 		}
 	}
 	return fmt.Sprintf("%d allocations (%d of them dynamic, from the lower band), %d requests rejected for a value in use, %d rejected because the range was full, %d interrupted by an API server restart",
-		given, s.lower.Load(), conflicts, s.full.Load(), s.died.Load())
+		given, s.lowerBandCount.Load(), conflicts, s.rangeFullCount.Load(), s.unansweredCount.Load())
 }
 
 // formatOffset formats a time since the start of the history.

@@ -20,9 +20,9 @@ import (
 type Workload struct {
 	states []*state
 	pools  []*pool
-	// holds returns the registers (addresses or node ports) of a Service. without describes a Service that has none.
-	holds   func(*corev1.Service) []string
-	without string
+	// holds returns the addresses or node ports of a Service. emptyDescription describes a Service that has none.
+	holds            func(*corev1.Service) []string
+	emptyDescription string
 	// maxServices is the most Services that one client has. Together, the clients need more values than the range has.
 	maxServices int
 	// togglesCIDR is whether a client repeatedly creates and deletes an added ServiceCIDR.
@@ -32,38 +32,38 @@ type Workload struct {
 // pool is the set of values of one allocator.
 type pool struct {
 	has func(register string) bool
-	// named are the values that clients request. They also request those in beyond, which may be rejected as out of range.
-	named, beyond []string
+	// requestable lists the values that clients request. They also request those in maybeOutOfRange, which the server may reject.
+	requestable, maybeOutOfRange []string
 	// upper holds the values of the upper band. It is nil if the band is too large to be exhausted.
 	upper []string
 }
 
 // state is one configuration of a Service, such as single-stack or ExternalName.
 type state struct {
-	pools []*pool  // the Service has one value from each
-	named *pool    // the pool from which a Service without values may request one
-	next  []*state // the states that the Service can change to
+	pools       []*pool  // the Service has one value from each
+	requestable *pool    // the pool from which a Service that holds no values yet may request one
+	next        []*state // the states that the Service can change to
 	// weight is the relative share of creates that use this state.
 	weight int
-	// set returns the spec fields, as JSON, that put a Service that has holds into this state. wanted is the value to request, or "".
-	set func(holds []string, wanted string) string
+	// specJSON returns the spec fields that move a Service into this state. holds are its current values, and wanted is one to request, or "".
+	specJSON func(holds []string, wanted string) string
 }
 
-// requestablePool returns the pool from which a Service that has holds may request a value on its way to this state, or nil.
+// requestablePool returns the pool from which a Service may request a value as it enters this state, or nil. holds are its current values.
 func (f *state) requestablePool(holds []string) *pool {
 	if len(holds) == 0 {
-		return f.named
+		return f.requestable
 	}
 	for _, p := range f.pools {
-		if !slices.ContainsFunc(holds, p.has) || p == f.named && slices.Contains(f.next, f) { // the Service gains or replaces a value
+		if !slices.ContainsFunc(holds, p.has) || p == f.requestable && slices.Contains(f.next, f) { // the Service gains or replaces a value
 			return p
 		}
 	}
 	return nil
 }
 
-// gains returns the pools from which a Service that has holds gains a value when it enters this state.
-func (f *state) gains(holds []string) (gains []*pool) {
+// poolsGained returns the pools from which a Service gets a new value as it enters this state. holds are its current values.
+func (f *state) poolsGained(holds []string) (gains []*pool) {
 	for _, p := range f.pools {
 		if !slices.ContainsFunc(holds, p.has) {
 			gains = append(gains, p)
@@ -77,10 +77,10 @@ func (p *pool) pick(random *rand.Rand) string {
 	switch n := random.IntN(20); {
 	case p == nil || n < 11:
 		return ""
-	case n < 12 && len(p.beyond) > 0:
-		return p.beyond[random.IntN(len(p.beyond))]
+	case n < 12 && len(p.maybeOutOfRange) > 0:
+		return p.maybeOutOfRange[random.IntN(len(p.maybeOutOfRange))]
 	}
-	return p.named[random.IntN(len(p.named))]
+	return p.requestable[random.IntN(len(p.requestable))]
 }
 
 // addressesOf returns the addresses from first to last, inclusive.
@@ -95,19 +95,19 @@ func addressesOf(first, last netip.Addr) (all []string) {
 func rangePool(cidr netip.Prefix, added ...netip.Prefix) *pool {
 	bands := check.BandsOf(cidr)
 	ranges := append([]netip.Prefix{cidr}, added...)
-	p := &pool{named: addressesOf(bands.First, bands.Last), upper: []string{}}
+	p := &pool{requestable: addressesOf(bands.First, bands.Last), upper: []string{}}
 	p.has = func(register string) bool {
 		ip, err := netip.ParseAddr(register)
 		return err == nil && slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(ip) })
 	}
-	for _, text := range p.named {
+	for _, text := range p.requestable {
 		if bands.InDynamic(netip.MustParseAddr(text)) {
 			p.upper = append(p.upper, text)
 		}
 	}
 	for _, r := range added {
 		first := r.Addr().Next()
-		p.beyond = append(p.beyond, addressesOf(first, first.Next().Next().Next().Next().Next())...)
+		p.maybeOutOfRange = append(p.maybeOutOfRange, addressesOf(first, first.Next().Next().Next().Next().Next())...)
 	}
 	return p
 }
@@ -121,7 +121,7 @@ func largePool(cidr netip.Prefix) *pool {
 	}}
 	ip := check.BandsOf(cidr).First.Next() // skip the address of the Service "kubernetes"
 	for range few {
-		p.named = append(p.named, ip.String())
+		p.requestable = append(p.requestable, ip.String())
 		ip = ip.Next()
 	}
 	return p
@@ -139,8 +139,8 @@ func addressesHeld(svc *corev1.Service) []string {
 	return []string{svc.Spec.ClusterIP}
 }
 
-// withAddress returns the spec fields of a ClusterIP Service that requests ip, unless that is empty.
-func withAddress(ip, more string) string {
+// clusterIPSpec returns the spec fields of a ClusterIP Service that requests ip, unless that is empty.
+func clusterIPSpec(ip, more string) string {
 	named := ""
 	if ip != "" {
 		named = fmt.Sprintf(`"clusterIP":%q,`, ip)
@@ -148,9 +148,9 @@ func withAddress(ip, more string) string {
 	return fmt.Sprintf(`%s%s"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`, named, more)
 }
 
-// externalName is the state of a Service that has no address.
-func externalName() *state {
-	return &state{weight: 1, set: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
+// externalNameState is the state of a Service that has no address.
+func externalNameState() *state {
+	return &state{weight: 1, specJSON: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
 }
 
 // ClusterIPs returns a workload whose Services change between the types ClusterIP and ExternalName.
@@ -158,12 +158,12 @@ func ClusterIPs(cp *check.ControlPlane) *Workload {
 	added := netip.MustParsePrefix(addedCIDR)
 	addresses := rangePool(cp.CIDR(), added)
 	address := &state{
-		weight: 11, pools: []*pool{addresses}, named: addresses,
-		set: func(_ []string, wanted string) string { return withAddress(wanted, "") },
+		weight: 11, pools: []*pool{addresses}, requestable: addresses,
+		specJSON: func(_ []string, wanted string) string { return clusterIPSpec(wanted, "") },
 	}
-	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, without: "type ExternalName", maxServices: 12, togglesCIDR: true}
+	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, emptyDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
 	if cp.Claims(spec.FeatureExternalName) {
-		alias := externalName()
+		alias := externalNameState()
 		alias.next, address.next = []*state{address}, []*state{alias}
 		p.states = append(p.states, alias)
 	}
@@ -182,19 +182,19 @@ func DualStack(cp *check.ControlPlane) *Workload {
 		return fmt.Sprintf(`"ipFamilyPolicy":%q,"ipFamilies":[%s],`, policy, strings.Join(quoted, ","))
 	}
 	single := func(family corev1.IPFamily, of *pool) *state {
-		return &state{weight: 4, pools: []*pool{of}, named: of, set: func(holds []string, wanted string) string {
+		return &state{weight: 4, pools: []*pool{of}, requestable: of, specJSON: func(holds []string, wanted string) string {
 			if len(holds) > 0 {
 				return fmt.Sprintf(`"ipFamilyPolicy":%q`, corev1.IPFamilyPolicySingleStack)
 			}
-			return withAddress(wanted, families(corev1.IPFamilyPolicySingleStack, family))
+			return clusterIPSpec(wanted, families(corev1.IPFamilyPolicySingleStack, family))
 		}}
 	}
 	dual := func(named *pool, of []*pool, order ...corev1.IPFamily) *state {
-		return &state{weight: 4, pools: of, named: named, set: func(holds []string, wanted string) string {
+		return &state{weight: 4, pools: of, requestable: named, specJSON: func(holds []string, wanted string) string {
 			both := families(corev1.IPFamilyPolicyRequireDualStack, order...)
 			switch {
 			case len(holds) == 0:
-				return withAddress(wanted, both)
+				return clusterIPSpec(wanted, both)
 			case wanted == "":
 				return strings.TrimSuffix(both, ",")
 			}
@@ -204,11 +204,11 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
 	oneFirst, oneSecond := single(first, small), single(second, large)
 	firstOfTwo, secondOfTwo := dual(small, []*pool{small, large}, first, second), dual(nil, []*pool{large, small}, second, first)
-	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, large}, holds: addressesHeld, without: "type ExternalName", maxServices: 16}
+	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, large}, holds: addressesHeld, emptyDescription: "type ExternalName", maxServices: 16}
 	oneFirst.next, firstOfTwo.next = []*state{firstOfTwo}, []*state{oneFirst}
 	oneSecond.next, secondOfTwo.next = []*state{secondOfTwo}, []*state{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
-		alias := externalName()
+		alias := externalNameState()
 		for _, f := range p.states {
 			f.next = append(f.next, alias)
 		}
@@ -226,23 +226,23 @@ func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
 	ports := &pool{has: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upper: []string{}}
 	for port := first; port <= last; port++ {
-		ports.named = append(ports.named, fmt.Sprint(portPrefix, port))
+		ports.requestable = append(ports.requestable, fmt.Sprint(portPrefix, port))
 		if port >= first+check.NodePortBand(first, last) {
 			ports.upper = append(ports.upper, fmt.Sprint(portPrefix, port))
 		}
 	}
-	open := &state{weight: 11, pools: []*pool{ports}, named: ports, set: func(_ []string, wanted string) string {
+	open := &state{weight: 11, pools: []*pool{ports}, requestable: ports, specJSON: func(_ []string, wanted string) string {
 		named := ""
 		if wanted != "" {
 			named = `,"nodePort":` + strings.TrimPrefix(wanted, portPrefix)
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
-	inside := &state{weight: 1, set: func([]string, string) string {
+	inside := &state{weight: 1, specJSON: func([]string, string) string {
 		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
 	}}
 	open.next, inside.next = []*state{inside, open}, []*state{open}
-	return &Workload{states: []*state{open, inside}, pools: []*pool{ports}, without: "no node port", maxServices: 20, holds: func(svc *corev1.Service) (held []string) {
+	return &Workload{states: []*state{open, inside}, pools: []*pool{ports}, emptyDescription: "no node port", maxServices: 20, holds: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
 				held = append(held, fmt.Sprint(portPrefix, p.NodePort))
@@ -252,8 +252,8 @@ func NodePorts(cp *check.ControlPlane) *Workload {
 	}}
 }
 
-// initially returns the registers that existing Services hold before the workload starts.
-func (p *Workload) initially(ctx context.Context, cp *check.ControlPlane) map[string]string {
+// initialRegisters returns the registers that existing Services hold before the workload starts.
+func (p *Workload) initialRegisters(ctx context.Context, cp *check.ControlPlane) map[string]string {
 	ginkgo.GinkgoHelper()
 	held := map[string]string{}
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
