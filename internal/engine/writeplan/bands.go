@@ -16,43 +16,43 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// fewFree is how many values of the upper band are free while it is nearly full. A server that ignores the bands then picks
-// from the lower band in most requests, and a server that is slow to notice releases still finds a value.
-const fewFree = 6
+// nearlyFullFreeCount is how many values stay free in a nearly full upper band. It is few enough that a server that ignores the bands usually picks
+// from the lower band, and enough that a server that is slow to notice releases still finds a free value.
+const nearlyFullFreeCount = 6
 
 // Bands returns the body of a check that fills and empties a small range. At each fill level, it makes the server allocate dynamically
 // with every type of request. It needs exclusive use of the control plane.
 func Bands(which plan.Pool) check.Body {
 	return func(ctx context.Context, cp *check.ControlPlane) {
 		p := newPool(ctx, cp, which)
-		edges := slices.Concat(p.upper[:fewFree/2], p.upper[len(p.upper)-fewFree/2:])
-		p.occupy(ctx, slices.Concat(p.upper[fewFree/2:len(p.upper)-fewFree/2], p.lower[1:2]))
-		p.expect(ctx, p.upperFirst, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
+		edges := slices.Concat(p.upper[:nearlyFullFreeCount/2], p.upper[len(p.upper)-nearlyFullFreeCount/2:])
+		p.occupy(ctx, slices.Concat(p.upper[nearlyFullFreeCount/2:len(p.upper)-nearlyFullFreeCount/2], p.lower[1:2]))
+		p.expectAllocations(ctx, p.upperFirst, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
 		p.occupy(ctx, edges)
-		p.expect(ctx, p.lowerAfterUpper, "while the upper band was full", p.lower, plan.Update)
+		p.expectAllocations(ctx, p.lowerAfterUpper, "while the upper band was full", p.lower, plan.Update)
 		p.release(ctx, edges)
-		p.expect(ctx, p.upperFirst, "after the upper band was full, and some of its values were released", p.upper, plan.Update)
+		p.expectAllocations(ctx, p.upperFirst, "after the upper band was full, and some of its values were released", p.upper, plan.Update)
 		p.occupy(ctx, slices.Concat(edges, p.lower))
-		p.expect(ctx, p.exhausted, "while the range was exhausted", nil, plan.MergePatch)
-		p.release(ctx, slices.Concat(p.upper[1:1+fewFree], p.lower))
-		p.expect(ctx, p.upperFirst, "after the range was exhausted, and values of both bands were released", p.upper, plan.Replace, plan.StrategicPatch, plan.JSONPatch)
+		p.expectAllocations(ctx, p.exhausted, "while the range was exhausted", nil, plan.MergePatch)
+		p.release(ctx, slices.Concat(p.upper[1:1+nearlyFullFreeCount], p.lower))
+		p.expectAllocations(ctx, p.upperFirst, "after the range was exhausted, and values of both bands were released", p.upper, plan.Replace, plan.StrategicPatch, plan.JSONPatch)
 	}
 }
 
 // pool is a Service CIDR or node port range that the check fills, with one Service for each value.
 type pool struct {
 	*trial
-	ways                                   []plan.Case
+	allocatingCases                        []plan.Case
 	lower, upper                           []writes.Value
 	upperFirst, lowerAfterUpper, exhausted spec.ID
 	holders                                map[writes.Value]string
-	// foreign are the values that other Services held at the start.
-	foreign map[writes.Value]bool
+	// heldAtStart holds the values that unrelated Services had when the check started.
+	heldAtStart map[writes.Value]bool
 }
 
 func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
 	p := &pool{trial: &trial{runner: newRunner(cp)}, holders: map[writes.Value]string{}}
-	p.ways = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
+	p.allocatingCases = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
 	var all []writes.Value
 	var offset int
 	if first, last := cp.NodePorts(); which == plan.NodePortRange {
@@ -69,25 +69,25 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 		}
 		offset = b.Offset
 	}
-	p.foreign = inUse(ctx, cp)
+	p.heldAtStart = valuesInUse(ctx, cp)
 	free := func(values []writes.Value) []writes.Value {
-		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.foreign[v] })
+		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.heldAtStart[v] })
 	}
 	p.lower, p.upper = free(all[:offset]), free(all[offset:])
-	if min(len(p.lower), len(p.upper)) <= fewFree {
+	if min(len(p.lower), len(p.upper)) <= nearlyFullFreeCount {
 		check.LeaveUnjudged(check.ByFreeRange, "other Services hold most of the range with %s", all[0])
 	}
 	return p
 }
 
-// occupy creates a Service for each value. A refused value has leaked, which makes it just as unavailable.
+// occupy creates a Service for each value. If the server refuses a value, it has leaked, so it is unavailable anyway.
 func (p *pool) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
 		if p.holders[v] != "" {
 			continue
 		}
 		way, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
-		a := p.obtain(ctx, way, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
+		a := p.sendAllocatingCase(ctx, way, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
 		p.created = nil
 		if slices.Contains(writes.Held(a.Service), v) {
 			p.holders[v] = name
@@ -106,18 +106,18 @@ func (p *pool) release(ctx context.Context, values []writes.Value) {
 	}
 }
 
-// expect allocates in every way and with each verb, and expects values of the band. If band is nil, it expects a rejection.
-func (p *pool) expect(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
+// expectAllocations triggers dynamic allocation with every kind of request and verb. It expects values from band, or rejections if band is nil.
+func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
 	check.Deciding(func() {
 		if band != nil {
 			p.awaitReleases(ctx, band)
 		}
-		for _, way := range p.ways {
+		for _, way := range p.allocatingCases {
 			for _, verb := range verbs {
 				if way.Verb != plan.Create {
 					way.Verb = verb
 				}
-				if p.supports(way) && !p.allocate(ctx, way, id, state, band) {
+				if p.supports(way) && !p.testAllocation(ctx, way, id, state, band) {
 					return
 				}
 			}
@@ -133,7 +133,7 @@ func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 	}
 	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // after a timeout, the caller reports the wrong band
 		p.cp.Trial(func() {
-			_, values := p.allocateOnce(ctx, p.ways[0])
+			_, values := p.allocateOnce(ctx, p.allocatingCases[0])
 			settled = len(values) > 0 && slices.Contains(band, values[0])
 		})
 		return settled, nil
@@ -142,14 +142,14 @@ func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 
 // allocateOnce sends a request, deletes its Service again, and returns the response and the values that came from this pool.
 func (p *pool) allocateOnce(ctx context.Context, way plan.Case) (check.Response, []writes.Value) {
-	a := p.obtain(ctx, way, p.spares.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
+	a := p.sendAllocatingCase(ctx, way, p.spares.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
 	p.cleanUp(ctx)
 	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
 }
 
-// allocate tests one way, and reports whether to go on with the others. A wrong result counts only if explicit requests show that the
-// band has room, and if it occurs again once the server has caught up.
-func (p *pool) allocate(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
+// testAllocation tests one kind of request, and reports whether to continue with the others. A wrong result counts only if explicit
+// requests show that the band has room, and if it occurs again once the server has caught up.
+func (p *pool) testAllocation(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
 		wrong := false
@@ -181,8 +181,8 @@ func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, 
 		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirst] + " band, which has free ones"
 	}
 	if !a.Accepted() {
-		// The checks of the plan report any rejection that is not about a full range.
-		if band == nil || id == p.upperFirst || !aboutAllocation(a) {
+		// Ignore a rejection that is not about a full range, because other generated checks report it.
+		if band == nil || id == p.upperFirst || !isAllocationError(a) {
 			return false
 		}
 		p.cp.Violated(a, v)
@@ -191,13 +191,13 @@ func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, 
 	for _, value := range values {
 		v.Observed, v.Kind = value.String(), bug.WrongValue
 		switch {
-		case p.holders[value] != "" || p.foreign[value]:
+		case p.holders[value] != "" || p.heldAtStart[value]:
 			v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id)
 			v.Observed += ", which another Service holds"
 			if value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
 			}
-			if p.foreign[value] {
+			if p.heldAtStart[value] {
 				v.Formerly = ids(spec.AllocDynamicInRange)
 			}
 		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // the value had leaked, and has been repaired
@@ -216,7 +216,7 @@ func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, 
 	return false
 }
 
-// hasRoom reports whether explicit requests get as many values of a band as one request can need.
+// hasRoom reports whether band has enough free values for any single request. It finds out by requesting them explicitly.
 func (p *pool) hasRoom(ctx context.Context, band []writes.Value) bool {
 	const maxValuesPerRequest = 3
 	accepted := 0

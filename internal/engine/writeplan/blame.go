@@ -47,11 +47,11 @@ func citesField(a check.Response, field string) bool {
 	})
 }
 
-func aboutAllocation(a check.Response) bool {
+func isAllocationError(a check.Response) bool {
 	return a.Code == http.StatusInternalServerError || citesField(a, "spec.ports.nodePort") || citesField(a, "spec.clusterIP") || citesField(a, "spec.healthCheckNodePort")
 }
 
-// missedDefault returns the requirements of a field that the server rejected, although it should have defaulted or wiped that field.
+// missedDefault returns the requirements that are broken if the server rejected a field that it should have defaulted or wiped, or nil.
 func (t *trial) missedDefault(w writes.Write, a check.Response) []spec.ID {
 	for _, d := range t.cp.Model().Compare(w, w.Requested) {
 		if citesField(a, d.Field) {
@@ -71,12 +71,12 @@ func (t *trial) blameCreation(a check.Response) []spec.ID {
 		return plan.Options[option].Needs
 	case c.Static && citesField(a, "spec.clusterIP"):
 		return ids(spec.AllocStaticWholeLowerBand, spec.AllocStaticExact, spec.APIClusterIPChosen)
-	case c.Static && aboutAllocation(a):
+	case c.Static && isAllocationError(a):
 		return ids(spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen)
-	case c.Verb == plan.Apply && a.Code != http.StatusUnprocessableEntity && !aboutAllocation(a):
+	case c.Verb == plan.Apply && a.Code != http.StatusUnprocessableEntity && !isAllocationError(a):
 		return ids(spec.APIApplyCreates)
 	}
-	if rule := t.missedDefault(writes.Write{Requested: t.manifest}, a); rule != nil && !aboutAllocation(a) {
+	if rule := t.missedDefault(writes.Write{Requested: t.manifest}, a); rule != nil && !isAllocationError(a) {
 		return rule
 	}
 	return c.Kind.Needs
@@ -84,7 +84,7 @@ func (t *trial) blameCreation(a check.Response) []spec.ID {
 
 func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
 	w, err := request.Resolve(old)
-	if err != nil { // only a delete request does not resolve
+	if err != nil { // Resolve fails only for a delete request
 		return blameExistence(c)
 	}
 	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && citesField(a, "spec.clusterIP") {
@@ -96,7 +96,7 @@ func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Se
 	switch {
 	case citesField(a, "spec.externalIPs"): // the change sets external IPs only to test another rule
 		return ids(spec.APIExternalIPsValues)
-	case len(a.Fields()) == 0 && !aboutAllocation(a): // the server did not understand the verb or patch type
+	case len(a.Fields()) == 0 && !isAllocationError(a): // the server did not understand the verb or patch type
 		return w.Verb
 	case spec.Default().Get(c.Change.Needs[0]).Level != spec.Must:
 		return c.Change.Needs
@@ -118,7 +118,7 @@ func blameExistence(c plan.Case) []spec.ID {
 	return ids(spec.APIDeleteRemoves)
 }
 
-// blameConflict returns the requirements that are broken if a rival gets a value of another Service.
+// blameConflict returns the requirements that are broken if the Service rival gets v although another Service holds it.
 func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
 	switch {
 	case v.IP.IsValid():
@@ -129,8 +129,8 @@ func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
 	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
 }
 
-// blameDuplicate is like blameConflict, and appends the requirements of the likely cause. The conflict stays first, so that the
-// run fails the behavior "conflicts".
+// blameDuplicate is like blameConflict, but appends the requirements of the likely cause. The conflict requirements stay first, so that
+// the report lists the failure under the behavior "conflicts".
 func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []spec.ID {
 	breaks := blameConflict(v, rival)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
@@ -182,7 +182,7 @@ func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.
 	case c.Verb == plan.DeleteCollection:
 		return append(breaks, blameExistence(c)...)
 	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
-		// Removing the finalizer alone releases the value, or the case would have been shrunk to that.
+		// Blame the finalizer first: if removing it alone leaked the value, shrinking would have reduced the case to that one change.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)
 	case c.Change.Includes(plan.RemoveFinalizer) && after == nil:
 		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)

@@ -14,13 +14,13 @@ import (
 const (
 	// historySteps is the length of a random history, which gives each of its Services about ten writes.
 	historySteps = 30
-	// maxFailures limits the histories that known deviations and SHOULDs may end, because each of them may leak a value.
+	// maxFailures is how many histories may end in a known deviation or a failed SHOULD. It is limited because each may leak a value.
 	maxFailures = 50
 )
 
 // Exploring returns the arguments of check.It for a check that sends random histories for the duration of --explore.
 func Exploring(dualStack bool) []any {
-	return append(needs(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(changeRequirements...), explore)
+	return append(claimOptions(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(changeRequirements...), explore)
 }
 
 func explore(ctx context.Context, cp *check.ControlPlane) {
@@ -29,12 +29,12 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 	cp.Explore(func() bool {
 		h := &history{next: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
 			step := plan.RandomStep(cp.Rand(), services)
-			for avoided.match(step) {
+			for avoided.matchesStep(step) {
 				step = plan.RandomStep(cp.Rand(), services)
 			}
 			return step, sent < historySteps
 		}}
-		t := r.try(ctx, h, false)
+		t := r.runTrial(ctx, h, false)
 		histories, steps = histories+1, steps+len(h.steps)
 		failed := r.shrink(ctx, t)
 		if failed == nil {
@@ -56,11 +56,11 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-// triggers has, for the key of each violation, the changes that all of its failing steps had in common. Later histories avoid
+// triggers maps the key of each violation to the changes that all steps that caused it had in common. Later histories avoid
 // them, so that one bug neither ends every history nor leaks a whole range.
 type triggers map[string][]*plan.Change
 
-// add reduces the triggers of each violation of a history to the changes that its last step made.
+// add records the violations of a failed history. For each, it keeps only those earlier triggers that the last step also includes.
 func (all triggers) add(failed *trial) {
 	var parts []*plan.Change
 	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {
@@ -75,7 +75,7 @@ func (all triggers) add(failed *trial) {
 	}
 }
 
-func (all triggers) match(step plan.Step) bool {
+func (all triggers) matchesStep(step plan.Step) bool {
 	for _, parts := range all {
 		if step.Kind == nil && len(parts) > 0 && !slices.ContainsFunc(parts, func(c *plan.Change) bool { return !step.Change.Includes(c) }) {
 			return true

@@ -18,7 +18,7 @@ type history struct {
 	steps []plan.Step
 	// next, if set, draws further steps during the first run. It returns false once the history is long enough.
 	next func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
-	// probeAtEnd sends rivals only after the last step, which makes the report of a failure shorter.
+	// probeAtEnd tests who holds each value only after the last step instead of after every step, which shortens the failure report.
 	probeAtEnd bool
 }
 
@@ -90,7 +90,7 @@ func (s *historyState) heldByOthers(service int) (values []writes.Value) {
 	return values
 }
 
-// send sends a step and checks its result, and reports whether the step applies to the state of its Service.
+// send sends a step and checks its result. It returns false if the step does not apply to the current state of its Service.
 func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) bool {
 	before := s.services[step.Service]
 	if (before == nil) != (step.Kind != nil) {
@@ -129,7 +129,7 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
 	others := s.heldByOthers(step.Service)
 	if s.env.Stored == nil {
-		if !s.supports(step.Case) || firstAmong(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
+		if !s.supports(step.Case) || firstCommonValue(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
 			return nil, false
 		}
 		s.ended = !s.createOwner(ctx)
@@ -139,7 +139,7 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 	if !step.Change.AppliesTo(s.manifest) || !slices.Contains(step.Change.Verbs(), step.Verb) || !s.supports(step.Case) || !s.prepare(step, others) {
 		return nil, false
 	}
-	s.identifyAddresses(ctx)
+	s.recordAddressUIDs(ctx)
 	known := s.trial.write(ctx, s.cases[0])
 	if known {
 		after, known = s.read(ctx)
@@ -164,20 +164,20 @@ func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 	if w == nil || c.Obstacle == plan.PortInUse && w.Requested.Spec.ClusterIP == corev1.ClusterIPNone {
 		return false
 	}
-	s.contested = firstAmong(writes.HeldOnlyBy(w.Requested, stored), others)
-	if s.contested == nil {
+	s.contestedValue = firstCommonValue(writes.HeldOnlyBy(w.Requested, stored), others)
+	if s.contestedValue == nil {
 		return true
 	}
 	// A server may skip the allocation for a Service that it is about to remove. And if one of two new cluster IPs is in use,
 	// kube-apiserver leaks the other, which separate checks test.
-	twoAddresses := s.contested.IP.IsValid() && stored.Spec.Type == corev1.ServiceTypeExternalName && w.Requested.Spec.IPFamilyPolicy != nil
+	twoAddresses := s.contestedValue.IP.IsValid() && stored.Spec.Type == corev1.ServiceTypeExternalName && w.Requested.Spec.IPFamilyPolicy != nil
 	valid := c.Obstacle == plan.None && !c.Change.Includes(plan.RemoveFinalizer) && !twoAddresses
 	c.Obstacle = plan.ValueInUse
 	return valid
 }
 
-// preferValues makes the step request the latest preferred values, if there are any: one cluster IP of each family, and its first
-// new node port. The port for plan.Taken is others[taken].
+// preferValues makes the step reuse the last entries of preferred, if there are any: for one cluster IP of each family, and for its
+// first new node port. A request for the plan.Taken port gets others[taken].
 func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
 	s.env.IP = func(purpose string, family corev1.IPFamily) string {
@@ -202,7 +202,7 @@ func (s *historyState) preferValues(preferred, others []writes.Value, taken int)
 	}
 }
 
-func firstAmong(values, others []writes.Value) *writes.Value {
+func firstCommonValue(values, others []writes.Value) *writes.Value {
 	if i := slices.IndexFunc(values, func(v writes.Value) bool { return slices.Contains(others, v) }); i >= 0 {
 		return &values[i]
 	}

@@ -37,7 +37,7 @@ type rival struct {
 	resemblance plan.Resemblance
 }
 
-// rivalsFor returns all rivals for a value if the case sets EveryRival. Otherwise Turn selects one of those that need only a create.
+// rivalsFor returns the competing requests to send for v: all of them if the case sets EveryRival, and otherwise one create, chosen by Turn.
 func (t *trial) rivalsFor(v writes.Value) (all []rival) {
 	c := t.cases[0]
 	for _, way := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
@@ -53,11 +53,11 @@ func (t *trial) rivalsFor(v writes.Value) (all []rival) {
 	return all[c.Turn%len(all):][:1]
 }
 
-// sendRival makes a new Service request a value of the owner, and then deletes that Service.
+// sendRival makes a new Service request v, a value that owner holds or has released, and then deletes the new Service.
 func (t *trial) sendRival(ctx context.Context, v writes.Value, r rival, owner *corev1.Service) check.Response {
 	t.rivals++
 	earlier := len(t.created)
-	a := t.obtain(ctx, r.way, t.envRequesting(ctx, v), func(s *corev1.Service) {
+	a := t.sendAllocatingCase(ctx, r.way, t.envRequesting(ctx, v), func(s *corev1.Service) {
 		switch {
 		case r.resemblance == plan.Clone:
 			s.GenerateName, s.UID, s.Spec.Selector = owner.Name+"-", owner.UID, owner.Spec.Selector
@@ -95,10 +95,10 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 	var a check.Response
 	free := func() bool {
 		a = t.sendRival(ctx, v, plain, before)
-		return a.Accepted() || inUse(ctx, t.cp)[v]
+		return a.Accepted() || valuesInUse(ctx, t.cp)[v]
 	}
 	ok := false
-	t.cp.Unlisted(func() { // the report shows only the request after these, so that they do not crowd out the write that leaked
+	t.cp.Unlisted(func() { // hide these retries from the report, where they would crowd out the write that leaked
 		ok = free()
 		if !ok && t.thorough && !t.cp.Simulated() {
 			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, func(context.Context) (bool, error) {
@@ -115,11 +115,11 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 	case t.addressUIDs[v] != "" && t.cp.TakenAgain(ctx, v.IP.String(), t.addressUIDs[v]):
 		t.cp.Violated(a, check.Violation{Breaks: ids(spec.AllocFreedStaysFree), Kind: bug.Leaked, Subject: subject, Expected: "the request to be accepted"})
 	default:
-		if v == (writes.Value{Port: t.shared}) {
-			t.abandonShared()
+		if v == (writes.Value{Port: t.sharedPort}) {
+			t.abandonSharedPort()
 		}
 		leak := check.Violation{Breaks: t.blameLeak(v, before, after), Subject: subject, Within: releaseLag}
-		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases named the rule of the field
+		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases of the suite reported the requirement of the changed field
 			leak.Formerly = leak.Breaks[1:]
 		}
 		t.recordRejection(a, leak)

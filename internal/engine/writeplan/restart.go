@@ -33,6 +33,6 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 		}
 	}, spec.AllocUnique)
 	for _, p := range pools {
-		p.expect(ctx, p.upperFirst, "after a restart of the API server", p.upper, plan.MergePatch)
+		p.expectAllocations(ctx, p.upperFirst, "after a restart of the API server", p.upper, plan.MergePatch)
 	}
 }

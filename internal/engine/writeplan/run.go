@@ -15,9 +15,9 @@ import (
 // Timeout is the limit of a check that sends hundreds of cases to a slow server.
 const Timeout = 10 * time.Minute
 
-// Of returns the arguments of check.It for a check that runs the cases. The check applies if the features of the first case are claimed.
+// Of returns the check.It arguments for a check that runs the cases. The check applies if the features of the first case are claimed.
 func Of(cases ...plan.Case) []any {
-	return append(needs(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
+	return append(claimOptions(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
 }
 
 // Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the cases that need dual-stack, or the others.
@@ -55,7 +55,7 @@ func withoutFirstSlice(cases []plan.Case) []plan.Case {
 }
 
 func argumentsForKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.ControlPlane, *plan.Kind) []plan.Case) []any {
-	return append(needs(plan.Case{Kind: kinds[0], Change: plan.AddLabel}, dualStack), check.Timeout(Timeout), func(ctx context.Context, cp *check.ControlPlane) {
+	return append(claimOptions(plan.Case{Kind: kinds[0], Change: plan.AddLabel}, dualStack), check.Timeout(Timeout), func(ctx context.Context, cp *check.ControlPlane) {
 		var cases []plan.Case
 		for _, k := range kinds {
 			cases = append(cases, casesOf(cp, k)...)
@@ -67,7 +67,7 @@ func argumentsForKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.C
 	})
 }
 
-func needs(c plan.Case, dualStack bool) []any {
+func claimOptions(c plan.Case, dualStack bool) []any {
 	if dualStack {
 		return []any{check.Claiming(c.Features()...), check.DualStack()}
 	}
@@ -86,11 +86,11 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	cases = slices.DeleteFunc(cases, func(c plan.Case) bool { return !r.supports(c) })
 	done := 0
 	var failed []plan.Case
-	for _, b := range batches(cases) {
+	for _, b := range groupIntoBatches(cases) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
-		} else if t := r.try(ctx, b, false); len(t.found)+len(t.reportedBefore) > 0 {
-			// A bug is reported with the first case that shows it. For a baseline to hold, that case must not depend on how changes were
+		} else if t := r.runTrial(ctx, b, false); len(t.found)+len(t.reportedBefore) > 0 {
+			// A bug is reported with the first case that shows it. To keep baselines stable, that case must not depend on how changes were
 			// combined. So the lead change runs alone now, and the composed write runs again after all single writes.
 			single, composed := b[0].Unpacked()
 			r.runBatch(ctx, batch{single})
@@ -110,13 +110,13 @@ type runner struct {
 	cp *check.ControlPlane
 	*spares
 	reported       map[string]bool    // by Violation.Key
-	subsets        map[[3]string]bool // the cases that runSubsets has run
-	rivals         int                // the number of requests by rivals
-	otherNamespace string             // for rivals that have the name of the owner
+	subsetsRun     map[[3]string]bool // the cases that runSubsets has run, by kind, change and verb
+	rivals         int                // the number of requests sent for a value that another Service holds or has released
+	otherNamespace string             // the namespace for competing Services that have the same name as the owner
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
-	return &runner{cp: cp, spares: &spares{cp: cp}, reported: map[string]bool{}, subsets: map[[3]string]bool{}}
+	return &runner{cp: cp, spares: &spares{cp: cp}, reported: map[string]bool{}, subsetsRun: map[[3]string]bool{}}
 }
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
@@ -131,8 +131,8 @@ func (r *runner) versionSupports(c *plan.Change) bool {
 	})
 }
 
-// batches groups the cases that can share a Service because they do not change it. Each persisted case gets a batch of its own.
-func batches(cases []plan.Case) (all []batch) {
+// groupIntoBatches groups the cases that can share a Service because they do not change it. Each persisted case gets a batch of its own.
+func groupIntoBatches(cases []plan.Case) (all []batch) {
 	type group struct {
 		kind                  *plan.Kind
 		dryRun, create, apply bool

@@ -40,7 +40,7 @@ func (b batch) simpler() (variants []experiment) {
 
 // runBatch runs a batch, and bisects it if it shows a new bug. It returns true if it has reported a bug.
 func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
-	t, before := r.try(ctx, b, false), len(r.reported)
+	t, before := r.runTrial(ctx, b, false), len(r.reported)
 	switch half := len(b) / 2; {
 	case len(t.found) == 0:
 	case half == 0:
@@ -51,19 +51,19 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	default:
 		left := r.runBatch(ctx, b[:half])
 		if !r.runBatch(ctx, b[half:]) && !left {
-			r.confirm(ctx, t)
+			r.confirmAndReport(ctx, t)
 		}
 	}
 	return len(r.reported) > before
 }
 
-// runSubsets runs a composed case without each of its changes, because a second bug may have had the same symptom as the bug that
-// shrinking found. It runs each subset only once, and no single change, because the plan has those anyway.
+// runSubsets reruns a composed case with each of its changes left out in turn, in case a second bug has the same symptom as the one
+// that shrinking found. It runs each subset only once, and skips single changes, which the plan already covers.
 func (r *runner) runSubsets(ctx context.Context, c plan.Case) {
 	for _, subset := range c.Simpler() {
 		key := [3]string{subset.Kind.Name, subset.Change.Name, string(subset.Verb)}
-		if subset.Change != c.Change && subset.Change.Composed() && !r.subsets[key] {
-			r.subsets[key] = true
+		if subset.Change != c.Change && subset.Change.Composed() && !r.subsetsRun[key] {
+			r.subsetsRun[key] = true
 			r.runBatch(ctx, batch{subset})
 		}
 	}
@@ -79,7 +79,7 @@ const (
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 	left, deadline := maxVariants, time.Now().Add(maxShrinkTime)
-	if len(t.found) > 0 && t.experiment.composed() && len(r.try(ctx, t.experiment, false).found) == 0 {
+	if len(t.found) > 0 && t.experiment.composed() && len(r.runTrial(ctx, t.experiment, false).found) == 0 {
 		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}
 	return r.shrinkWhile(ctx, t, func() bool {
@@ -96,12 +96,12 @@ func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) 
 			if len(t.found) == 0 || !mayTry() {
 				break
 			}
-			if failed := r.shrinkWhile(ctx, r.try(ctx, variant, false), mayTry); failed != nil {
+			if failed := r.shrinkWhile(ctx, r.runTrial(ctx, variant, false), mayTry); failed != nil {
 				simplest = failed
 				t.dropExplainedBy(failed)
 			}
 		}
-		r.confirm(ctx, t)
+		r.confirmAndReport(ctx, t)
 	}
 	t.dropReported()
 	if simplest == nil && len(t.reportedBefore) > 0 {
@@ -120,33 +120,33 @@ func (t *trial) dropReported() {
 	})
 }
 
-// dropExplainedBy drops the violations that a simpler trial has shown too, perhaps under another requirement because it has fewer changes.
-// A SHOULD never explains a MUST.
+// dropExplainedBy drops the violations of t that the simpler trial also showed, even under another requirement. A violated SHOULD
+// in the simpler trial never causes a violated MUST to be dropped.
 func (t *trial) dropExplainedBy(simpler *trial) {
 	t.dropReported()
 	before := len(t.found)
 	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
 		return t.experiment.composed() && slices.ContainsFunc(simpler.reportedBefore, func(w check.Violation) bool {
-			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && level(w) >= level(v)
+			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && highestLevel(w) >= highestLevel(v)
 		})
 	})
 	t.explained = t.explained || len(t.found) < before
 }
 
-// level returns the highest level among the requirements that a violation breaks.
-func level(v check.Violation) (highest int) {
+// highestLevel returns the highest level among the requirements that a violation breaks.
+func highestLevel(v check.Violation) (highest int) {
 	for _, id := range v.Breaks {
 		highest = max(highest, bug.Level(id))
 	}
 	return highest
 }
 
-// requiredRejections is how often a valid request must be rejected, with new Services and values each time, because another Service may
-// briefly hold a value. If that happens to 1% of the cases, six in a row stay below check.FalseAlarm for a thousand cases.
+// requiredRejections is how often a valid request must be rejected, with fresh values each time, to count as a bug. Another Service may
+// briefly hold a value. If that affects 1% of a thousand cases, the chance of six rejections in a row is below check.FalseAlarm.
 const requiredRejections = 6
 
-// confirm reports the violations of a trial: a rejection only if it repeats, and any other violation at once.
-func (r *runner) confirm(ctx context.Context, t *trial) {
+// confirmAndReport reports the violations of a trial: a rejection only if it repeats, and any other violation at once.
+func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 	runs := requiredRejections
 	if t.cases[0].Static { // static values are scarce, and no other check competes for them
 		runs = 2
@@ -166,7 +166,7 @@ func (r *runner) confirm(ctx context.Context, t *trial) {
 			return
 		}
 		r.skipRefusedPorts = true
-		t = r.try(ctx, t.experiment, run == runs-1)
+		t = r.runTrial(ctx, t.experiment, run == runs-1)
 		if len(t.found) == 0 {
 			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The checks can run only once in a process, so this one test runs all of them against the reference.
+// Ginkgo can run specs only once per process, so this one test runs all jobs against the reference.
 func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 	const byUpdate, byLastUpdate = spec.AllocNodePortUpdateReleases, spec.AllocFinalizerKeeps
 	replacePort := plan.Changes[slices.IndexFunc(plan.Changes, func(c *plan.Change) bool { return c.Name == "replace a port" })]

@@ -14,26 +14,27 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spares finds the free values that cases request. Most come from the upper bands, because a server that leaks them would soon use
-// up a worker's share of a lower band.
+// spares finds free cluster IPs and node ports for cases to request. Most come from the upper bands, because a server that leaks them
+// would soon exhaust this worker's share of a lower band.
 type spares struct {
 	cp *check.ControlPlane
 	// avoid has the values that were in use at the last listing of Services, and the values drawn since then.
 	avoid map[writes.Value]bool
-	// shared is reserved for ports that share a node port. kube-apiserver releases such a port twice (releaseAllocatedResources in
-	// pkg/registry/core/service/storage/alloc.go), which must not hit a Service that got it in between.
-	shared int32
+	// sharedPort is the node port for cases where TCP and UDP share one. It is reserved because kube-apiserver releases such a port twice
+	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go), which would affect a Service that got it in between.
+	sharedPort int32
 	// skipRefusedPorts is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
 	skipRefusedPorts bool
 }
 
-// env returns new values for each purpose, from the lower bands if static is set.
+// env returns a plan.Env that supplies fresh cluster IPs and node ports. They come from the lower bands if static is set.
 func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 	cp, ips, ports := s.cp, map[string]string{}, map[string]int32{}
 	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Model().PolicyOfExternalIPs}
 	e.NodePorts.First, e.NodePorts.Last = cp.NodePorts()
 	e.IP = func(purpose string, family corev1.IPFamily) string {
-		switch purpose += string(family); {
+		purpose += string(family)
+		switch {
 		case ips[purpose] != "":
 		case static:
 			ips[purpose] = cp.FreeClusterIPs(ctx, family, 1)[0].String()
@@ -45,11 +46,11 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 	e.Port = func(purpose string) int32 {
 		switch {
 		case ports[purpose] != 0:
-		case purpose == plan.Shared && s.shared == 0:
-			s.shared = cp.FreeNodePorts(ctx, 1)[0]
+		case purpose == plan.Shared && s.sharedPort == 0:
+			s.sharedPort = cp.FreeNodePorts(ctx, 1)[0]
 			fallthrough
-		case purpose == plan.Shared && s.shared > 0:
-			ports[purpose] = s.shared
+		case purpose == plan.Shared && s.sharedPort > 0:
+			ports[purpose] = s.sharedPort
 		case static:
 			unsent := slices.DeleteFunc(slices.Collect(maps.Values(ports)), func(p int32) bool { return slices.Contains(writes.Held(e.Stored), writes.Value{Port: p}) })
 			ports[purpose] = slices.DeleteFunc(cp.FreeNodePorts(ctx, len(unsent)+1), func(p int32) bool { return slices.Contains(unsent, p) })[0]
@@ -75,29 +76,29 @@ func (s *spares) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 	return e
 }
 
-// abandonShared makes later cases draw the shared port like any other, because the server has leaked it.
-func (s *spares) abandonShared() { s.shared = -1 }
+// abandonSharedPort stops using sharedPort, because the server has leaked it. Later cases get a random port instead.
+func (s *spares) abandonSharedPort() { s.sharedPort = -1 }
 
 func (s *spares) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
 }
 
-// maxProbes limits the search for a port that has not leaked. If a server refuses that many, the next request reports its bug.
-const maxProbes = 64
+// maxPortProbes limits the search for a port that has not leaked. If the server refuses that many, the case runs anyway and reports the bug.
+const maxPortProbes = 64
 
 // drawPort returns a port of the upper band that is probably free. With skipRefusedPorts, it skips the ports that a plain Service
 // cannot get, so that an earlier leak is not blamed on a request that happens to use the port.
 func (s *spares) drawPort(ctx context.Context, e *plan.Env) int32 {
 	for probes := 0; ; probes++ {
 		port := s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
-		if !s.skipRefusedPorts || probes == maxProbes || s.cp.GrantsNodePort(ctx, port) {
+		if !s.skipRefusedPorts || probes == maxPortProbes || s.cp.GrantsNodePort(ctx, port) {
 			return port
 		}
 	}
 }
 
-// draw returns a value that is probably free, and that it has not returned before. It is never one that the owner holds:
-// a request for that would change nothing, and so be valid. The owner may be nil, or newer than s.avoid.
+// draw returns a random value that is probably free and was not drawn before. It skips the values of owner, which may be nil or
+// newer than s.avoid, because requesting a value that the Service already holds would change nothing.
 func (s *spares) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
 	for range 2 {
 		for i := 0; i < 256 && s.avoid != nil; i++ {
@@ -106,13 +107,13 @@ func (s *spares) draw(ctx context.Context, owner *corev1.Service, random func() 
 				return v
 			}
 		}
-		s.avoid = inUse(ctx, s.cp)
+		s.avoid = valuesInUse(ctx, s.cp)
 	}
 	check.LeaveUnjudged(check.ByFreeRange, "the upper band with %s has too few free values", random())
 	return writes.Value{}
 }
 
-func inUse(ctx context.Context, cp *check.ControlPlane) map[writes.Value]bool {
+func valuesInUse(ctx context.Context, cp *check.ControlPlane) map[writes.Value]bool {
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	check.Must(err)
 	used := map[writes.Value]bool{}

@@ -24,7 +24,7 @@ import (
 type trial struct {
 	*runner
 	experiment experiment
-	// cases are the writes to one Service, the owner, after which rivals request its values.
+	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test who holds them.
 	cases []plan.Case
 	// thorough makes the trial wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
 	thorough  bool
@@ -35,14 +35,14 @@ type trial struct {
 	created  []*corev1.Service // to be deleted after the trial
 	// requested are the values that writes have asked for, but that must be free afterward.
 	requested []writes.Value
-	// contested is the value of another Service that a case with plan.ValueInUse requests.
-	contested *writes.Value
-	// addressUIDs has the UID of the IPAddress object of each cluster IP before the write.
+	// contestedValue is the value of another Service that a case with plan.ValueInUse requests.
+	contestedValue *writes.Value
+	// addressUIDs maps each cluster IP to the UID that its IPAddress object had before the write.
 	addressUIDs map[writes.Value]types.UID
 
 	// found are the new violations, and reportedBefore are the violations that the check has already reported.
 	found, reportedBefore []check.Violation
-	// mustRepeat has the keys of the violations that count only if they occur again.
+	// mustRepeat holds the keys of the violations that are reported only if they occur again in a rerun.
 	mustRepeat map[string]bool
 	// explained is set if a violation was dropped because a simpler trial had the same symptom.
 	explained bool
@@ -53,7 +53,7 @@ func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
 	t.cases, t.thorough, t.env = cases, t.thorough || cases[0].Static, t.spares.env(ctx, cases[0].Static)
 }
 
-func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
+func (r *runner) runTrial(ctx context.Context, e experiment, thorough bool) *trial {
 	t := &trial{runner: r, experiment: e, thorough: thorough, mustRepeat: map[string]bool{}}
 	t.found = r.cp.Trial(func() {
 		e.run(ctx, t)
@@ -63,8 +63,8 @@ func (r *runner) try(ctx context.Context, e experiment, thorough bool) *trial {
 	return t
 }
 
-// rejected records that a valid request was rejected.
-func (t *trial) rejected(a check.Response, subject string, breaks ...spec.ID) {
+// recordValidRequestRejected records that a valid request was rejected.
+func (t *trial) recordValidRequestRejected(a check.Response, subject string, breaks ...spec.ID) {
 	t.recordRejection(a, check.Violation{Breaks: breaks, Subject: subject})
 }
 
@@ -79,7 +79,7 @@ func (t *trial) runCases(ctx context.Context) {
 	if !t.createOwner(ctx) {
 		return
 	}
-	t.identifyAddresses(ctx)
+	t.recordAddressUIDs(ctx)
 	for _, c := range t.cases {
 		// A patch or an apply is merged with the stored Service, so it may not express a composed change. A change that has lost
 		// a part during shrinking may even be invalid with every verb.
@@ -99,7 +99,7 @@ func (t *trial) runCases(ctx context.Context) {
 	}
 }
 
-func (t *trial) identifyAddresses(ctx context.Context) {
+func (t *trial) recordAddressUIDs(ctx context.Context) {
 	t.addressUIDs = map[writes.Value]types.UID{}
 	if t.thorough {
 		for _, v := range writes.Held(t.env.Stored) {
@@ -108,7 +108,7 @@ func (t *trial) identifyAddresses(ctx context.Context) {
 	}
 }
 
-// validWrite returns the write that a case requests without its obstacle, or nil unless a server must accept that write.
+// validWrite returns the write that c requests, ignoring its obstacle. It returns nil if a server is allowed to reject that write.
 func (t *trial) validWrite(c plan.Case) *writes.Write {
 	c.Obstacle = plan.None
 	request, err := c.Request(t.manifest, t.env)
@@ -121,8 +121,8 @@ func (t *trial) validWrite(c plan.Case) *writes.Write {
 	return nil
 }
 
-// awaitCache waits until the watch cache has a Service. kube-apiserver first tries an update on the cached object, and allocates
-// a second time if that was stale.
+// awaitCache waits until the API server's watch cache has this version of svc. kube-apiserver first tries an update on the cached object,
+// and allocates a second time if that was stale.
 func (t *trial) awaitCache(ctx context.Context, svc *corev1.Service) {
 	t.cp.Do(ctx, http.MethodGet, t.cp.Path(svc.Name), "", nil, check.Query("resourceVersion", svc.ResourceVersion))
 }
@@ -142,10 +142,10 @@ func (t *trial) createOwner(ctx context.Context) bool {
 	a := t.create(ctx, t.manifest, c.Verb)
 	t.env.Stored = a.Service
 	if a.Service == nil {
-		if slices.Contains(writes.Held(t.manifest), writes.Value{Port: t.shared}) {
-			t.abandonShared()
+		if slices.Contains(writes.Held(t.manifest), writes.Value{Port: t.sharedPort}) {
+			t.abandonSharedPort()
 		}
-		t.rejected(a, "the creation of "+c.Kind.Name, t.blameCreation(a)...)
+		t.recordValidRequestRejected(a, "the creation of "+c.Kind.Name, t.blameCreation(a)...)
 		return false
 	}
 	if c.Kind.Terminating {
@@ -166,7 +166,7 @@ func (t *trial) occupyPort(ctx context.Context) bool {
 	holder.Name, holder.Spec.Ports[0].NodePort = t.cp.Name("other"), t.env.Port(plan.Taken)
 	a := t.create(ctx, holder, plan.Create)
 	if !a.Accepted() {
-		t.rejected(a, "a request for a free node port", spec.APINodePortChosen)
+		t.recordValidRequestRejected(a, "a request for a free node port", spec.APINodePortChosen)
 	}
 	return a.Accepted()
 }
@@ -177,7 +177,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	if c.Verb == plan.Create {
 		e := t.spares.env(ctx, false)
 		spare := e.Port
-		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // the owner holds the shared port, so a request for it would be rejected anyway
+		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // use other ports than the owner's, or the create would be rejected for a port conflict
 		manifest, old = c.Kind.Manifest(e), nil
 		manifest.Name = t.cp.Name("invalid")
 	}
@@ -195,7 +195,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		return t.recreateOwner(ctx)
 	case c.Obstacle == plan.ValueInUse && a.Service != nil:
 		t.cp.Violated(a, check.Violation{
-			Breaks: blameConflict(*t.contested, a.Service), Subject: "an update that requests " + t.contested.String() + ", which another Service holds",
+			Breaks: blameConflict(*t.contestedValue, a.Service), Subject: "an update that requests " + t.contestedValue.String() + ", which another Service holds",
 			Expected: "the request to be rejected",
 		})
 		return false
@@ -210,12 +210,12 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
 		return t.recreateOwner(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
-	case c.Obstacle == plan.DryRun && aboutAllocation(a): // kube-apiserver only simulates allocation in a dry run, which separate checks test
+	case c.Obstacle == plan.DryRun && isAllocationError(a): // kube-apiserver only simulates allocation in a dry run, which separate checks test
 	default:
-		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.shared}) {
-			t.abandonShared()
+		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.sharedPort}) {
+			t.abandonSharedPort()
 		}
-		t.rejected(a, "a request to "+c.Change.Name+", by "+string(c.Verb), t.blameRejection(c, request, old, a)...)
+		t.recordValidRequestRejected(a, "a request to "+c.Change.Name+", by "+string(c.Verb), t.blameRejection(c, request, old, a)...)
 		return !c.Persists()
 	}
 	return true
@@ -225,7 +225,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 // ignored a field, which package check reports.
 func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 	if c.Obstacle == plan.ValueInUse {
-		return !slices.Contains(writes.Held(stored), *t.contested)
+		return !slices.Contains(writes.Held(stored), *t.contestedValue)
 	}
 	if c.Obstacle == plan.PortInUse {
 		return !slices.Contains(writes.Held(stored), writes.Value{Port: t.env.Port(plan.Taken)})
@@ -234,7 +234,7 @@ func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 		!slices.ContainsFunc(stored.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == stored.Spec.HealthCheckNodePort })
 }
 
-// mayFailInternally reports whether kube-apiserver itself answers an invalid write with 500: for some node ports (updateNodePorts and
+// mayFailInternally reports whether kube-apiserver itself responds to this invalid write with 500: for some node ports (updateNodePorts and
 // allocHealthCheckNodePort in storage/alloc.go), where separate SHOULDs cover the status code, and for ports that it cannot merge.
 func mayFailInternally(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
@@ -287,12 +287,12 @@ func (t *trial) create(ctx context.Context, manifest *corev1.Service, next plan.
 	return t.send(ctx, manifest.Namespace, request)
 }
 
-func (t *trial) collection(namespace string) string {
+func (t *trial) servicesPath(namespace string) string {
 	return "/api/v1/namespaces/" + cmp.Or(namespace, t.cp.Namespace()) + "/services"
 }
 
 func (t *trial) send(ctx context.Context, namespace string, r plan.Request) check.Response {
-	a := t.cp.Do(ctx, r.Method, t.collection(namespace)+r.Path, r.ContentType, r.Body, func(q url.Values) { maps.Copy(q, r.Query) })
+	a := t.cp.Do(ctx, r.Method, t.servicesPath(namespace)+r.Path, r.ContentType, r.Body, func(q url.Values) { maps.Copy(q, r.Query) })
 	if a.Code == http.StatusCreated && a.Service != nil && !r.Query.Has("dryRun") {
 		t.created = append(t.created, a.Service)
 	}
@@ -304,7 +304,7 @@ func (t *trial) cleanUp(ctx context.Context) { t.deleteFrom(ctx, 0) }
 // deleteFrom deletes the Services that were created after the first n.
 func (t *trial) deleteFrom(ctx context.Context, n int) {
 	for _, svc := range t.created[n:] {
-		path := t.collection(svc.Namespace) + "/" + svc.Name
+		path := t.servicesPath(svc.Namespace) + "/" + svc.Name
 		if a := t.cp.Do(ctx, http.MethodDelete, path, "", nil); a.Accepted() && len(svc.Finalizers) > 0 {
 			t.cp.Do(ctx, http.MethodPatch, path, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))
 		}
@@ -312,8 +312,8 @@ func (t *trial) deleteFrom(ctx context.Context, n int) {
 	t.created = t.created[:n]
 }
 
-// obtain creates a Service and, unless the verb of way is Create, updates it. It returns the last response. complete edits the manifest.
-func (t *trial) obtain(ctx context.Context, way plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
+// sendAllocatingCase creates a Service and, unless way.Verb is Create, updates it. It returns the last response. complete edits the manifest.
+func (t *trial) sendAllocatingCase(ctx context.Context, way plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
 	manifest := way.Kind.Manifest(e)
 	complete(manifest)
 	if way.Verb != plan.Create {
