@@ -18,52 +18,54 @@ import (
 type member struct {
 	scenario.Scenario
 	placement *scenario.Placement
-	// control is set for a plain Service that only shows that the proxies have caught up.
+	// control marks a plain Service whose only purpose is to show that the proxies have caught up.
 	control bool
-	// previous has the backend that last answered each probe.
-	previous map[scenario.Probe]int
+	// lastBackend maps each probe to the number of the backend that last answered it.
+	lastBackend map[scenario.Probe]int
 	// pins has the backend that session affinity has pinned each path to, if that is known.
 	pins map[scenario.Probe]pin
-	// rejected is set once the API server has rejected a state. lostPort is set too if another Service had taken a requested node port.
+	// rejected is set once the API server rejects a write. lostPort is also set if the cause was a node port taken by another Service.
 	rejected, lostPort bool
 	// stopped is set once a probe has failed. findings describes the failures.
 	stopped  bool
 	findings []finding
-	// failed has the probes that have failed. They are not sent again.
-	failed []scenario.Probe
+	// failedProbes are not sent again in later states.
+	failedProbes []scenario.Probe
 }
 
-// continuesTo reports whether the member should run the state at index. An epilogue runs only if everything before it
-// passed, except that a deletion must still work after a failed SHOULD or a known deviation.
+// continuesTo reports whether the member should run the state at index. An epilogue (extra states after the planned change) runs only
+// if all earlier probes passed. As an exception, a deletion is still tested after a failed SHOULD or a known deviation.
 func (m *member) continuesTo(index int) bool {
 	switch {
 	case index >= len(m.States) || m.rejected:
 		return false
-	case m.States[index].Epilogue && len(m.failed) > 0:
-		return !slices.ContainsFunc(m.findings, func(f finding) bool { return spec.Default().Get(f.requirement).Level == spec.Must && !f.known() }) &&
+	case m.States[index].Epilogue && len(m.failedProbes) > 0:
+		return !slices.ContainsFunc(m.findings, func(f finding) bool {
+			return spec.Default().Get(f.requirement).Level == spec.Must && !f.isKnownDeviation()
+		}) &&
 			slices.ContainsFunc(m.States[index:], func(s scenario.State) bool { return s.Service(0) == nil })
 	}
 	return !m.stopped
 }
 
-// sends reports whether a probe of a state is still worth sending, given the failures so far.
-func (m *member) sends(state *scenario.State, p scenario.Probe) bool {
+// shouldSend reports whether probe p is still worth sending in the given state, considering the failures so far.
+func (m *member) shouldSend(state *scenario.State, p scenario.Probe) bool {
 	switch {
-	case m.rejected || slices.Contains(m.failed, p):
+	case m.rejected || slices.Contains(m.failedProbes, p):
 		return false
-	case state.Epilogue && len(m.failed) > 0:
+	case state.Epilogue && len(m.failedProbes) > 0:
 		return state.Service(p.Service) == nil
 	}
 	return !m.stopped
 }
 
-// lostRace reports whether passing a cluster IP from a deleted Service to a new one has failed, other than as a known deviation.
-func (m *member) lostRace() bool {
-	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.known() })
+// failedIPHandover reports whether passing a cluster IP from a deleted Service to a new one has failed, other than as a known deviation.
+func (m *member) failedIPHandover() bool {
+	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.isKnownDeviation() })
 }
 
-// change describes how the state at index deletes or re-creates Service 0. It returns "" for an update or the first creation.
-func (m *member) change(index int) string {
+// describeDeletion describes how the state at index deletes or re-creates Service 0. It returns "" for an update or the first creation.
+func (m *member) describeDeletion(index int) string {
 	if index == 0 {
 		return ""
 	}
@@ -79,16 +81,16 @@ func (m *member) change(index int) string {
 	return ""
 }
 
-func (tb *testbed) member(s scenario.Scenario, control bool) *member {
+func (tb *testbed) newMember(s scenario.Scenario, control bool) *member {
 	tb.slots++
-	return &member{Scenario: s, placement: tb.env.Place(tb.slots, s), control: control, previous: map[scenario.Probe]int{}, pins: map[scenario.Probe]pin{}}
+	return &member{Scenario: s, placement: tb.env.Place(tb.slots, s), control: control, lastBackend: map[scenario.Probe]int{}, pins: map[scenario.Probe]pin{}}
 }
 
-// portAttempts is how often a scenario runs if other Services keep taking the node ports that it is about to request.
+// portAttempts is the maximum number of runs of a scenario whose chosen node port keeps being taken by another Service.
 const portAttempts = 3
 
-// test runs scenarios side by side, and repeats those that lost a node port.
-func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
+// runWithPortRetries runs scenarios side by side, and reruns any whose chosen node port was taken by another Service.
+func (st *Stage) runWithPortRetries(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (findings []finding) {
 	ginkgo.GinkgoHelper()
 	for attempt := 0; attempt < portAttempts && len(scenarios) > 0; attempt++ {
 		batch := st.runBatch(ctx, scenarios, controlEveryState)
@@ -105,21 +107,21 @@ func (st *Stage) test(ctx context.Context, scenarios []scenario.Scenario, contro
 }
 
 // runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so
-// a plain control Service is created after the others. No control follows a single update, because the sync that it
-// causes could hide that the update was missed.
+// a plain control Service is created after the others. Unless controlEveryState is set, no control is written after an update,
+// because the proxy sync that it triggers could hide a missed update.
 func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (batch []*member) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
 		if st.aroundWrites != nil {
 			s.States = s.States[len(s.States)-1:]
 		}
-		batch = append(batch, st.member(s, false))
+		batch = append(batch, st.newMember(s, false))
 	}
-	batch = append(batch, st.member(coverage.PlainIn(st.families, false), true))
+	batch = append(batch, st.newMember(coverage.PlainIn(st.families, false), true))
 	if controlEveryState && slices.ContainsFunc(batch, func(m *member) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
-		batch = append(batch, st.member(coverage.PlainIn(st.families, true), true))
+		batch = append(batch, st.newMember(coverage.PlainIn(st.families, true), true))
 	}
-	st.play(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.awaitAndTime(ctx, what, trials) })
+	st.runStates(ctx, batch, true, func(what string, trials []trial) []check.Observation { return st.awaitAndTime(ctx, what, trials) })
 	return batch
 }
 
@@ -131,16 +133,16 @@ func (st *Stage) await(ctx context.Context, what string, trials []trial) []check
 	if !slices.ContainsFunc(trials, func(t trial) bool {
 		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.knownToBreak(id) || repeats(&t, id) })
 	}) {
-		return st.net.Await(ctx, what, st.bound, casesOf(trials)...)
+		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
 	}
-	return st.net.AwaitUnless(ctx, what, st.bound, func(i int, o check.Observation) bool {
+	return st.net.AwaitUnless(ctx, what, st.convergenceTimeout, func(i int, o check.Observation) bool {
 		t := &trials[i]
-		return repeats(t, t.broken(o.Outcomes)) || t.showsKnownBug(o)
+		return repeats(t, t.brokenRequirement(o.Outcomes)) || t.showsKnownBug(o)
 	}, casesOf(trials)...)
 }
 
-// play takes a batch through its states, and then deletes its objects. Unless counts is set, the results only serve a diagnosis.
-func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
+// runStates takes a batch through its states, and then deletes its objects. counts is false for the extra runs of a diagnosis.
+func (st *Stage) runStates(ctx context.Context, batch []*member, counts bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
 		active := slices.DeleteFunc(slices.Clone(batch), func(m *member) bool { return !m.continuesTo(index) })
@@ -148,7 +150,7 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 			break
 		}
 		if idle := slices.MaxFunc(active, func(a, b *member) int { return cmp.Compare(a.IdleBefore(index), b.IdleBefore(index)) }).IdleBefore(index); idle > 0 {
-			st.others.endBatch() // no document promises that an idle connection lasts
+			st.bystanders.endBatch() // stop watching the open connections, because nothing guarantees that they survive being idle
 			st.net.Pass(ctx, idle)
 		}
 		write := func() {
@@ -176,17 +178,17 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 		if index > 0 {
 			what = "the objects are updated"
 		}
-		if index > 0 && slices.ContainsFunc(active, func(m *member) bool { return m.change(index) != "" }) {
+		if index > 0 && slices.ContainsFunc(active, func(m *member) bool { return m.describeDeletion(index) != "" }) {
 			what = "Services are updated, deleted or created again"
 		}
-		// Traffic that keeps its source port comes second, because nodes may remember an attempt from before the change.
+		// Probes with a fixed source port go second, because nodes may keep conntrack state from an attempt made before the change.
 		for _, flows := range []bool{false, true} {
-			trials := st.trials(batch, active, index, flows, counts)
-			if len(trials) > 0 || !flows { // an observer may have to wait for a state that has no probes
+			trials := st.buildTrials(batch, active, index, flows, counts)
+			if len(trials) > 0 || !flows { // call observe even if the state has no probes, because it may have to wait for the proxies
 				seen := observe(what, trials)
 				st.followSessions(trials, seen, func(again []trial) []check.Observation { return observe(what, again) })
 				for i, o := range seen {
-					st.record(ctx, &trials[i], o, index, counts)
+					st.recordObservation(ctx, &trials[i], o, index, counts)
 				}
 			}
 		}
@@ -195,21 +197,21 @@ func (st *Stage) play(ctx context.Context, batch []*member, counts bool, observe
 		}
 		if counts {
 			if index == 0 {
-				st.others.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
+				st.bystanders.watchService(ctx, batch[slices.IndexFunc(batch, func(m *member) bool { return m.control })])
 			}
-			st.others.probeAll(ctx, what, func() []string { return st.servicesOf(active, index) })
+			st.bystanders.probeAll(ctx, what, func() []string { return st.describeServices(active, index) })
 		}
-		if counts && st.races && slices.ContainsFunc(active, (*member).lostRace) { // each further failure would cost another full wait
+		if counts && st.races && slices.ContainsFunc(active, (*member).failedIPHandover) { // each further failure would cost another full wait
 			break
 		}
-		// If a backend answered some probe of a new Service, only certain paths are broken. The others can still test its updates.
+		// If some probes of a new Service were answered, only certain paths are broken, so continue to test updates on the other paths.
 		for _, m := range active {
-			if index == 0 && !m.control && len(m.failed) > 0 && len(m.previous) > 0 {
+			if index == 0 && !m.control && len(m.failedProbes) > 0 && len(m.lastBackend) > 0 {
 				m.stopped = false
 			}
 		}
 	}
-	st.others.endBatch()
+	st.bystanders.endBatch()
 	for _, m := range batch {
 		check.Must(m.placement.Remove(ctx))
 	}

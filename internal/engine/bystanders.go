@@ -18,11 +18,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// lossBudget is the number of requests to bystanders that one check may lose. A lost request is sent again at once, so
+// maxLostRequests is the number of requests to bystanders that one check may lose. A lost request is sent again at once, so
 // only a single, transient loss stays within the budget.
-const lossBudget = 1
+const maxLostRequests = 1
 
-// bystander is traffic that no scenario should affect. It worked once, and must keep working.
+// bystander is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
 type bystander struct {
 	what  string
 	probe candidate.Probe
@@ -32,18 +32,18 @@ type bystander struct {
 // bystanders probes the bystanders of a check while scenarios run. The methods of a nil value do nothing.
 type bystanders struct {
 	net *check.Network
-	// ofCheck are probed until the check ends, and ofBatch until the current batch ends.
-	ofCheck, ofBatch []bystander
-	// revisits enables the revisit method.
-	revisits bool
-	sent     int
-	lost     []string
-	suspects []string
-	cases    []verdict.Case // one for each lost request
+	// untilCheckEnds are probed until the check ends, and untilBatchEnds until the current batch ends.
+	untilCheckEnds, untilBatchEnds []bystander
+	// probesSourcePortReuse enables probeFromSameSourcePort.
+	probesSourcePortReuse bool
+	sent                  int
+	lossMessages          []string
+	suspectServices       []string
+	cases                 []verdict.Case // one for each lost request
 }
 
-// working returns the candidates that are answered now.
-func (b *bystanders) working(ctx context.Context, candidates []bystander) (all []bystander) {
+// keepAnswered probes each of the candidates once, and returns those that the expected pod answered.
+func (b *bystanders) keepAnswered(ctx context.Context, candidates []bystander) (all []bystander) {
 	ginkgo.GinkgoHelper()
 	outcomes := b.send(ctx, candidates)
 	for i, c := range candidates {
@@ -84,7 +84,7 @@ func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.
 			}
 		}
 	}
-	b.ofCheck = append(b.ofCheck, b.working(ctx, all)...)
+	b.untilCheckEnds = append(b.untilCheckEnds, b.keepAnswered(ctx, all)...)
 }
 
 // watchService adds bystanders for a Service that does not change: from each node, new connections and one that stays open.
@@ -96,13 +96,13 @@ func (b *bystanders) watchService(ctx context.Context, m *member) {
 	var all []bystander
 	for _, p := range m.States[0].Probes {
 		if probe, ok := m.placement.Probe(p); ok {
-			pod := m.placement.Backend(0, m.previous[p]).PodName
+			pod := m.placement.Backend(0, m.lastBackend[p]).PodName
 			all = append(all, bystander{"a new connection to an unchanged Service", probe, pod})
 			probe.Connection = fmt.Sprintf("bystander of %s", m.placement.DNSName(0))
 			all = append(all, bystander{"an established connection to an unchanged Service", probe, pod})
 		}
 	}
-	b.ofBatch = b.working(ctx, all)
+	b.untilBatchEnds = b.keepAnswered(ctx, all)
 }
 
 // probeAll sends a request to each bystander. At the first loss, it records the Services that have just changed as suspects.
@@ -111,36 +111,36 @@ func (b *bystanders) probeAll(ctx context.Context, after string, changed func() 
 	if b == nil {
 		return
 	}
-	b.count(ctx, after, slices.Concat(b.ofCheck, b.ofBatch))
-	if len(b.lost) > 0 && b.suspects == nil {
-		b.suspects = changed()
+	b.probeAndRecordLosses(ctx, after, slices.Concat(b.untilCheckEnds, b.untilBatchEnds))
+	if len(b.lossMessages) > 0 && b.suspectServices == nil {
+		b.suspectServices = changed()
 	}
 }
 
-// revisit connects to a backend directly, from the source port that has just reached it through a Service.
-func (b *bystanders) revisit(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
+// probeFromSameSourcePort connects to a backend directly, from the source port that has just reached it through a Service.
+func (b *bystanders) probeFromSameSourcePort(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	if b == nil || !b.revisits || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
+	if b == nil || !b.probesSourcePortReuse || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
 		return
 	}
 	to := netip.AddrPortFrom(pod.Addresses[slices.IndexFunc(pod.Addresses, func(a netip.Addr) bool { return a.Is4() == t.To.Addr().Is4() })], uint16(o.PodPort))
 	what := fmt.Sprintf("a direct connection from the source port of an earlier one to the %s", t.probe.To)
-	for _, direct := range b.working(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
+	for _, direct := range b.keepAnswered(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
 		direct.probe.SourcePort = t.SourcePort
-		b.count(ctx, "a client connects through a Service", []bystander{direct})
+		b.probeAndRecordLosses(ctx, "a client connects through a Service", []bystander{direct})
 	}
 }
 
-func (b *bystanders) count(ctx context.Context, after string, all []bystander) {
+func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all []bystander) {
 	ginkgo.GinkgoHelper()
 	for i := range all {
 		all[i].probe.Timeout = check.LossTimeout
 	}
-	for len(all) > 0 && len(b.lost) <= lossBudget {
+	for len(all) > 0 && len(b.lossMessages) <= maxLostRequests {
 		var again []bystander
 		for i, outcomes := range b.send(ctx, all) {
 			if by, o := all[i], &outcomes[0]; !by.answered(o) {
-				b.lost = append(b.lost, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
+				b.lossMessages = append(b.lossMessages, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
 				b.cases = append(b.cases, verdict.Case{
 					Step: after, Subject: fmt.Sprintf("%s, from the %s to %s", by.what, by.probe.From, by.probe.To),
 					Expected: verdict.Observation{Text: "answered by " + by.pod.Name + ", as before"}, Observed: verdict.Observation{Text: strings.TrimSpace(fmt.Sprint(o.Result, " ", o.Pod.Name))},
@@ -155,38 +155,38 @@ func (b *bystanders) count(ctx context.Context, after string, all []bystander) {
 // endBatch forgets the bystanders that are deleted with a batch.
 func (b *bystanders) endBatch() {
 	if b != nil {
-		b.ofBatch = nil
+		b.untilBatchEnds = nil
 	}
 }
 
-// findings records the number of lost requests, and returns a finding if that exceeds lossBudget.
+// findings records the number of lost requests, and returns a finding if that exceeds maxLostRequests.
 func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return nil
 	}
-	check.Record("bystanders", "%d of %d requests were lost; the budget is %d", len(b.lost), b.sent, lossBudget)
-	if len(b.lost) <= lossBudget {
+	check.Record("bystanders", "%d of %d requests were lost; the budget is %d", len(b.lossMessages), b.sent, maxLostRequests)
+	if len(b.lossMessages) <= maxLostRequests {
 		return nil
 	}
 	b.net.PodsLive(ctx)
-	note := fmt.Sprintf("%d of %d such requests were lost, the first when these Services had just changed:", len(b.lost), b.sent)
+	note := fmt.Sprintf("%d of %d such requests were lost, the first when these Services had just changed:", len(b.lossMessages), b.sent)
 	return []check.Finding{{
 		Requirement:  spec.ProxyOtherTrafficUnaffected,
-		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lost), b.sent, lossBudget, strings.Join(b.lost, "\n")),
-		Observations: b.cases, Context: &verdict.Context{Notes: append([]string{note}, b.suspects...)},
+		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lossMessages), b.sent, maxLostRequests, strings.Join(b.lossMessages, "\n")),
+		Observations: b.cases, Context: &verdict.Context{Notes: append([]string{note}, b.suspectServices...)},
 	}}
 }
 
-// watch sets up the bystanders: a pod for every stage, and a host process too after WatchAllBystanders.
-func (st *Stage) watch(ctx context.Context) {
+// startBystanders starts watching unrelated traffic: to a pod and, if WatchAllBystanders was called, to a host-network process.
+func (st *Stage) startBystanders(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
 	}
-	st.others = &bystanders{net: st.net, revisits: st.aboutBystanders}
-	st.others.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
-	if !st.aboutBystanders || st.restricted(candidate.NoHostNetwork) {
+	st.bystanders = &bystanders{net: st.net, probesSourcePortReuse: st.allBystanders}
+	st.bystanders.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
+	if !st.allBystanders || st.restricted(candidate.NoHostNetwork) {
 		return
 	}
 	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)
@@ -196,6 +196,6 @@ func (st *Stage) watch(ctx context.Context) {
 		clients = append(clients, check.Outside(st.env.Nodes[0].Name))
 	}
 	for _, from := range clients {
-		st.others.watchPods(ctx, "a connection to another port of a node", from, port, program)
+		st.bystanders.watchPods(ctx, "a connection to another port of a node", from, port, program)
 	}
 }

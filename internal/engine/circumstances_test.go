@@ -23,11 +23,11 @@ import (
 const (
 	plainState = `{"services": [{"families": "4", "ports": [{"protocol": "TCP"}]}], "probes": [{"from": "pod", "to": "clusterIP", "family": 4}],
 		"slices": [{"family": 4, "ports": [{"number": 8080}], "endpoints": [{"ready": true, "serving": true, "terminating": false}]}]}`
-	balancer = `Service.type="LoadBalancer" Service.ingress=[{}] `
-	twoPorts = `Service.ports=[{},{"name":"b","protocol":"TCP"}] `
+	loadBalancerEdits = `Service.type="LoadBalancer" Service.ingress=[{}] `
+	twoPortsEdit      = `Service.ports=[{},{"name":"b","protocol":"TCP"}] `
 )
 
-// triggers are edits of plainState, in which "then" begins another state. The last edit of each is the trigger that shrinking would find.
+// triggers are space-separated edits of plainState; "then" starts a new state. In each, the last edit is the one that provokes a bug.
 var triggers = []string{
 	`Scenario.states=[{},` + strings.Join(strings.Fields(strings.Replace(plainState, `"ready"`, `"pod":3,"ready"`, 1)), "") + `]`,
 	`State.services=[{},{"id":1,"families":"4"}]`, `State.slices=[]`, `State.slices=[{},{"id":1,"family":4}]`,
@@ -41,10 +41,10 @@ var triggers = []string{
 	`Service.selector="two-labels"`, `Service.mirrored=true`, `Service.internalLocal=true`, `Service.externalLocal=true`, `Service.leftovers=true`,
 	`Service.affinity=true`, `Service.affinity=true Service.affinityTimeout=9`, `Service.affinity=true Service.affinityTimeout=65536`,
 	`Service.distribution="PreferClose"`, `Service.distribution="PreferSameNode"`, `Service.publishNotReady=true`, `Service.external=[0]`, `Service.external=[0,1]`,
-	balancer, balancer + `Service.ingress=[{},{"address":1}]`, balancer + `Service.hostnameIngress=true`, balancer + `Service.noBalancerPorts=true`,
-	balancer + `Service.sources=["everybody"]`, balancer + `Service.sources=["everybody","nobody"]`, balancer + `Ingress.mode="Proxy"`, balancer + `Ingress.hostname=true`,
+	loadBalancerEdits, loadBalancerEdits + `Service.ingress=[{},{"address":1}]`, loadBalancerEdits + `Service.hostnameIngress=true`, loadBalancerEdits + `Service.noBalancerPorts=true`,
+	loadBalancerEdits + `Service.sources=["everybody"]`, loadBalancerEdits + `Service.sources=["everybody","nobody"]`, loadBalancerEdits + `Ingress.mode="Proxy"`, loadBalancerEdits + `Ingress.hostname=true`,
 
-	twoPorts, twoPorts + `Service.ports=[{},{},{"name":"c","protocol":"TCP"}]`, `Port.name="a"`, `Port.name="xxxxxxxxxxxxxxxa"`, `Port.protocol="UDP"`,
+	twoPortsEdit, twoPortsEdit + `Service.ports=[{},{},{"name":"c","protocol":"TCP"}]`, `Port.name="a"`, `Port.name="xxxxxxxxxxxxxxxa"`, `Port.protocol="UDP"`,
 	`Port.number=53`, `Port.number=65535`, `Port.target=81`, `Port.target=65535`, `Port.targetByName=true`, `Port.appProtocol="http"`,
 	`Port.nodePort=1`, `Port.nodePort=1 Port.sameAsNodePort=true`,
 
@@ -54,13 +54,13 @@ var triggers = []string{
 	`Endpoint.terminating=true Endpoint.serving=false`, `Endpoint.node="none"`, `Endpoint.node="other"`, `Endpoint.zones=[0]`, `Endpoint.nodes=[0]`,
 
 	`Probe.from="host"`, `Probe.from="backend"`, `Probe.from="outside"`, `Probe.from="outside-other"`, `Probe.from="outside-other" Probe.address=1`,
-	`Probe.from="host" Probe.node=1`, twoPorts + `Probe.port=1`, balancer + `Port.nodePort=1 Probe.to="nodePort"`, `Service.external=[0,1] Probe.to="externalIP" Probe.at=1`,
+	`Probe.from="host" Probe.node=1`, twoPortsEdit + `Probe.port=1`, loadBalancerEdits + `Port.nodePort=1 Probe.to="nodePort"`, `Service.external=[0,1] Probe.to="externalIP" Probe.at=1`,
 	`Service.families="46" Probe.family=6`, `then Port.number=81 Probe.former=true`, `Port.protocol="UDP" Probe.unconnected=true`,
 	`Port.protocol="UDP" Probe.flow=true`, `Probe.samePort=true`, `Probe.wire="any"`,
 }
 
-// noTriggers lists the remaining scenario fields, keyed by the reason why they need no setting.
-var noTriggers = map[string]string{
+// fieldsWithoutTrigger lists the scenario fields that triggers omits, keyed by the reason why bug.Settings need not record them.
+var fieldsWithoutTrigger = map[string]string{
 	"shrinking keeps it":                     "State.probes State.questions State.epilogue Service.id Slice.id Slice.service Probe.service",
 	"scenarios with it are not shrunk":       "State.pods Service.provisioned Service.requests Service.singleAddressPool Service.pending",
 	"it follows another field":               "SlicePort.protocol Endpoint.address",
@@ -79,12 +79,12 @@ func TestWhenExpressesEveryTriggerOfShrinking(t *testing.T) {
 		field, _, _ := strings.Cut(edits[len(edits)-1], "=")
 		covered[field], seen[with] = true, trigger
 	}
-	for _, fields := range noTriggers {
+	for _, fields := range fieldsWithoutTrigger {
 		for field := range strings.FieldsSeq(fields) {
 			covered[field] = true
 		}
 	}
-	for name, part := range partsOf(edited(t, strings.Fields(balancer))) {
+	for name, part := range partsOf(scenarioAfterEdits(t, strings.Fields(loadBalancerEdits))) {
 		for _, field := range reflect.VisibleFields(reflect.TypeOf(part).Elem()) {
 			if key, _, _ := strings.Cut(field.Tag.Get("json"), ","); !covered[name+"."+key] {
 				t.Errorf("%s.%s needs a setting, and an example in triggers", name, key)
@@ -93,7 +93,7 @@ func TestWhenExpressesEveryTriggerOfShrinking(t *testing.T) {
 	}
 }
 
-// partsOf returns the first value of each type in the last state.
+// partsOf returns pointers to the first Service, Port, Slice and so on in the last state of s, keyed by type name.
 func partsOf(s *scenario.Scenario) map[string]any {
 	state := &s.States[len(s.States)-1]
 	v, l := &state.Services[0], &state.Slices[0]
@@ -107,7 +107,7 @@ func partsOf(s *scenario.Scenario) map[string]any {
 	return parts
 }
 
-func edited(t *testing.T, edits []string) *scenario.Scenario {
+func scenarioAfterEdits(t *testing.T, edits []string) *scenario.Scenario {
 	s, err := scenario.Parse([]byte(`{"states": [` + plainState + `]}`))
 	for _, edit := range edits {
 		if edit == "then" {
@@ -126,7 +126,7 @@ func edited(t *testing.T, edits []string) *scenario.Scenario {
 
 // factsAfter writes a scenario to a server that only assigns cluster IPs, and returns the facts of its last probe.
 func factsAfter(t *testing.T, edits []string) bug.Facts {
-	s, cluster := edited(t, edits), recap.NewCluster()
+	s, cluster := scenarioAfterEdits(t, edits), recap.NewCluster()
 	both := func(n int) []netip.Addr {
 		return []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.0.0.", n)), netip.MustParseAddr(fmt.Sprint("fd00::", n))}
 	}

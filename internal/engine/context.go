@@ -24,10 +24,10 @@ var destinationKinds = map[scenario.To]string{
 	scenario.ToIngress: verdict.ToLoadBalancer, scenario.ToHealth: verdict.ToHealthCheck,
 }
 
-// described adds the scenario's details, such as the kind of destination and the step, to the reported case of a trial.
-func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Case {
+// addScenarioDetails adds the scenario's details, such as the kind of destination and the step, to the reported case of a trial.
+func (t *trial) addScenarioDetails(c verdict.Case, index int, broken spec.ID) verdict.Case {
 	if broken != spec.ProxyClientAddressKept && broken != spec.ProxyExternalLocalClientAddress {
-		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, fromClient, "", 1), slices.Clone(c.Observed.Results)
+		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, clientAddressSuffix, "", 1), slices.Clone(c.Observed.Results)
 		for i := range c.Observed.Results {
 			c.Observed.Results[i].Source = ""
 		}
@@ -38,13 +38,13 @@ func (t *trial) described(c verdict.Case, index int, broken spec.ID) verdict.Cas
 		c.Destination.Detail = "from before the last step"
 	}
 	c.Step = "the objects are created"
-	if index > 0 { // the step of the batch covers all its members
+	if index > 0 { // say "changed", because the batch's own step text also describes its other members
 		c.Step = "the objects are changed"
 	}
 	return c
 }
 
-// circumstances returns the settings of a trial, up to the state at index, that cannot be read from its Service and endpoints.
+// circumstances returns the settings of the states up to index that do not show in the stored Service and endpoints, such as a restart.
 func (t *trial) circumstances(index int) (s bug.Settings) {
 	s.Flag("timedSession", t.session != nil)
 	for _, state := range t.States[:index+1] {
@@ -65,10 +65,10 @@ func (t *trial) circumstances(index int) (s bug.Settings) {
 	return s
 }
 
-// contextOf returns the objects and steps of a finding's scenario, and the settings without which it passes. If the
-// scenario was not shrunk, it notes what all findings of its requirement have in common.
+// contextOf returns the report context of f: the objects and steps of its scenario, and the settings that the failure needs.
+// If the scenario was not shrunk, it adds a note on what all findings of the same requirement have in common.
 func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
-	context := tb.rehearse(f.placement, f.scenario)
+	context := tb.contextFromReplay(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
 	all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement })
 	if f.passing == nil && len(all) > 1 {
@@ -86,7 +86,7 @@ func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
 		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
-		needs := recap.Lacking(context, tb.rehearse(f.placement, variant))
+		needs := recap.Lacking(context, tb.contextFromReplay(f.placement, variant))
 		if last := len(f.scenario.States) - 1; last > 0 && reflect.DeepEqual(variant.States, f.scenario.States[last:]) {
 			needs = []string{"the earlier steps"}
 		} else if len(variant.States) != last+1 {
@@ -95,18 +95,18 @@ func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
 		sets = append(sets, needs)
 	}
 	context.Needs = recap.Needs(sets)
-	if f.reduction == naming.Partial && len(context.Needs) > 0 { // the report would call it the smallest scenario
+	if f.reduction == naming.Partial && len(context.Needs) > 0 { // with Needs set, the report would wrongly present the scenario as minimal
 		context.Needs, context.Notes = nil, append(context.Notes, "it passes without "+strings.Join(context.Needs, ", or without "))
 	}
 	return context
 }
 
-// servicesOf returns a line for each Service of a batch in the state at index, with the settings that set it apart.
-func (tb *testbed) servicesOf(batch []*member, index int) (lines []string) {
+// describeServices returns a line for each Service of a batch in the state at index, with the settings that set it apart.
+func (tb *testbed) describeServices(batch []*member, index int) (lines []string) {
 	var services []verdict.Service
 	for _, m := range batch {
 		if !m.control && index < len(m.States) && len(m.States[index].Probes) > 0 {
-			services = append(services, tb.rehearse(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
+			services = append(services, tb.contextFromReplay(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
 		}
 	}
 	for _, s := range services {
@@ -121,13 +121,13 @@ func (tb *testbed) servicesOf(batch []*member, index int) (lines []string) {
 // traits returns the kind of traffic of a finding, and the settings of its Service.
 func (tb *testbed) traits(f *finding) []string {
 	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
-	if services := tb.rehearse(f.placement, f.scenario).Services; len(services) > 0 {
+	if services := tb.contextFromReplay(f.placement, f.scenario).Services; len(services) > 0 {
 		traits = append(traits, services[0].Settings...)
 	}
 	return traits
 }
 
-func (tb *testbed) rehearse(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
+func (tb *testbed) contextFromReplay(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
 	log := recap.Log{Nodes: tb.env.NodesAfter(s)}
 	for _, pod := range tb.env.Backends {
 		log.Started(pod)

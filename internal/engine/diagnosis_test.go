@@ -28,7 +28,7 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 		for i := range c.probes {
 			c.probes[i].scenario, c.probes[i].seen.Facts = coverage.PlainIn("4", false), bug.Facts{Observed: bug.Status(i)}
 		}
-		causes := merge(group(c.probes, false, func(f finding) (finding, bool) {
+		causes := mergeCauses(groupByCause(c.probes, false, func(f finding) (finding, bool) {
 			f.seen.Facts.From = "pod" // shrinking changes the facts
 			return f, true
 		}))

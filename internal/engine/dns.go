@@ -38,7 +38,7 @@ func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scena
 			}
 			for q, records := range oracle.Answers(scenarios[k].States[:i+1]) {
 				if question, ok := placement.Question(q); ok {
-					lookups = append(lookups, check.Lookup{Question: question, Want: recordsWant(placement, question.Type, records)})
+					lookups = append(lookups, check.Lookup{Question: question, Want: expectedRecords(placement, question.Type, records)})
 				}
 			}
 		}
@@ -49,7 +49,7 @@ func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scena
 	}
 }
 
-func recordsWant(p *scenario.Placement, t candidate.RecordType, r oracle.Records) check.RecordsWant {
+func expectedRecords(p *scenario.Placement, t candidate.RecordType, r oracle.Records) check.RecordsWant {
 	family := corev1.IPv4Protocol
 	if t == candidate.AAAA {
 		family = corev1.IPv6Protocol

@@ -1,4 +1,4 @@
-// Package engine runs the traffic checks that are data: rows, and the scenarios of the generated checks. A Stage takes
+// Package engine runs the traffic checks that are defined as data: Row values, and the scenarios of generated checks. A Stage takes
 // batches of scenarios through their states, and compares the result of each probe with the oracle's. It then shrinks
 // what failed, and reports it. Start at Declare for rows, and at Stage.RunScenarios for scenarios. See
 // docs/contributing/generated-checks.md.

@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// NewTimingStage returns a stage that watches the timeout of every session.
+// NewTimingStage returns a Stage that also tests the session affinity timeout of every probed Service.
 func NewTimingStage(net *check.Network) *Stage {
 	kit.SettableTimeout(net)
 	st := NewStage(net)
@@ -31,10 +31,10 @@ func NewTimingStage(net *check.Network) *Stage {
 // awaitAndTime is like await, but also fails the trials whose session expires too early or never.
 func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	if st.together && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
-		st.sync(ctx, st.families) // polling so many probes is costly, and a session that begins before an update may keep its old timeout
+	if st.singleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
+		st.awaitProxySync(ctx, st.families) // wait for the proxies first: polling this many probes is costly, and a session begun before an update may keep its old timeout
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.sync(ctx, st.families) // the first sync shows only that the change has begun, and probes cannot tell if a Service was recreated
+			st.awaitProxySync(ctx, st.families) // sync again: the first sync shows only that the change has begun, and probes cannot detect a re-created Service
 		}
 		if !st.timesSessions {
 			st.connectFirst(ctx, trials)
@@ -52,7 +52,7 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	if len(all) == 0 {
 		return seen
 	}
-	st.others.endBatch() // no document promises that an idle connection lasts
+	st.bystanders.endBatch() // stop watching the open connections, because nothing guarantees that they survive being idle
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
 	w.Connect = func(due []int) (backends []string) {
 		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
@@ -68,7 +68,7 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 	}
 	w.Run(all)
 	failed, held, expired := false, map[time.Duration]int{}, map[time.Duration]int{}
-	var doubtful []int // affinity may not work there at all, or the path may have stopped answering
+	var doubtful []int // trials to repeat, in case affinity does not work at all on that path, or the path has stopped answering
 	var again []trial
 	for k, s := range all {
 		i := watched[k]
@@ -78,7 +78,7 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 		}
 		if s.MovedTo != "" || s.Stuck {
 			failed = true
-			st.mistimed(&trials[i], &s, &seen[i])
+			st.recordTimeoutFailure(&trials[i], &s, &seen[i])
 		}
 		if s.MovedTo != "" || s.Backend == "" {
 			doubtful, again = append(doubtful, i), append(again, trials[i])
@@ -117,8 +117,8 @@ func (st *Stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out
 	return s
 }
 
-// mistimed turns the observation of a trial into the failure of its session.
-func (tb *testbed) mistimed(t *trial, s *sessions.Session, o *check.Observation) {
+// recordTimeoutFailure rewrites o to report that session s expired too early, or did not expire.
+func (tb *testbed) recordTimeoutFailure(t *trial, s *sessions.Session, o *check.Observation) {
 	c, idle := &o.Case, s.Idle.Round(100*time.Millisecond)
 	c.Met, c.Waited, c.Observed.Results = false, 0, nil
 	if s.Stuck {
@@ -137,8 +137,8 @@ func (tb *testbed) mistimed(t *trial, s *sessions.Session, o *check.Observation)
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
-// withoutForcedBackends replaces findings that a session did not expire, if the clients get the same backend even without
-// affinity. It stops at the first Service where they do not, because the timeout requirement has then failed anyway.
+// withoutForcedBackends retests each "session did not expire" finding without affinity. If the client still always gets one backend, it
+// reports that imbalance instead. It stops at the first finding that it cannot replace, since the timeout requirement then fails anyway.
 func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
@@ -147,20 +147,20 @@ func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []
 		for _, state := range plain.States {
 			for k := range state.Services {
 				state.Services[k].Affinity, state.Services[k].AffinityTimeout = false, 0
-				state.Services[k].Distribution = "" // with hints, an uneven spread breaks only a SHOULD
+				state.Services[k].Distribution = "" // with topology hints, an uneven spread would break only a SHOULD
 			}
 			for k := range state.Probes {
 				state.Probes[k].Brief = false
 			}
 		}
-		found := d.test(ctx, []scenario.Scenario{plain}, true)
+		found := d.runWithPortRetries(ctx, []scenario.Scenario{plain}, true)
 		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
 			break
 		}
-		if found[0].level() < stuck.level() { // a failed SHOULD would let the run pass
+		if found[0].level() < stuck.level() { // replacing a failed MUST with a SHOULD would let the run pass
 			break
 		}
-		if skipped := d.tally.skipped; len(d.test(ctx, []scenario.Scenario{ordinary(plain)}, true)) > 0 || d.tally.skipped > skipped { // the proxy may pin clients to a backend on every Service
+		if skipped := d.tally.skipped; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skipped > skipped { // the proxy may pin clients to a backend on every Service
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {
@@ -170,8 +170,8 @@ func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []
 	return all
 }
 
-// ordinary returns a scenario with a plain ClusterIP Service that has the final ports and endpoints of s, probed from a pod.
-func ordinary(s scenario.Scenario) scenario.Scenario {
+// toPlainClusterIPScenario returns a scenario with a plain ClusterIP Service that has the final ports and endpoints of s, probed from a pod.
+func toPlainClusterIPScenario(s scenario.Scenario) scenario.Scenario {
 	last, p := scenario.Clone(s).States[len(s.States)-1], lastProbe(s)
 	v := last.Service(p.Service)
 	for i := range v.Ports {

@@ -18,9 +18,9 @@ import (
 // finding is a failed probe, with its scenario cut down to end in that one probe.
 type finding struct {
 	scenario scenario.Scenario
-	// requirement is the requirement that the probe broke when it was observed, until diagnosis.named replaces it.
+	// requirement is at first the requirement that the probe broke. diagnosis.assignRequirement may replace it with a more specific one.
 	requirement spec.ID
-	table       string
+	message     string
 	control     bool
 	// seen is the probe's result. placement has the object names, addresses and ports that it ran with.
 	seen      verdict.Case
@@ -30,18 +30,18 @@ type finding struct {
 	notes   []string
 	// unanswered is set if no backend answered.
 	unanswered bool
-	// byChance is set if the failure depends on the backend that a session was given.
-	byChance  bool
-	reduction naming.Reduction
-	// repeats is the requirement of another failure, if the scenario passes without its trigger.
+	// dependsOnPin is set if the failure depends on which backend session affinity happened to choose.
+	dependsOnPin bool
+	reduction    naming.Reduction
+	// repeats is set if this is another instance of an earlier failure. It is the requirement of that failure.
 	repeats spec.ID
 }
 
-func (f *finding) note(text string) {
-	f.table, f.notes = f.table+"\n"+text, append(slices.Clip(f.notes), text)
+func (f *finding) addNote(text string) {
+	f.message, f.notes = f.message+"\n"+text, append(slices.Clip(f.notes), text)
 }
 
-// phase is 0 for a failure of the planned change, and 1 for one after a later deletion or repetition.
+// phase returns 0 if the probe failed after the planned change, and 1 if it failed in the epilogue (a later deletion or repetition).
 func (f *finding) phase() int {
 	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
 		return 1
@@ -49,24 +49,24 @@ func (f *finding) phase() int {
 	return 0
 }
 
-func (st *Stage) namer() *naming.Check {
+func (st *Stage) requirementChooser() *naming.Check {
 	return &naming.Check{
-		History: st.ofHistories, Plan: st.together, Updated: st.updated, Plain: st.plain, Subject: st.subject,
+		History: st.ofHistories, Plan: st.singleBatch, Updated: st.updatedRequirement, Plain: st.plainRequirement, Subject: st.subject,
 		CanTest: func(id spec.ID) bool { return st.net.CanTest(id) && st.supports(id) },
 	}
 }
 
-// named returns f with the requirement to report, or false if it counts against none.
-func (d *diagnosis) named(f finding) (finding, bool) {
-	id := d.namer().Name(naming.Failure{
+// assignRequirement returns f with the requirement to report it under, or false if no requirement covers it.
+func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
+	id := d.requirementChooser().Name(naming.Failure{
 		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.control, Repeats: f.repeats,
 	})
 	f.requirement = cmp.Or(id, f.requirement)
 	return f, id != ""
 }
 
-// known reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
-func (f *finding) known() bool {
+// isKnownDeviation reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
+func (f *finding) isKnownDeviation() bool {
 	id := naming.OutsideCore(lastProbe(f.scenario), f.requirement)
 	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
 }
@@ -78,8 +78,8 @@ func (f *finding) lacksEndpoints() bool {
 
 func (f *finding) level() int { return bug.Level(f.requirement) }
 
-// indirectness orders findings for diagnosis. It is above 0 if another failure may reveal more, as for an optional kind of address.
-func (st *Stage) indirectness(f *finding) int {
+// diagnosisOrder returns a sort key. Findings with a lower key are diagnosed first, because they are more likely to show the root cause.
+func (st *Stage) diagnosisOrder(f *finding) int {
 	switch probe := lastProbe(f.scenario); {
 	case f.control && probe.Family == 6: // a dual-stack failure proves nothing about the primary family
 		return 4

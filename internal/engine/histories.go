@@ -18,15 +18,15 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 )
 
-// missedRace is the probability with which the stated bound on a race may be wrong.
-const missedRace = 0.01
+// raceBoundError is the probability that the reported upper bound on the frequency of a race is wrong.
+const raceBoundError = 0.01
 
 // World returns the generator of histories for this implementation and cluster.
 func (sc *scope) World() *histories.World {
-	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // no kubelet minds there
+	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // with PodObjects, there is no kubelet for node changes to disturb
 }
 
-// AddNode makes a node of the check's own the one that scenarios change.
+// AddNode adds a node for this check alone, and makes it the node that the scenarios modify.
 func (tb *testbed) AddNode(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	shared := tb.net.Nodes()
@@ -36,12 +36,12 @@ func (tb *testbed) AddNode(ctx context.Context) {
 	check.Must(tb.env.ControlNode(ctx, tb.net.OwnNodes(), tb.net.Has(spec.PodObjects)))
 }
 
-// needRequestsHonored ends the check if the first Service with a loadBalancerIP gets no address. No document promises that it does.
-func (tb *testbed) needRequestsHonored(ctx context.Context) {
+// skipUnlessLoadBalancerIPHonored ends the check as not tested if the first Service with the optional loadBalancerIP gets no address.
+func (tb *testbed) skipUnlessLoadBalancerIPHonored(ctx context.Context) {
 	await, honored := tb.env.AwaitIngress, false
 	tb.env.AwaitIngress = func(svc *corev1.Service) *corev1.Service {
 		if svc.Spec.LoadBalancerIP != "" && !honored {
-			honored = tb.net.Poll(ctx, tb.bound, func() bool {
+			honored = tb.net.Poll(ctx, tb.convergenceTimeout, func() bool {
 				now := tb.net.Get(ctx, svc.Name)
 				return now.Accepted() && len(now.Service.Status.LoadBalancer.Ingress) > 0
 			})
@@ -53,13 +53,14 @@ func (tb *testbed) needRequestsHonored(ctx context.Context) {
 	}
 }
 
-// useSingleAddressPool ends the check if two Services get different addresses from the pool, which is then not exhausted.
+// useSingleAddressPool makes load balancers use the pool with one address. It ends the check if Services get different addresses anyway.
 func (tb *testbed) useSingleAddressPool() {
 	await, only := tb.env.AwaitIngress, netip.Addr{}
 	tb.env.SingleAddressPool, tb.env.AwaitIngress = tb.net.SingleAddressPool(), func(svc *corev1.Service) *corev1.Service {
 		svc = await(svc)
 		got := kit.IngressIPs(svc)[0]
-		if only = cmp.Or(only, got); got != only {
+		only = cmp.Or(only, got)
+		if got != only {
 			check.LeaveUnjudged(check.ByImplementation, "loadBalancer.singleAddressPool must select a pool with one address, but Services got %s and %s", only, got)
 		}
 		return svc
@@ -85,7 +86,7 @@ func (st *Stage) Explore(ctx context.Context) {
 		st.freeNodePort = nodePortPicker(st.net)
 		if count == 0 {
 			st.start(ctx, scenarios)
-			st.watch(ctx)
+			st.startBystanders(ctx)
 		}
 		scenarios = slices.DeleteFunc(scenarios, st.lacksBackend)
 		count += len(scenarios)
@@ -93,7 +94,7 @@ func (st *Stage) Explore(ctx context.Context) {
 			st.tally.statesPlanned += len(s.States)
 		}
 		for _, batch := range st.batches(scenarios) {
-			findings = append(findings, st.test(ctx, batch, true)...)
+			findings = append(findings, st.runWithPortRetries(ctx, batch, true)...)
 		}
 		return len(findings) == 0
 	})
@@ -111,7 +112,7 @@ func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
 	return false
 }
 
-// prepareHistories requests cluster IPs of the dynamic band, because other checks count on the static one staying free.
+// prepareHistories sets up the stage for count histories. They request cluster IPs from the dynamic band, as other checks use the static one.
 func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()
 	cidr := st.net.CIDROf(st.net.PrimaryFamily())
@@ -134,5 +135,5 @@ func (st *Stage) RunRaces(ctx context.Context) {
 	st.races = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-		st.tally.handOvers, 100*check.ShareMissed(st.tally.handOvers, missedRace), 100*missedRace)
+		st.tally.handOvers, 100*check.ShareMissed(st.tally.handOvers, raceBoundError), 100*raceBoundError)
 }

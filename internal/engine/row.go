@@ -18,10 +18,10 @@ import (
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// Row is a traffic check as data. If its steps state their results, it tests exactly those. Otherwise it runs like a generated scenario:
-// the oracle computes the results, and a failure is shrunk.
+// Row defines a traffic check as data. If its steps list expected results, exactly those are asserted. Otherwise it runs like a generated
+// scenario: the oracle computes the expected results, and a failure is shrunk.
 type Row struct {
-	// ID is the requirement's ID and the next free number.
+	// ID identifies the check. It is the requirement's ID followed by a sequence number.
 	ID          string
 	Requirement spec.ID
 	Title       string
@@ -30,13 +30,13 @@ type Row struct {
 	// Services is the order in which a step writes the Services. The default is the order of their first mention.
 	Services []string
 
-	// For a row that states its results: TwoZones puts nodes 0 and 1 in different zones, and Decoys run although no step mentions them.
+	// For rows with explicit expectations: TwoZones puts nodes 0 and 1 in different zones, and Decoys are backends that no step mentions.
 	TwoZones bool
 	Decoys   []steps.Backend
-	// Spare backends are on node 1, and are left out if that also has to stand in for node 2. No result may name them.
+	// Spare lists backends on node 1 that are omitted in a cluster with fewer than three nodes. Expected results must not mention them.
 	Spare []steps.Backend
 
-	// Ignores is a kind of address that gets no traffic, in a row that does not choose its traffic.
+	// Ignores is a kind of address that is not probed. It applies only to rows whose probes are generated.
 	Ignores scenario.To
 }
 
@@ -76,7 +76,7 @@ func (r *Row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Pla
 	return plan
 }
 
-// run tests a row. A row that states its results asserts them like any other check, and so always fails the same requirements.
+// run runs the row. Explicit expectations are asserted directly, without diagnosis, so such a row always fails the same requirements.
 func (r *Row) run(ctx context.Context, net *check.Network) {
 	if r.Steps.HasExpectations() {
 		r.runExpectations(ctx, net)
@@ -87,16 +87,16 @@ func (r *Row) run(ctx context.Context, net *check.Network) {
 	var scenarios []scenario.Scenario
 	planned := len(r.Steps)
 	if r.Steps.HasTraffic() {
-		scenarios = r.sideBySide(st)
+		scenarios = r.scenarioPerStep(st)
 	} else {
-		scenarios, planned = r.history(ctx, st), 1
+		scenarios, planned = r.prepareHistoryScenario(ctx, st), 1
 	}
 	st.RunScenarios(ctx, scenarios, planned, planned-len(scenarios), "")
 	check.Shown(r.Requirement)
 }
 
-// sideBySide makes a scenario of each step, and leaves out those with a setting that is not supported.
-func (r *Row) sideBySide(st *Stage) (scenarios []scenario.Scenario) {
+// scenarioPerStep returns one scenario for each step, omitting the steps that use an unsupported setting.
+func (r *Row) scenarioPerStep(st *Stage) (scenarios []scenario.Scenario) {
 	for _, step := range r.Steps {
 		whole := true
 		plan := r.build(steps.Steps{step}, func(ids ...spec.ID) bool {
@@ -110,13 +110,13 @@ func (r *Row) sideBySide(st *Stage) (scenarios []scenario.Scenario) {
 	return scenarios
 }
 
-// history prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns none
+// prepareHistoryScenario prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns none
 // if the requirement is not supported.
-func (r *Row) history(ctx context.Context, st *Stage) []scenario.Scenario {
+func (r *Row) prepareHistoryScenario(ctx context.Context, st *Stage) []scenario.Scenario {
 	draft := r.build(r.Steps, func(...spec.ID) bool { return false }).States
 	if draft[0].Services[0].Provisioned {
 		st.Provision(ctx)
-		st.needRequestsHonored(ctx)
+		st.skipUnlessLoadBalancerIPHonored(ctx)
 	}
 	if draft[0].Services[0].SingleAddressPool {
 		st.useSingleAddressPool()
@@ -134,5 +134,5 @@ func (r *Row) history(ctx context.Context, st *Stage) []scenario.Scenario {
 	return []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)}
 }
 
-// DiagnosingHistories is the option that a check of histories needs in addition to Diagnosing.
+// DiagnosingHistories is the option that checks of histories (see RunHistories) need in addition to Diagnosing.
 var DiagnosingHistories = check.MayFail(naming.OfHistories...)

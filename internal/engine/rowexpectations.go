@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// rowRun runs a row that states its results.
+// rowRun runs a Row whose steps list their expected results.
 type rowRun struct {
 	net *check.Network
 	env scenario.Environment
@@ -56,11 +56,11 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 			}
 			if p.Unused.Number == steps.FirstNodePort {
 				p.Unused.Number = int(placement.Stored()[p.Service].Spec.Ports[0].NodePort)
-				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // if node ports are not claimed
+				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // leave the port 0 if the Service has no node port, as when that feature is not claimed
 			}
 			sent.To, sent.Protocol = netip.AddrPortFrom(sent.To.Addr(), cmp.Or(uint16(p.Unused.Number), sent.To.Port())), cmp.Or(p.Unused.Protocol, sent.Protocol)
 			cases = append(cases, check.Case{
-				From: sent.From, To: sent.To, Protocol: sent.Protocol, Path: sent.Path, Want: run.want(&p, sent.From), Decides: p.Requirement, Essential: p.Essential,
+				From: sent.From, To: sent.To, Protocol: sent.Protocol, Path: sent.Path, Want: run.expectedResult(&p, sent.From), Decides: p.Requirement, Essential: p.Essential,
 			})
 		}
 		if len(step.Synced) > 0 {
@@ -78,7 +78,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 	}
 }
 
-// reserveAddresses takes the row's external addresses from the Network, whose controls then use others.
+// reserveAddresses reserves the row's external addresses in the Network, so that its control probes use different ones.
 func (run *rowRun) reserveAddresses(plan *steps.Plan) {
 	reserved := map[int]int{}
 	for _, state := range plan.States {
@@ -188,7 +188,7 @@ func (run *rowRun) changePod(ctx context.Context, number int, from, to scenario.
 	}
 }
 
-// write sends a write through the Network, which leaves out what the implementation does not claim. The returned
+// write sends w through the Network, which strips the fields of features that the implementation does not claim. The returned
 // Service still has the unclaimed addresses, so that the report can list the traffic that was not sent.
 func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.Service) {
 	net := run.net
@@ -220,7 +220,7 @@ func (run *rowRun) write(ctx context.Context, w scenario.Write) (stored *corev1.
 	return stored
 }
 
-func (run *rowRun) want(p *steps.Probe, from candidate.Client) check.Want {
+func (run *rowRun) expectedResult(p *steps.Probe, from candidate.Client) check.Want {
 	var pods []candidate.Pod
 	for _, number := range p.Pods {
 		pods = append(pods, run.env.Backends[number])

@@ -27,14 +27,14 @@ var Diagnosing check.Option = func(d *check.Declaration) {
 // WithoutTimeout lists the requirements that a scenario can fail if it sets no session affinity timeout.
 var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id spec.ID) bool { return id == spec.ProxyAffinityTimeout })
 
-// ProvisionedWidth is how many scenarios with load balancers of the implementation run side by side.
+// ProvisionedWidth is how many scenarios run side by side when the implementation provisions real load balancers.
 const ProvisionedWidth = 2
 
 // Provision makes the stage wait for the implementation to provision load balancers, instead of writing their status itself.
 func (sc *scope) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	kit.NeedBalancers(sc.net)
-	sc.bound, sc.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
+	sc.convergenceTimeout, sc.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
 	sc.env.LoadBalancerClass, sc.env.LoadBalancerAnnotations = sc.net.LoadBalancerSettings()
 	var ports sync.Map
 	sc.env.LoadBalancerPort = func(number int32) int32 {
@@ -50,7 +50,7 @@ func (sc *scope) Provision(ctx context.Context) {
 	}
 }
 
-// Run tests the rows of a group, as far as the implementation and the environment support their values.
+// Run tests the rows of a coverage group, omitting the values that the implementation or the environment does not support.
 func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	ginkgo.GinkgoHelper()
 	rows, err := group.Rows()
@@ -79,7 +79,7 @@ func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	st.RunScenarios(ctx, scenarios, len(rows), reduced, updated)
 }
 
-// RunClasses tests the supported classes. finish completes the scenario of the class at index.
+// RunClasses tests each coverage class whose requirements are supported. finish adds the final edits to the scenario of classes[index].
 func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	var scenarios []scenario.Scenario
@@ -103,16 +103,16 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 			}
 		}
 	}
-	st.updated = updated
+	st.updatedRequirement = updated
 	var findings []finding
 	if len(scenarios) > 0 {
 		batches := st.batches(scenarios)
 		st.net.NeedAddresses(ctx, len(batches[0]))
 		st.start(ctx, scenarios)
-		st.watch(ctx)
+		st.startBystanders(ctx)
 		st.tally.advance(0)
 		for _, batch := range batches {
-			findings = append(findings, st.test(ctx, batch, updated == "" || st.together)...)
+			findings = append(findings, st.runWithPortRetries(ctx, batch, updated == "" || st.singleBatch)...)
 		}
 	}
 	st.tally.advance(st.tally.statesPlanned - st.tally.statesDone) // count the states that failures have cut off
@@ -123,12 +123,12 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, findings []finding) {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
-	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.tally.held, st.tally.later, st.tally.skipped)
+	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.tally.passed, st.tally.passedInEpilogue, st.tally.skipped)
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
-	complete := st.tally.held > 0 && st.tally.unfinished == 0
-	disturbed := st.others.findings(ctx)
+	complete := st.tally.passed > 0 && st.tally.unfinished == 0
+	disturbed := st.bystanders.findings(ctx)
 	if len(findings) > 0 {
 		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {
@@ -140,7 +140,7 @@ func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, pl
 	if complete {
 		return
 	}
-	if !st.net.Has(spec.TwoNodes) && slices.Contains(aboutLocality, st.updated) {
+	if !st.net.Has(spec.TwoNodes) && slices.Contains(twoNodeRequirements, st.updatedRequirement) {
 		check.LeaveUnjudged("a cluster with two schedulable nodes", "the scenarios need two nodes")
 	}
 	check.NeedClaimed(missing...)
@@ -170,9 +170,9 @@ func (sc *scope) Planner(rule *coverage.Rule) *coverage.Planner {
 	return &coverage.Planner{Lifecycle: sc.Lifecycle(), Rule: rule, Supported: sc.SupportsAll}
 }
 
-// RunPlan creates the Services of a rule together, so that they share each wait.
+// RunPlan runs the scenarios planned for the requirement rule. It creates their Services together, so that they share each wait.
 func (st *Stage) RunPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	st.together = true
+	st.singleBatch = true
 	st.RunScenarios(ctx, plan, len(plan), 0, rule)
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// scope decides which requirements and probes the testbed and the claim allow a check to test.
+// scope determines which requirements and probes a check can test, given the testbed and the features that the implementation claims.
 type scope struct {
 	*testbed
-	// subject, if set, lets scenarios rely on the core profile although it is not claimed. Failures of that profile count against subject.
+	// subject is the requirement under test. If set, scenarios may use the core profile even if unclaimed, and core failures count against subject.
 	subject     spec.ID
 	supported   map[spec.ID]bool
-	restriction candidate.Restriction // the last one that caused a case to be left out
+	restriction candidate.Restriction // the last cluster restriction that caused a case to be skipped
 }
 
-// aboutLocality are the requirements that need at least two nodes to be tested.
-var aboutLocality = []spec.ID{
+// twoNodeRequirements are the requirements that need at least two nodes to be tested.
+var twoNodeRequirements = []spec.ID{
 	spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops,
 	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
 }
@@ -47,7 +47,7 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 			case spec.FeatureTrafficDistribution:
 				ok = ok && (!sc.withoutZones || id == spec.ProxyTrafficDistributionLocalFirst)
 			}
-			sc.supported[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(aboutLocality, id))
+			sc.supported[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(twoNodeRequirements, id))
 		}
 		if !sc.supported[id] {
 			return false
@@ -56,7 +56,7 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 	return true
 }
 
-// restricted is check.Restricted, and remembers the restriction as the reason in case nothing is left to test.
+// restricted calls check.Restricted. It also remembers r, to give as the reason if the check ends up with nothing to test.
 func (sc *scope) restricted(r candidate.Restriction) bool {
 	if !check.Restricted(r) {
 		return false

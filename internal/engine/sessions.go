@@ -77,8 +77,8 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 			moved, again = append(moved, i), append(again, *t)
 			last := &again[len(again)-1]
 			last.Shots, last.moved = check.TrialsUntil(0.5), ""
-		// Only a plan waits for the proxy before it probes. Otherwise, a change that may end the session could still be in flight.
-		case st.together, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
+		// Record the pin only if no change that could end the session is still in flight. With singleBatch, the stage has waited for that.
+		case st.singleBatch, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
 			pins[t] = pin{is, t.index}
 		}
 	}
@@ -88,14 +88,14 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 	if len(again) == 0 {
 		return
 	}
-	for k, o := range observe(again) { // affinity may not work there at all
+	for k, o := range observe(again) { // resend, in case affinity does not work at all on that path
 		if hasFailed(o) {
 			seen[moved[k]], trials[moved[k]].moved = o, ""
 		}
 	}
 }
 
-// describeMove turns the observation of a trial into the failure of its session.
+// describeMove rewrites o to report that the client moved from its pinned backend to another.
 func (tb *testbed) describeMove(t *trial, was pin, is int, o *check.Observation) {
 	from, to := tb.env.Backends[was.backend].Name, tb.env.Backends[is].Name
 	observed, since := bug.WrongEndpoint, "before the change"

@@ -18,23 +18,23 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// A check starts no further round of shrinking after shrinkEach for one finding, or shrinkAll for all of them.
+// shrinkTimePerFinding limits the time spent on shrinking one finding, and shrinkTimePerCheck the time for all findings of a check.
 const (
-	shrinkEach = 90 * time.Second
-	shrinkAll  = 6 * time.Minute
+	shrinkTimePerFinding = 90 * time.Second
+	shrinkTimePerCheck   = 6 * time.Minute
 )
 
-// reducedPerRun is how many scenarios all checks together shrink once the run has failed.
-const reducedPerRun = 3
+// maxShrunkPerRun limits how many scenarios all checks together shrink once the run has failed.
+const maxShrunkPerRun = 3
 
-func budgetSpent() bool {
-	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= reducedPerRun
+func shrinkBudgetSpent() bool {
+	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkPerRun
 }
 
-// shrinkUntil returns the deadline for one finding. With a virtual clock, that is the deadline for all
+// shrinkDeadline returns the deadline for one finding. With a virtual clock, that is the deadline for all
 // findings: nothing waits there, and the result should not depend on the load.
-func (d *diagnosis) shrinkUntil() time.Time {
-	if own := d.now().Add(check.Bounded(d.net.Patiently(shrinkEach))); own.Before(d.deadline) && !d.net.Simulated() {
+func (d *diagnosis) shrinkDeadline() time.Time {
+	if own := d.now().Add(check.Bounded(d.net.Patiently(shrinkTimePerFinding))); own.Before(d.deadline) && !d.net.Simulated() {
 		return own
 	}
 	return d.deadline
@@ -44,8 +44,8 @@ func (d *diagnosis) shrinkUntil() time.Time {
 // Some bugs depend on the order of generated names, and show only every other time.
 const passesToRuleOut = 6
 
-// shrink reduces the scenario of a finding while it still fails. It probes without controls, so it keeps the level of
-// the requirement. If a smaller scenario breaks a requirement of a higher level, a full test has to confirm that.
+// shrink reduces the scenario of f as long as it still fails. Its probes have no controls, so it accepts only failures at the same
+// requirement level. If a smaller scenario breaks a higher level, a full run with controls has to confirm that.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	f = d.withoutTriggers(ctx, f)
@@ -56,20 +56,20 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	copies := 1 // how many copies of each scenario run side by side
 	if d.races {
 		copies = coverage.GroupSize
-	} else if f.byChance {
-		copies = d.width()
+	} else if f.dependsOnPin {
+		copies = d.maxBatchSize()
 	}
 	var higher *finding
 	var passing []scenario.Scenario // those that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
-		minimal = higher == nil && d.now().Before(deadline) && d.repeated(&found) == "" && !budgetSpent()
+		minimal = higher == nil && d.now().Before(deadline) && d.repeatedRequirement(&found) == "" && !shrinkBudgetSpent()
 		if !minimal {
 			return nil
 		}
-		batch := d.attempt(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
+		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need a second sync
-				minimal = minimal && d.sync(ctx, d.families)
-				if found.byChance {
+				minimal = minimal && d.awaitProxySync(ctx, d.families)
+				if found.dependsOnPin {
 					d.connectFirst(ctx, trials)
 				}
 				observations = d.net.Glance(ctx, what, casesOf(trials)...)
@@ -84,10 +84,10 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		for _, m := range batch {
 			var result *finding
-			if m.failedLast() {
+			if m.failedInLastState() {
 				switch g := &m.findings[0]; {
 				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // a different failure
-				case g.known() && g.unanswered != f.unanswered: // a different failure, whose known deviation would excuse this one
+				case g.isKnownDeviation() && g.unanswered != f.unanswered: // a different failure, and a known deviation, which would hide the original one
 				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // a different failure, or a proxy that is still catching up
 				case g.level() == f.level():
 					result = g
@@ -105,45 +105,45 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		return results
 	}
-	admit := func(current, smaller scenario.Scenario) bool { // a session depends on the endpoints of every state
-		return d.admit(current, smaller) && (!found.byChance || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
+	admit := func(current, smaller scenario.Scenario) bool { // with session affinity, the endpoints of every state matter, so unset no condition
+		return d.worthTrying(current, smaller) && (!found.dependsOnPin || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
-	_, f = scenario.Shrink(f.scenario, f, max(1, d.width()/copies), admit, try)
+	_, f = scenario.Shrink(f.scenario, f, max(1, d.maxBatchSize()/copies), admit, try)
 	f.passing = passing
 	if higher != nil {
 		started := d.now()
-		if confirmed := d.test(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
+		if confirmed := d.runWithPortRetries(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
 			return d.shrink(ctx, confirmed[0], deadline.Add(d.now().Sub(started)))
 		}
 	}
 	// The remaining settings explain the failure only if the scenario also fails on its own.
-	deadline, minimal = d.now().Add(shrinkEach), minimal && !d.takesMinutes(f.scenario)
-	for passes := 1; minimal && higher == nil && d.sync(ctx, d.families); passes++ { // the sync settles the last deletions
+	deadline, minimal = d.now().Add(shrinkTimePerFinding), minimal && !d.needsRealIdleTime(f.scenario)
+	for passes := 1; minimal && higher == nil && d.awaitProxySync(ctx, d.families); passes++ { // the sync settles the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
 		if passes == passesToRuleOut {
 			f.reduction, f.passing = naming.PassesAlone, nil
-			f.note("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
+			f.addNote("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 			return f
 		}
 	}
 	f.reduction = naming.Minimal
 	if !minimal {
 		f.reduction = naming.Partial
-		f.note("the scenario was not fully reduced, so the cause may be another of its settings")
+		f.addNote("the scenario was not fully reduced, so the cause may be another of its settings")
 	}
 	return f
 }
 
-// attempt runs scenarios, side by side if they have the same idle times and node events. For each scenario, it returns
+// runCandidates runs scenarios, side by side if they have the same idle times and node events. For each scenario, it returns
 // a copy that failed in the last state, or else the first copy.
-func (d *diagnosis) attempt(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
+func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
 	ginkgo.GinkgoHelper()
 	var members []*member
 	var batches [][]*member
 	for i := range len(all) * copies {
-		m := d.member(all[i/copies], false)
+		m := d.newMember(all[i/copies], false)
 		k := slices.IndexFunc(batches, func(batch []*member) bool {
 			return batch[0].Idles() == m.Idles() && (d.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
 		})
@@ -154,21 +154,21 @@ func (d *diagnosis) attempt(ctx context.Context, all []scenario.Scenario, copies
 		batches[k] = append(batches[k], m)
 	}
 	for _, batch := range batches {
-		d.play(ctx, batch, false, observe)
+		d.runStates(ctx, batch, false, observe)
 	}
 	for same := range slices.Chunk(members, copies) {
-		tried = append(tried, same[max(0, slices.IndexFunc(same, (*member).failedLast))])
+		tried = append(tried, same[max(0, slices.IndexFunc(same, (*member).failedInLastState))])
 	}
 	return tried
 }
 
-func (m *member) failedLast() bool {
+func (m *member) failedInLastState() bool {
 	return len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States)
 }
 
-// admit reports whether a smaller scenario is worth trying. Removing a field can itself be a special case, such as an
-// unset condition or a port name that no longer matches, and would find another failure.
-func (d *diagnosis) admit(current, smaller scenario.Scenario) bool {
+// worthTrying reports whether shrinking should try the smaller scenario. Removing a field can create a special case, such as an
+// unset condition or a port name that no longer matches, which could fail for a different reason.
+func (d *diagnosis) worthTrying(current, smaller scenario.Scenario) bool {
 	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
 		last := len(s.States) - 1
 		return d.cluster.Expect(s, last, s.States[last].Probes[0])
@@ -181,13 +181,15 @@ func (d *diagnosis) admit(current, smaller scenario.Scenario) bool {
 	if lastProbe(smaller).To == scenario.ToNodePort && !d.supports(spec.ProxyNodePortReachable) || d.races && !histories.Shorter(smaller, current) {
 		return false
 	}
-	return specified && !special && !d.takesMinutes(smaller) && d.supports(after.Requirements()...)
+	return specified && !special && !d.needsRealIdleTime(smaller) && d.supports(after.Requirements()...)
 }
 
-func (tb *testbed) takesMinutes(s scenario.Scenario) bool { return s.Idles() && !tb.net.Simulated() }
+func (tb *testbed) needsRealIdleTime(s scenario.Scenario) bool {
+	return s.Idles() && !tb.net.Simulated()
+}
 
-// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so it is
-// no simplification.
+// hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so shrinking
+// must not introduce one.
 func hasUnnumberedPort(s scenario.Scenario) bool {
 	return anySlice(s, func(l scenario.Slice) bool {
 		return slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 })
@@ -204,11 +206,11 @@ func anySlice(s scenario.Scenario, is func(scenario.Slice) bool) bool {
 	return slices.ContainsFunc(s.States, func(state scenario.State) bool { return slices.ContainsFunc(state.Slices, is) })
 }
 
-// sync waits until a new, plain Service of these IP families works on every node, and reports whether it did.
-func (st *Stage) sync(ctx context.Context, families string) bool {
+// awaitProxySync waits until a new, plain Service of these IP families works on every node, and reports whether it did.
+func (st *Stage) awaitProxySync(ctx context.Context, families string) bool {
 	ginkgo.GinkgoHelper()
-	control := st.member(coverage.PlainIn(families, false), true)
-	st.play(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
+	control := st.newMember(coverage.PlainIn(families, false), true)
+	st.runStates(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})
 	return !control.stopped && !control.rejected

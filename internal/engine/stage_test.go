@@ -32,8 +32,8 @@ type job struct {
 	results []check.Result
 }
 
-// withService returns a scenario with two endpoints on the node of its client, and one on another.
-func withService(v scenario.Service) scenario.Scenario {
+// scenarioWithService returns a scenario with two endpoints on the node of its client, and one on another.
+func scenarioWithService(v scenario.Service) scenario.Scenario {
 	s := coverage.PlainIn("4", false)
 	state := &s.States[0]
 	v.Families, v.Ports = "4", state.Services[0].Ports
@@ -49,22 +49,22 @@ func withService(v scenario.Service) scenario.Scenario {
 	return s
 }
 
-// shuffled runs scenarios in a seeded order, with a clock that leaves time for about that many rounds of shrinking.
-func shuffled(rounds int) func(context.Context, *Stage) {
+// runShuffled returns a check body that runs three scenarios in a seeded order. Its fake clock allows about the given rounds of shrinking.
+func runShuffled(rounds int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		all := []scenario.Scenario{
-			withService(scenario.Service{InternalLocal: true, Distribution: "PreferClose", Labeled: true}),
-			withService(scenario.Service{Affinity: true, Distribution: "PreferClose"}), withService(scenario.Service{InternalLocal: true}),
+			scenarioWithService(scenario.Service{InternalLocal: true, Distribution: "PreferClose", Labeled: true}),
+			scenarioWithService(scenario.Service{Affinity: true, Distribution: "PreferClose"}), scenarioWithService(scenario.Service{InternalLocal: true}),
 		}
 		rand.New(rand.NewPCG(uint64(rounds), 0)).Shuffle(len(all), reflect.Swapper(all))
 		var now time.Time
-		st.now = func() time.Time { now = now.Add(shrinkAll / time.Duration(rounds)); return now }
+		st.now = func() time.Time { now = now.Add(shrinkTimePerCheck / time.Duration(rounds)); return now }
 		st.RunScenarios(ctx, all, len(all), 0, "")
 	}
 }
 
-// losingPorts gives the first node ports that a scenario picks to other Services. Only that scenario has session affinity.
-func losingPorts(count int) func(context.Context, *Stage) {
+// stealingPorts returns a check body in which other Services take the first count node ports that the session affinity scenario picks.
+func stealingPorts(count int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		pick, left := st.freeNodePort, count
 		st.freeNodePort = func(ctx context.Context) int32 {
@@ -77,17 +77,17 @@ func losingPorts(count int) func(context.Context, *Stage) {
 			}
 			return port
 		}
-		all := []scenario.Scenario{withService(scenario.Service{Type: corev1.ServiceTypeNodePort, Affinity: true}), withService(scenario.Service{})}
+		all := []scenario.Scenario{scenarioWithService(scenario.Service{Type: corev1.ServiceTypeNodePort, Affinity: true}), scenarioWithService(scenario.Service{})}
 		st.RunScenarios(ctx, all, len(all), 0, "")
 	}
 }
 
-// The checks can run only once in a process, so this one test runs all jobs.
+// Ginkgo can run specs only once per process, so this one test runs all jobs.
 func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 	jobs := map[string]*job{
-		"a lost port":           {body: losingPorts(1), want: report.ExitConformant},
-		"a lost port and a bug": {body: losingPorts(1), faults: "no-affinity", want: report.ExitNonConformant},
-		"only lost ports":       {body: losingPorts(100), want: report.ExitUnknown},
+		"a lost port":           {body: stealingPorts(1), want: report.ExitConformant},
+		"a lost port and a bug": {body: stealingPorts(1), faults: "no-affinity", want: report.ExitNonConformant},
+		"only lost ports":       {body: stealingPorts(100), want: report.ExitUnknown},
 	}
 	for faults, want := range map[string]int{
 		"internal-local-with-distribution-unserved":             report.ExitNonConformant,
@@ -98,7 +98,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		"client-address-always-rewritten internal-local-with-distribution-unserved": report.ExitNonConformant,
 	} {
 		for _, rounds := range []int{1, 5, 8, 1000} {
-			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &job{faults: faults, body: shuffled(rounds), want: want}
+			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &job{faults: faults, body: runShuffled(rounds), want: want}
 		}
 	}
 	var turns []runner.Turn

@@ -21,13 +21,13 @@ import (
 
 // testbed is the pods, nodes, addresses and ports on which scenarios run.
 type testbed struct {
-	net          *check.Network
-	env          scenario.Environment
-	cluster      oracle.Cluster
-	bound        time.Duration // how long a change may take
-	withoutZones bool          // leaves out topology hints
-	slots        int           // placement slots used so far
-	freeNodePort func(context.Context) int32
+	net                *check.Network
+	env                scenario.Environment
+	cluster            oracle.Cluster
+	convergenceTimeout time.Duration // how long a change may take
+	withoutZones       bool          // if set, scenarios use no topology hints
+	slots              int           // the number of scenarios placed so far; each gets a slot for its names and addresses
+	freeNodePort       func(context.Context) int32
 	// sourcePorts are the source ports of probes with SamePort, by client and destination. They are consecutive.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int
@@ -43,8 +43,8 @@ func (tb *testbed) describeCluster() {
 	}
 }
 
-// width is the number of scenarios that run side by side.
-func (tb *testbed) width() int {
+// maxBatchSize is the number of scenarios that run side by side.
+func (tb *testbed) maxBatchSize() int {
 	if tb.env.AwaitIngress != nil {
 		return ProvisionedWidth
 	}
@@ -63,7 +63,7 @@ func (tb *testbed) start(ctx context.Context, scenarios []scenario.Scenario) {
 		tb.env.ClientPods[i] = tb.net.ClientPod(ctx, node.Name)
 	}
 	tb.env.AwaitGone = func(name string) {
-		tb.net.Poll(ctx, tb.bound, func() bool { return tb.net.Get(ctx, name).Code == http.StatusNotFound })
+		tb.net.Poll(ctx, tb.convergenceTimeout, func() bool { return tb.net.Get(ctx, name).Code == http.StatusNotFound })
 	}
 	type source struct {
 		client candidate.Client
@@ -108,24 +108,24 @@ func (tb *testbed) apply(ctx context.Context, p *scenario.Placement, index int, 
 	return len(rejected) == 0, lostPort
 }
 
-// Fixed source ports lie below kit.FirstChosenPort. They start at a random offset, because client pods outlive the check.
-const firstGeneratedPort, generatedPorts = 15000, 10000
+// The source ports of generated probes lie below kit.FirstChosenPort. Each check starts at a random offset, because checks share client pods.
+const firstGeneratedPort, generatedPortCount = 15000, 10000
 
 // sourcePort returns the same port for the same client and destination, and different ports otherwise.
 func (tb *testbed) sourcePort(p *candidate.Probe) int {
 	if tb.sourcePorts == nil {
-		tb.sourcePorts, tb.firstSourcePort = map[candidate.Probe]int{}, tb.net.Rand().IntN(generatedPorts)
+		tb.sourcePorts, tb.firstSourcePort = map[candidate.Probe]int{}, tb.net.Rand().IntN(generatedPortCount)
 	}
 	key := candidate.Probe{From: p.From, To: p.To}
 	if tb.sourcePorts[key] == 0 {
-		tb.sourcePorts[key] = firstGeneratedPort + (tb.firstSourcePort+len(tb.sourcePorts))%generatedPorts
+		tb.sourcePorts[key] = firstGeneratedPort + (tb.firstSourcePort+len(tb.sourcePorts))%generatedPortCount
 	}
 	return tb.sourcePorts[key]
 }
 
 // nodePortPicker returns a function that picks a different free port of the dynamic band on each call.
 func nodePortPicker(net *check.Network) func(context.Context) int32 {
-	// Other checks request ports of the static band, and count on them staying free.
+	// Avoid the static band, because other checks request ports from it and expect them to be free.
 	taken := map[int32]bool{}
 	return func(ctx context.Context) int32 {
 		first, last := net.NodePorts()

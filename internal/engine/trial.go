@@ -21,9 +21,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/sessions"
 )
 
-const briefRequests = 2
+const requestsPerBriefProbe = 2
 
-// trial is a probe that is being sent.
+// trial is one probe of one scenario state, with its expected outcome.
 type trial struct {
 	*member
 	probe scenario.Probe
@@ -32,7 +32,7 @@ type trial struct {
 	expected *oracle.Outcome
 	// moved is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
 	moved spec.ID
-	// violation returns the requirement that outcomes break, or "".
+	// violation returns the requirement that the outcomes break, or "". complete means that they cover all requests of the probe.
 	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
 	// requirements are the requirements that violation can return.
 	requirements []spec.ID
@@ -41,8 +41,8 @@ type trial struct {
 	check.Case
 }
 
-// broken returns the requirement that the outcomes of a failed trial break.
-func (t *trial) broken(outcomes []candidate.Outcome) spec.ID {
+// brokenRequirement returns the requirement that the outcomes of a failed trial break.
+func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	if id := cmp.Or(t.moved, t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || t.session == nil {
 		return id
 	}
@@ -58,7 +58,7 @@ func (t *trial) knownToBreak(id spec.ID) bool {
 
 // showsKnownBug reports whether the failure of a trial is a known deviation.
 func (t *trial) showsKnownBug(o check.Observation) bool {
-	id := t.broken(o.Outcomes)
+	id := t.brokenRequirement(o.Outcomes)
 	o.Case.Facts.Breaks = id
 	return !t.control && id != "" && o.Known(naming.OutsideCore(t.probe, id))
 }
@@ -71,11 +71,11 @@ func casesOf(trials []trial) []check.Case {
 	return cases
 }
 
-func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
+func (st *Stage) buildTrials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
-			if (p.Flow || p.SamePort) != flows || !m.sends(&m.States[index], p) {
+			if (p.Flow || p.SamePort) != flows || !m.shouldSend(&m.States[index], p) {
 				continue
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)
@@ -93,20 +93,20 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
-			want.Text, want.Shots = st.describe(&out)
+			want.Text, want.Shots = st.describeExpected(&out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
 			if p.Brief {
-				want.Shots = min(want.Shots, briefRequests)
+				want.Shots = min(want.Shots, requestsPerBriefProbe)
 			}
 			if p.Wire != "" {
 				want.Text, want.Shots = want.Text+", then "+p.Wire.Expectation(), 1
 			}
-			if change := m.change(index); change != "" && p.Service == 0 {
+			if change := m.describeDeletion(index); change != "" && p.Service == 0 {
 				want.Text += ", as the Service " + change
 			} else if change != "" && !st.ofHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// A load balancer's client may have no route to a pod for a control probe. It needs none: it was answered just before the deletion.
+			// Silent needs a control probe to a pod, which a load balancer's client may not reach. Its success before the deletion is control enough.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)
@@ -121,31 +121,31 @@ func (st *Stage) trials(batch, active []*member, index int, flows, counts bool) 
 	return trials
 }
 
-func (st *Stage) record(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
+func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
 		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
 		check.Must(err)
-		observed := naming.Observation{Violated: t.broken(o.Outcomes), StatusOverwritten: overwritten && t.probe.To == scenario.ToIngress}
+		observed := naming.Observation{Violated: t.brokenRequirement(o.Outcomes), StatusOverwritten: overwritten && t.probe.To == scenario.ToIngress}
 		observed.Pinned = o.Case.Facts.Evident() == spec.ProxyAffinityBackendLost ||
 			observed.Violated == spec.ProxyTerminatingAvoided && index > 0 && o.Case.Facts.When.Get("sessionAffinity") == "ClientIP"
-		requirement := st.namer().Observe(observed)
+		requirement := st.requirementChooser().Observe(observed)
 		f := finding{
-			scenario: t.Focus(index, t.probe), requirement: requirement, table: o.Failure, control: t.control, seen: t.described(o.Case, index, requirement), placement: t.placement,
-			byChance:   st.dependsOnSession(t, &o),
-			unanswered: !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
+			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, control: t.control, seen: t.addScenarioDetails(o.Case, index, requirement), placement: t.placement,
+			dependsOnPin: st.dependsOnSession(t, &o),
+			unanswered:   !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
 		if observed.StatusOverwritten {
-			f.note("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
+			f.addNote("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
 		}
 		t.stopped, t.findings = true, append(t.findings, f)
-		t.failed = append(t.failed, t.probe)
+		t.failedProbes = append(t.failedProbes, t.probe)
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
-		t.previous[t.probe] = st.backendOf(&o.Outcomes[0])
-		if counts && t.SourcePort != 0 && t.previous[t.probe] < scenario.Backends {
-			st.others.revisit(ctx, t, &o.Outcomes[0], st.env.Backends[t.previous[t.probe]])
+		t.lastBackend[t.probe] = st.backendOf(&o.Outcomes[0])
+		if counts && t.SourcePort != 0 && t.lastBackend[t.probe] < scenario.Backends {
+			st.bystanders.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackend[t.probe]])
 		}
 	}
 	switch {
@@ -153,9 +153,9 @@ func (st *Stage) record(ctx context.Context, t *trial, o check.Observation, inde
 	case o.Outcomes == nil:
 		st.tally.skipped++
 	case t.States[index].Epilogue:
-		st.tally.later++
+		st.tally.passedInEpilogue++
 	case index == len(t.States)-1 || t.States[index+1].Epilogue:
-		st.tally.held++
+		st.tally.passed++
 	}
 }
 
@@ -188,10 +188,10 @@ func (tb *testbed) violationFunc(out *oracle.Outcome, probe *candidate.Probe, fa
 	}
 }
 
-const fromClient = ", seen from the client's address"
+const clientAddressSuffix = ", seen from the client's address"
 
-// describe returns the text of an expected outcome, and the number of requests that it takes to test it.
-func (tb *testbed) describe(out *oracle.Outcome) (text string, requests int) {
+// describeExpected returns the text of an expected outcome, and the number of requests that it takes to test it.
+func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
 	for b, pod := range tb.env.Backends {
@@ -217,7 +217,7 @@ func (tb *testbed) describe(out *oracle.Outcome) (text string, requests int) {
 	}
 	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {
-		text += fromClient
+		text += clientAddressSuffix
 	}
 	return text, requests
 }
