@@ -22,11 +22,11 @@ type Change struct {
 	when  condition
 	edit  edit
 	verbs []Verb    // nil means UpdateVerbs
-	parts []*Change // of a composed change
+	parts []*Change // the single changes that a composed change consists of
 }
 
 func change(name string, needs []spec.ID, when condition, edits ...edit) *Change {
-	return &Change{Name: name, Needs: needs, when: when, edit: all(edits...)}
+	return &Change{Name: name, Needs: needs, when: when, edit: combineEdits(edits...)}
 }
 
 func (c *Change) dualStack() *Change {
@@ -34,7 +34,7 @@ func (c *Change) dualStack() *Change {
 	return c
 }
 
-func (c *Change) by(verbs ...Verb) *Change {
+func (c *Change) withVerbs(verbs ...Verb) *Change {
 	c.verbs = verbs
 	return c
 }
@@ -50,7 +50,7 @@ func (c *Change) Verbs() []Verb {
 // AppliesTo reports whether the change makes sense for a manifest.
 func (c *Change) AppliesTo(manifest *corev1.Service) bool { return c.when(manifest) }
 
-// Of returns a changed copy of a Service.
+// Of returns a copy of s with the change applied.
 func (c *Change) Of(s *corev1.Service, e *Env) *corev1.Service {
 	s = s.DeepCopy()
 	c.edit(s, e)
@@ -58,12 +58,12 @@ func (c *Change) Of(s *corev1.Service, e *Env) *corev1.Service {
 }
 
 var (
-	always           = allOf()
-	typeChange       = ids(spec.APITypeChange)
-	fromExternalName = ids(spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange)
-	portChange       = ids(spec.APINodePortChosen)
-	upgrade          = ids(spec.APIDualStackUpgrade)
-	downgrade        = ids(spec.APIDualStackDowngrade, spec.AllocDowngradeReleasesSecondary)
+	always              = allOf()
+	typeChangeIDs       = ids(spec.APITypeChange)
+	fromExternalNameIDs = ids(spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange)
+	portChangeIDs       = ids(spec.APINodePortChosen)
+	upgradeIDs          = ids(spec.APIDualStackUpgrade)
+	downgradeIDs        = ids(spec.APIDualStackDowngrade, spec.AllocDowngradeReleasesSecondary)
 	// wholeListVerbs send the whole list of ports. With the other verbs, an omitted field of a port keeps its value.
 	wholeListVerbs = []Verb{Update, MergePatch, Replace}
 )
@@ -73,40 +73,40 @@ var (
 	AddLabel = change("add a label", ids(spec.APIMetadataPreserved), always, func(s *corev1.Service, _ *Env) {
 		s.Labels = labels.Merge(s.Labels, labels.Set{"conformance.example.org/changed": "true"})
 	})
-	Deletion        = change("delete it", ids(spec.APIDeleteRemoves), always).by(Delete, DeleteCollection)
+	Deletion        = change("delete it", ids(spec.APIDeleteRemoves), always).withVerbs(Delete, DeleteCollection)
 	RemoveFinalizer = change("remove the last finalizer", ids(spec.AllocFinalizerKeeps), isTerminating, func(s *corev1.Service, _ *Env) { s.Finalizers = nil })
 
-	ToClusterIP    = change("change the type to ClusterIP", typeChange, not(isClusterIP), toClusterIP)
-	ToExternalName = change("change the type to ExternalName", typeChange, not(isExternalName), toExternalName)
-	ToNodePort     = change("change the type to NodePort", typeChange, allOf(not(isNodePort), not(isHeadless)), toNodePort)
-	ToLoadBalancer = change("change the type to LoadBalancer", typeChange, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
-	ToHealthCheck  = change("change to a LoadBalancer with policy Local", typeChange, allOf(not(isLoadBalancer), not(isHeadless), not(isLocal)), toLoadBalancer, local)
+	ToClusterIP    = change("change the type to ClusterIP", typeChangeIDs, not(isClusterIP), toClusterIP)
+	ToExternalName = change("change the type to ExternalName", typeChangeIDs, not(isExternalName), toExternalName)
+	ToNodePort     = change("change the type to NodePort", typeChangeIDs, allOf(not(isNodePort), not(isHeadless)), toNodePort)
+	ToLoadBalancer = change("change the type to LoadBalancer", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
+	ToHealthCheck  = change("change to a LoadBalancer with policy Local", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless), not(isLocal)), toLoadBalancer, setLocalPolicy)
 
-	ToRequestedIP          = change("change to a requested cluster IP", fromExternalName, isExternalName, toClusterIP, requestClusterIP)
-	ToRequestedNodePort    = change("change to a requested node port", portChange, allOf(not(hasNodePortType), not(isHeadless)), toNodePort, requestNodePort)
+	ToRequestedIP          = change("change to a requested cluster IP", fromExternalNameIDs, isExternalName, toClusterIP, requestClusterIP)
+	ToRequestedNodePort    = change("change to a requested node port", portChangeIDs, allOf(not(hasNodePortType), not(isHeadless)), toNodePort, requestNodePort)
 	ToRequestedHealthCheck = change("change to a requested health check node port", ids(spec.APIHealthCheckNodePortChosen), allOf(not(hasHealthCheck), not(isHeadless)),
-		toLoadBalancer, local, requestHealthCheck)
+		toLoadBalancer, setLocalPolicy, requestHealthCheck)
 
-	PolicyToLocal   = change("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, not(isLocal)), local)
+	PolicyToLocal   = change("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, not(isLocal)), setLocalPolicy)
 	PolicyToCluster = change("set externalTrafficPolicy to Cluster", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, isLocal),
-		set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }))
+		editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }))
 
 	AddPort          = change("add a port", ids(spec.APISpecPreserved), always, addPort)
-	AddRequestedPort = change("add a port with a requested node port", portChange, hasNodePortType, addPort, requestNodePort)
+	AddRequestedPort = change("add a port with a requested node port", portChangeIDs, hasNodePortType, addPort, requestNodePort)
 	ChangeNodePort   = change("request another node port", ids(spec.APINodePortChanged), hasNodePortType, requestNodePort)
 	EnableNodePorts  = change("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), allocateNodePorts(true))
 	RemoveNodePorts  = change("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), allOf(isLoadBalancer, hasNodePort),
 		allocateNodePorts(false), removeNodePorts)
 
-	Upgrade          = change("upgrade to RequireDualStack", upgrade, allOf(not(isDualStack), not(isExternalName)), requireDualStack).dualStack()
-	UpgradeRequested = change("upgrade with a requested secondary cluster IP", upgrade, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).dualStack()
-	Downgrade        = change("downgrade to SingleStack", downgrade, isDualStack, singleStack).dualStack()
-	ToDualStack      = change("change to a dual-stack ClusterIP", fromExternalName, isExternalName, toClusterIP, preferDualStack).dualStack()
-	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromExternalName, isExternalName, toClusterIP, families(1)).dualStack()
+	Upgrade          = change("upgrade to RequireDualStack", upgradeIDs, allOf(not(isDualStack), not(isExternalName)), requireDualStack).dualStack()
+	UpgradeRequested = change("upgrade with a requested secondary cluster IP", upgradeIDs, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).dualStack()
+	Downgrade        = change("downgrade to SingleStack", downgradeIDs, isDualStack, singleStack).dualStack()
+	ToDualStack      = change("change to a dual-stack ClusterIP", fromExternalNameIDs, isExternalName, toClusterIP, preferDualStack).dualStack()
+	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromExternalNameIDs, isExternalName, toClusterIP, setFamilies(1)).dualStack()
 )
 
 // requestEverything requests each value of a new Service explicitly, which reveals whether a rejected create leaks one.
-var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).by(Create)
+var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).withVerbs(Create)
 
 // Changes lists the valid changes that can affect the cluster IPs and node ports of a Service.
 var Changes = []*Change{
@@ -115,36 +115,36 @@ var Changes = []*Change{
 	ToClusterIP, ToExternalName, ToNodePort, ToLoadBalancer, ToHealthCheck, ToRequestedIP, ToRequestedNodePort, ToRequestedHealthCheck,
 	change("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), allOf(not(isLoadBalancer), not(isHeadless)),
 		keepNodePorts, toLoadBalancer, allocateNodePorts(false)),
-	change("change to a headless Service", fromExternalName, isExternalName, toClusterIP, headless),
-	change("change the type to ClusterIP, and remove a port", typeChange, allOf(hasNodePortType, hasTwoPorts), toClusterIP, removeFirstPort),
-	change("change the type to ClusterIP, and add a port", typeChange, hasNodePortType, toClusterIP, addPort),
-	change("change the type to ClusterIP, with an external IP", typeChange, allOf(hasNodePortType, isLocal), externalIP, toClusterIP),
+	change("change to a headless Service", fromExternalNameIDs, isExternalName, toClusterIP, makeHeadless),
+	change("change the type to ClusterIP, and remove a port", typeChangeIDs, allOf(hasNodePortType, hasTwoPorts), toClusterIP, removeFirstPort),
+	change("change the type to ClusterIP, and add a port", typeChangeIDs, hasNodePortType, toClusterIP, addPort),
+	change("change the type to ClusterIP, with an external IP", typeChangeIDs, allOf(hasNodePortType, isLocal), addExternalIP, toClusterIP),
 
 	PolicyToLocal, PolicyToCluster,
 
 	AddPort, AddRequestedPort, ChangeNodePort, EnableNodePorts, RemoveNodePorts,
 	change("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), keepNodePorts, allocateNodePorts(false)),
-	change("remove the first port", portChange, hasTwoPorts, removeFirstPort),
-	change("remove the last port", portChange, hasTwoPorts, set(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
-	change("reverse the ports", portChange, hasTwoPorts, set(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
-	change("replace a port", ids(spec.APINodePortAssigned), allocatesNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
-	change("rename a port", portChange, hasNodePort, keepNodePorts, func(s *corev1.Service, _ *Env) { last(s).Name = "renamed" }),
-	change("change a port number", portChange, hasNodePort, set(func(s *corev1.ServiceSpec) { s.Ports[0].Port = 65535 })),
-	change("change every protocol", portChange, hasNodePort, keepNodePorts, flipProtocols),
+	change("remove the first port", portChangeIDs, hasTwoPorts, removeFirstPort),
+	change("remove the last port", portChangeIDs, hasTwoPorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
+	change("reverse the ports", portChangeIDs, hasTwoPorts, editSpec(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
+	change("replace a port", ids(spec.APINodePortAssigned), allocatesNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
+	change("rename a port", portChangeIDs, hasNodePort, keepNodePorts, func(s *corev1.Service, _ *Env) { lastPort(s).Name = "renamed" }),
+	change("change a port number", portChangeIDs, hasNodePort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Port = 65535 })),
+	change("change every protocol", portChangeIDs, hasNodePort, keepNodePorts, flipProtocols),
 	change("swap two node ports", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), keepNodePorts,
-		set(func(s *corev1.ServiceSpec) {
+		editSpec(func(s *corev1.ServiceSpec) {
 			s.Ports[0].NodePort, s.Ports[1].NodePort = s.Ports[1].NodePort, s.Ports[0].NodePort
 		})),
 	change("move a node port to a new port", ids(spec.APINodePortChanged), allocatesNodePorts, keepNodePorts, addPort,
 		func(s *corev1.Service, e *Env) {
-			last(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
+			lastPort(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
 		}),
 	change("add two ports that share a node port", ids(spec.APINodePortShared), allOf(isNodePort, not(sharesNodePort)), addSharedPorts),
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,
-	change("upgrade, and change the type to NodePort", upgrade, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).dualStack(),
-	change("downgrade, and change the type to NodePort", downgrade, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).dualStack(),
-	change("downgrade, and remove the secondary family", downgrade, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
+	change("upgrade, and change the type to NodePort", upgradeIDs, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).dualStack(),
+	change("downgrade, and change the type to NodePort", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).dualStack(),
+	change("downgrade, and remove the secondary family", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs, s.Spec.IPFamilies = e.Stored.Spec.ClusterIP, []string{e.Stored.Spec.ClusterIP}, []corev1.IPFamily{e.family(s, 0)}
 	}).dualStack(),
 	change("change to the other dual-stack policy", ids(spec.APIDualStackPolicyChange), isDualStack, func(s *corev1.Service, e *Env) {
@@ -155,12 +155,12 @@ var Changes = []*Change{
 		}
 	}).dualStack(),
 	change("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), allOf(isDualStack, hasClusterIP),
-		set(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).dualStack(),
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).dualStack(),
 
-	// New changes go last, because a change's position decides its verb.
-	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(0, 1)).by(wholeListVerbs...),
-	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(1, 0)).by(wholeListVerbs...),
-	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, not(hasTwoPorts)), addPort, moveNodePort(0, 1)).by(wholeListVerbs...),
+	// Add new changes at the end, because the position of a change determines which verb it is sent with.
+	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
+	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(1, 0)).withVerbs(wholeListVerbs...),
+	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, not(hasTwoPorts)), addPort, moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
 }
 
 func removeFirstPort(s *corev1.Service, _ *Env) { s.Spec.Ports = s.Spec.Ports[1:] }

@@ -44,7 +44,7 @@ func Compose(parts ...*Change) *Change {
 	return c
 }
 
-// forPart returns an Env in which each part of a composed change requests a new node port of its own.
+// forPart returns a copy of e that gives this part of a composed change a different new node port than the other parts.
 func (e *Env) forPart(part *Change) *Env {
 	own := *e
 	own.Port = func(purpose string) int32 {
@@ -81,7 +81,7 @@ func (c Case) Simpler() (simpler []Case) {
 	}
 	for i := range c.Change.parts {
 		rest := Compose(slices.Delete(slices.Clone(c.Change.parts), i, i+1)...)
-		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // a step of a history has no kind, and is skipped later if it does not apply
+		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // a history step has no Kind; it is skipped later if the change does not apply
 			add(func(s *Case) { s.Change = rest })
 		}
 	}

@@ -47,8 +47,8 @@ func (r *composedRow) String() string {
 var composedRows = sync.OnceValue(func() (rows []composedRow) {
 	for line := range strings.Lines(strings.TrimPrefix(composedTable, composedHeader)) {
 		columns := strings.Split(strings.TrimSpace(line), "\t")
-		row := composedRow{kind: named(Kinds, columns[0], func(k *Kind) string { return k.Name }), terminating: columns[1] == terminating, verb: Verb(columns[2])}
-		changeNamed := func(name string) *Change { return named(Changes, name, func(c *Change) string { return c.Name }) }
+		row := composedRow{kind: findByName(Kinds, columns[0], func(k *Kind) string { return k.Name }), terminating: columns[1] == terminating, verb: Verb(columns[2])}
+		changeNamed := func(name string) *Change { return findByName(Changes, name, func(c *Change) string { return c.Name }) }
 		if columns[3] != noLead {
 			row.lead = changeNamed(columns[3])
 		}
@@ -60,7 +60,7 @@ var composedRows = sync.OnceValue(func() (rows []composedRow) {
 	return rows
 })
 
-func named[T any](all []T, name string, nameOf func(T) string) T {
+func findByName[T any](all []T, name string, nameOf func(T) string) T {
 	i := slices.IndexFunc(all, func(v T) bool { return nameOf(v) == name })
 	if i < 0 {
 		panic(fmt.Sprintf("composed.tsv names %q, which the plan lacks: run make plan", name))
@@ -68,8 +68,8 @@ func named[T any](all []T, name string, nameOf func(T) string) T {
 	return all[i]
 }
 
-// WithComposed adds the composed writes of a kind to its cases. Unless keepSingles is set, a composed write replaces the single write
-// of its lead change, which has the same kind and verb. So covering every pair of changes takes few additional requests.
+// WithComposed adds the composed (multi-change) writes of k to cases. Unless keepSingles is set, each replaces the case that sends its
+// Lead change alone with the same verb, so that covering every pair of changes takes few additional requests.
 func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	cases = slices.Clone(cases)
 	for turn, row := range composedRows() {

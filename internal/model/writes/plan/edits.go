@@ -21,9 +21,9 @@ type Env struct {
 	Stored *corev1.Service
 }
 
-// The purposes for Env.IP and Env.Port that an Env may have to treat specially.
+// These are the purpose arguments of Env.IP and Env.Port that an Env may have to treat specially.
 const (
-	// New is the value that a change or a rival requests.
+	// New is the cluster IP or node port that a change, or a competing Service, requests.
 	New = "new"
 	// Shared is a node port that a TCP and a UDP port share.
 	Shared = "shared"
@@ -64,12 +64,12 @@ func (e *Env) family(s *corev1.Service, i int) corev1.IPFamily {
 	return e.Families[i]
 }
 
-// An edit changes a manifest or a Service that was read. It does not clear the fields that the server must wipe.
+// An edit modifies a Service manifest, or a Service read from the server. It leaves the fields that the server must wipe.
 type edit func(*corev1.Service, *Env)
 
 func ids(list ...spec.ID) []spec.ID { return list }
 
-func all(edits ...edit) edit {
+func combineEdits(edits ...edit) edit {
 	return func(s *corev1.Service, e *Env) {
 		for _, apply := range edits {
 			apply(s, e)
@@ -77,7 +77,7 @@ func all(edits ...edit) edit {
 	}
 }
 
-func set(change func(*corev1.ServiceSpec)) edit {
+func editSpec(change func(*corev1.ServiceSpec)) edit {
 	return func(s *corev1.Service, _ *Env) { change(&s.Spec) }
 }
 
@@ -87,12 +87,12 @@ var (
 	toLoadBalancer = setType(corev1.ServiceTypeLoadBalancer)
 	toExternalName = setType(corev1.ServiceTypeExternalName)
 
-	singleStack      = familyPolicy(corev1.IPFamilyPolicySingleStack)
-	preferDualStack  = familyPolicy(corev1.IPFamilyPolicyPreferDualStack)
-	requireDualStack = familyPolicy(corev1.IPFamilyPolicyRequireDualStack)
+	singleStack      = setFamilyPolicy(corev1.IPFamilyPolicySingleStack)
+	preferDualStack  = setFamilyPolicy(corev1.IPFamilyPolicyPreferDualStack)
+	requireDualStack = setFamilyPolicy(corev1.IPFamilyPolicyRequireDualStack)
 
-	headless = set(func(s *corev1.ServiceSpec) { s.ClusterIP = corev1.ClusterIPNone })
-	selector = set(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "none"} })
+	makeHeadless = editSpec(func(s *corev1.ServiceSpec) { s.ClusterIP = corev1.ClusterIPNone })
+	addSelector  = editSpec(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "none"} })
 )
 
 func setType(to corev1.ServiceType) edit {
@@ -114,32 +114,32 @@ func (e *Env) hasExternalPolicy(s *corev1.Service) bool {
 	return hasNodePortType(s) || len(s.Spec.ExternalIPs) > 0 && e.PolicyOfExternalIPs
 }
 
-// dropUnusedPolicy clears an externalTrafficPolicy that no longer applies, because it is only a SHOULD that the server wipes it.
+// dropUnusedPolicy clears an externalTrafficPolicy that no longer applies, because the server is not required to wipe it.
 func dropUnusedPolicy(s *corev1.Service, e *Env) {
 	if !e.hasExternalPolicy(s) {
 		s.Spec.ExternalTrafficPolicy = ""
 	}
 }
 
-func local(s *corev1.Service, e *Env) {
+func setLocalPolicy(s *corev1.Service, e *Env) {
 	s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
 	dropUnusedPolicy(s, e)
 }
 
-func externalIP(s *corev1.Service, e *Env) {
+func addExternalIP(s *corev1.Service, e *Env) {
 	s.Spec.ExternalIPs = []string{documentationIPs[e.family(s, 0)]}
 }
 
 func allocateNodePorts(on bool) edit {
-	return set(func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = &on })
+	return editSpec(func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = &on })
 }
 
-func familyPolicy(p corev1.IPFamilyPolicy) edit {
-	return set(func(s *corev1.ServiceSpec) { s.IPFamilyPolicy = &p })
+func setFamilyPolicy(p corev1.IPFamilyPolicy) edit {
+	return editSpec(func(s *corev1.ServiceSpec) { s.IPFamilyPolicy = &p })
 }
 
-// families sets spec.ipFamilies to the entries of Env.Families with these indexes.
-func families(order ...int) edit {
+// setFamilies sets spec.ipFamilies to the entries of Env.Families with these indexes.
+func setFamilies(order ...int) edit {
 	return func(s *corev1.Service, e *Env) {
 		s.Spec.IPFamilies = nil
 		for _, i := range order {
@@ -155,7 +155,7 @@ func requestSecondaryIP(s *corev1.Service, e *Env) {
 	s.Spec.ClusterIPs = []string{s.Spec.ClusterIP, e.IP(New, e.family(s, 1))}
 }
 
-func requestNodePort(s *corev1.Service, e *Env)    { last(s).NodePort = e.Port(New) }
+func requestNodePort(s *corev1.Service, e *Env)    { lastPort(s).NodePort = e.Port(New) }
 func requestHealthCheck(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = e.Port(New) }
 
 // keepNodePorts writes the allocated node ports into a manifest.
@@ -169,7 +169,7 @@ func keepNodePorts(s *corev1.Service, e *Env) {
 
 // moveNodePort gives the node port of one port to another, and leaves it to the server to allocate a new one.
 func moveNodePort(from, to int) edit {
-	return all(keepNodePorts, set(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
+	return combineEdits(keepNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
 
 func addFinalizer(s *corev1.Service, _ *Env) { s.Finalizers = []string{"conformance.example.org/hold"} }
@@ -180,7 +180,7 @@ func removeNodePorts(s *corev1.Service, _ *Env) {
 	}
 }
 
-func last(s *corev1.Service) *corev1.ServicePort { return &s.Spec.Ports[len(s.Spec.Ports)-1] }
+func lastPort(s *corev1.Service) *corev1.ServicePort { return &s.Spec.Ports[len(s.Spec.Ports)-1] }
 
 func addPort(s *corev1.Service, _ *Env) {
 	n := int32(len(s.Spec.Ports))
@@ -214,7 +214,7 @@ func hasClusterIP(s *corev1.Service) bool    { return !isHeadless(s) && !isExter
 func hasExternalIPs(s *corev1.Service) bool  { return len(s.Spec.ExternalIPs) > 0 }
 func hasSelector(s *corev1.Service) bool     { return len(s.Spec.Selector) > 0 }
 func hasHealthCheck(s *corev1.Service) bool  { return writes.NeedsHealthCheck(&s.Spec) }
-func hasNodePort(s *corev1.Service) bool     { return allocatesNodePorts(s) || last(s).NodePort != 0 }
+func hasNodePort(s *corev1.Service) bool     { return allocatesNodePorts(s) || lastPort(s).NodePort != 0 }
 func hasTwoPorts(s *corev1.Service) bool     { return len(s.Spec.Ports) > 1 }
 
 // sharesNodePort reports whether two ports have the same number, as those of addSharedPorts do.

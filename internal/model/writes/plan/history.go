@@ -15,7 +15,7 @@ const HistoryServices = 3
 // Source is where the cluster IPs and node ports that a step requests come from.
 type Source int
 
-// The sources. A step falls back to FreshValues if the history has no value of its source.
+// These are the possible sources. A step falls back to FreshValues if its source has no value.
 const (
 	FreshValues Source = iota
 	// ReleasedValues were held by a Service earlier in the history.
@@ -25,7 +25,7 @@ const (
 )
 
 // Step is one write of a history. If it has a Kind, it creates a Service of that kind, and otherwise it changes the existing one.
-// A step that does not apply to the state of its Service is skipped, so any steps can be removed from a history.
+// A step that does not apply to the current state of its Service is skipped, so shrinking can remove any steps from a history.
 type Step struct {
 	Case
 	Service int // an index below HistoryServices
@@ -34,7 +34,7 @@ type Step struct {
 
 var addingFinalizer = change("add a finalizer", ids(spec.APIFinalizerHolds), not(isTerminating), addFinalizer) // a deletion then leaves it terminating
 
-// KindOf returns a kind whose manifest is what the owner of a stored Service would write: its spec without the allocated values.
+// KindOf returns a Kind whose manifest is the stored Service without the cluster IPs and node ports that the server allocated.
 func KindOf(stored *corev1.Service) *Kind {
 	return &Kind{Name: "Service " + stored.Name, Terminating: stored.DeletionTimestamp != nil, edits: []edit{func(s *corev1.Service, _ *Env) {
 		from := stored.DeepCopy()
@@ -94,7 +94,7 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 	return Compose(parts...)
 }
 
-// randomVerb returns a verb that can express a change, and an obstacle that stops it in about every third step.
+// randomVerb returns a verb that can express c and, for up to a third of the calls, an obstacle that keeps it from being stored.
 func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
 	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
 	if c.Includes(RemoveFinalizer) || c.Includes(addingFinalizer) { // an apply removes only a finalizer that its manager has applied

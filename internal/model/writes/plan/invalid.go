@@ -14,9 +14,9 @@ import (
 // nonMergingVerbs send lists unchanged. The other verbs would merge two ports that have the same key.
 var nonMergingVerbs = []Verb{Update, MergePatch, JSONPatch}
 
-// invalid returns a change that the server must reject. what completes "a Service with".
-func invalid(field, what string, id spec.ID, when condition, edits ...edit) *Change {
-	c := change(what, ids(id), when, edits...).by(append([]Verb{Create}, nonMergingVerbs...)...)
+// invalidChange returns a change that the server must reject. The argument what completes the phrase "a Service with ...".
+func invalidChange(field, what string, id spec.ID, when condition, edits ...edit) *Change {
+	c := change(what, ids(id), when, edits...).withVerbs(append([]Verb{Create}, nonMergingVerbs...)...)
 	c.Field, c.Invalid = "spec."+field, true
 	return c
 }
@@ -24,8 +24,8 @@ func invalid(field, what string, id spec.ID, when condition, edits ...edit) *Cha
 // invalidPort returns an update that makes the first port invalid, and a create with an additional, invalid port.
 func invalidPort(field, what string, id spec.ID, invalidate func(*corev1.ServicePort)) []*Change {
 	return []*Change{
-		invalid("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { invalidate(&s.Spec.Ports[0]) }).by(nonMergingVerbs...),
-		invalid("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { invalidate(last(s)) }).by(Create),
+		invalidChange("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { invalidate(&s.Spec.Ports[0]) }).withVerbs(nonMergingVerbs...),
+		invalidChange("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { invalidate(lastPort(s)) }).withVerbs(Create),
 	}
 }
 
@@ -46,80 +46,84 @@ var invalidValues = slices.Concat(
 	invalidPort("targetPort", "a targetPort of 16 letters", spec.APITargetPortName, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromString(strings.Repeat("a", 16)) }),
 	invalidPort("appProtocol", "two slashes in the appProtocol", spec.APIAppProtocolSyntax, func(p *corev1.ServicePort) { p.AppProtocol = new("a/b/c") }),
 	[]*Change{
-		invalid("ports.name", "a first port without a name", spec.APIPortNameOptional, always, addPort, set(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })),
-		invalid("ports.name", "a UDP port without a name", spec.APIPortNameOptional, always, copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "", corev1.ProtocolUDP })),
-		invalid("ports.name", "one name for two port numbers", spec.APIPortNamesUnique, always, addPort, copyPort(func(p *corev1.ServicePort) { p.Port++ })),
-		invalid("ports.name", "one name for two protocols", spec.APIPortNamesUnique, always, copyPort(func(p *corev1.ServicePort) { p.Protocol = corev1.ProtocolUDP })),
-		invalid("ports", "the same port and protocol twice", spec.APIPortsDistinct, always, addPort,
+		invalidChange("ports.name", "a first port without a name", spec.APIPortNameOptional, always, addPort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })),
+		invalidChange("ports.name", "a UDP port without a name", spec.APIPortNameOptional, always, copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "", corev1.ProtocolUDP })),
+		invalidChange("ports.name", "one name for two port numbers", spec.APIPortNamesUnique, always, addPort, copyPort(func(p *corev1.ServicePort) { p.Port++ })),
+		invalidChange("ports.name", "one name for two protocols", spec.APIPortNamesUnique, always, copyPort(func(p *corev1.ServicePort) { p.Protocol = corev1.ProtocolUDP })),
+		invalidChange("ports", "the same port and protocol twice", spec.APIPortsDistinct, always, addPort,
 			copyPort(func(p *corev1.ServicePort) { p.Name, p.TargetPort = "again", intstr.FromInt32(81) })),
-		invalid("selector", "a space in a selector value", spec.APISelectorSyntax, not(isExternalName), set(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "a b"} })),
-		invalid("sessionAffinity", "the sessionAffinity Cookie", spec.APISessionAffinityValues, always,
-			set(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "Cookie", nil })),
-		invalid("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 0", spec.APISessionAffinityTimeoutPositive, always, affinity(0)),
-		invalid("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, always, affinity(86401)),
-		invalid("internalTrafficPolicy", "the internalTrafficPolicy local", spec.APIInternalTrafficPolicyValues, not(isExternalName),
-			internalPolicy(new(corev1.ServiceInternalTrafficPolicy("local")))),
-		invalid("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasClusterIP, set(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
-		invalid("ipFamilyPolicy", "the ipFamilyPolicy DualStack", spec.APIIPFamilyPolicyValues, not(isExternalName), familyPolicy("DualStack")),
-		invalid("ipFamilies", "the same IP family twice", spec.APIIPFamiliesAtMostTwo, not(isExternalName), preferDualStack, families(0, 0)),
-		invalid("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, families(0, 1)).by(Create).dualStack(),
-		invalid("externalName", "upper case in externalName", spec.APIExternalNameSyntax, always, toExternalName, set(func(s *corev1.ServiceSpec) { s.ExternalName = "Example.org" })),
-		invalid("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, always, toExternalName, set(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
-		invalid("allocateLoadBalancerNodePorts", "allocateLoadBalancerNodePorts on another type", spec.APILoadBalancerNodePortsType, not(isLoadBalancer), allocateNodePorts(false)),
-		invalid("loadBalancerClass", "a loadBalancerClass on another type", spec.APILoadBalancerClassType, not(isLoadBalancer), class("example.org/other")),
-		invalid("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, class("a b")),
-		invalid("healthCheckNodePort", "a health check node port that it does not need", spec.APIHealthCheckNodePortUnneeded, not(hasHealthCheck), requestHealthCheck).by(Create),
-		invalid("ports.nodePort", "a node port on type ClusterIP", spec.APINodePortUnneeded, isClusterIP, addPort, requestNodePort).by(Create),
+		invalidChange("selector", "a space in a selector value", spec.APISelectorSyntax, not(isExternalName), editSpec(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "a b"} })),
+		invalidChange("sessionAffinity", "the sessionAffinity Cookie", spec.APISessionAffinityValues, always,
+			editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "Cookie", nil })),
+		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 0", spec.APISessionAffinityTimeoutPositive, always, setAffinity(0)),
+		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, always, setAffinity(86401)),
+		invalidChange("internalTrafficPolicy", "the internalTrafficPolicy local", spec.APIInternalTrafficPolicyValues, not(isExternalName),
+			setInternalPolicy(new(corev1.ServiceInternalTrafficPolicy("local")))),
+		invalidChange("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
+		invalidChange("ipFamilyPolicy", "the ipFamilyPolicy DualStack", spec.APIIPFamilyPolicyValues, not(isExternalName), setFamilyPolicy("DualStack")),
+		invalidChange("ipFamilies", "the same IP family twice", spec.APIIPFamiliesAtMostTwo, not(isExternalName), preferDualStack, setFamilies(0, 0)),
+		invalidChange("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, setFamilies(0, 1)).withVerbs(Create).dualStack(),
+		invalidChange("externalName", "upper case in externalName", spec.APIExternalNameSyntax, always, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "Example.org" })),
+		invalidChange("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, always, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
+		invalidChange("allocateLoadBalancerNodePorts", "allocateLoadBalancerNodePorts on another type", spec.APILoadBalancerNodePortsType, not(isLoadBalancer), allocateNodePorts(false)),
+		invalidChange("loadBalancerClass", "a loadBalancerClass on another type", spec.APILoadBalancerClassType, not(isLoadBalancer), setLoadBalancerClass("example.org/other")),
+		invalidChange("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, setLoadBalancerClass("a b")),
+		invalidChange("healthCheckNodePort", "a health check node port that it does not need", spec.APIHealthCheckNodePortUnneeded, not(hasHealthCheck), requestHealthCheck).withVerbs(Create),
+		invalidChange("ports.nodePort", "a node port on type ClusterIP", spec.APINodePortUnneeded, isClusterIP, addPort, requestNodePort).withVerbs(Create),
 	},
 )
 
-// invalidAllocations request values that the Service cannot have. They are sent for real, because a dry run may skip allocation.
+// invalidAllocations request values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
 // After the rejection, the Service must still hold its values.
 var invalidAllocations = []*Change{
-	invalid("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), otherClusterIP).by(nonMergingVerbs...),
-	invalid("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, allOf(not(isExternalName), not(isNodePort)), toNodePort, otherClusterIP).by(nonMergingVerbs...),
-	invalid("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, hasNodePortType, toClusterIP, otherClusterIP).by(nonMergingVerbs...),
-	invalid("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, allOf(hasClusterIP, not(isDualStack)), requireDualStack, otherClusterIP).by(nonMergingVerbs...).dualStack(),
-	invalid("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, allOf(hasClusterIP, isDualStack), singleStack, otherClusterIP,
-		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(nonMergingVerbs...),
-	invalid("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasClusterIP, toClusterIP, headless,
-		set(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).by(nonMergingVerbs...),
-	invalid("clusterIPs", "another secondary cluster IP", spec.APIClusterIPsSecondaryImmutable, allOf(hasClusterIP, isDualStack), requestSecondaryIP).by(nonMergingVerbs...),
-	invalid("ipFamilies", "its families swapped", spec.APIIPFamiliesPrimaryImmutable, allOf(hasClusterIP, isDualStack), set(func(s *corev1.ServiceSpec) {
+	invalidChange("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), setOtherClusterIP).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, allOf(not(isExternalName), not(isNodePort)), toNodePort, setOtherClusterIP).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, hasNodePortType, toClusterIP, setOtherClusterIP).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, allOf(hasClusterIP, not(isDualStack)), requireDualStack, setOtherClusterIP).withVerbs(nonMergingVerbs...).dualStack(),
+	invalidChange("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, allOf(hasClusterIP, isDualStack), singleStack, setOtherClusterIP,
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasClusterIP, toClusterIP, makeHeadless,
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIPs", "another secondary cluster IP", spec.APIClusterIPsSecondaryImmutable, allOf(hasClusterIP, isDualStack), requestSecondaryIP).withVerbs(nonMergingVerbs...),
+	invalidChange("ipFamilies", "its families swapped", spec.APIIPFamiliesPrimaryImmutable, allOf(hasClusterIP, isDualStack), editSpec(func(s *corev1.ServiceSpec) {
 		slices.Reverse(s.IPFamilies)
 		slices.Reverse(s.ClusterIPs)
 		s.ClusterIP = cmp.Or(s.ClusterIPs...)
-	})).by(nonMergingVerbs...),
-	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.APIClusterIPOutOfRange, allOf(hasClusterIP, not(isDualStack)), outsideClusterIP).by(Create),
-	invalid("clusterIP", "a cluster IP outside the Service CIDR", spec.AllocStaticOutOfRange, isExternalName, toClusterIP, outsideClusterIP).by(nonMergingVerbs...),
-	invalid("ports.nodePort", "a node port above the range", spec.APINodePortOutOfRange, hasNodePortType, func(s *corev1.Service, e *Env) { last(s).NodePort = int32(e.NodePorts.Last + 1) }),
-	invalid("ports.nodePort", "one node port for two TCP ports", spec.APINodePortDistinct, hasNodePortType, addPort, requestNodePort, addPort, requestNodePort),
-	invalid("healthCheckNodePort", "a health check node port above the range", spec.APIHealthCheckNodePortOutOfRange, hasNodePortType, toLoadBalancer, local,
-		func(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = int32(e.NodePorts.Last + 1) }).by(Create),
-	invalid("healthCheckNodePort", "one number as node port and health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePortType, not(hasHealthCheck)),
-		toLoadBalancer, local, addPort, requestNodePort, requestHealthCheck),
-	invalid("healthCheckNodePort", "its node port as health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePort, not(hasHealthCheck)), toLoadBalancer, local,
-		func(s *corev1.Service, _ *Env) { s.Spec.HealthCheckNodePort = cmp.Or(last(s).NodePort, -1) }).by(nonMergingVerbs...),
-	invalid("ports.nodePort", "its health check node port as node port", spec.APIHealthCheckNodePortAssigned, hasHealthCheck,
-		func(s *corev1.Service, _ *Env) { last(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).by(nonMergingVerbs...),
-	invalid("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).by(nonMergingVerbs...),
-	invalid("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, class("service-conformance/other")).by(nonMergingVerbs...),
+	})).withVerbs(nonMergingVerbs...),
+	invalidChange("clusterIP", "a cluster IP outside the Service CIDR", spec.APIClusterIPOutOfRange, allOf(hasClusterIP, not(isDualStack)), setOutOfRangeClusterIP).withVerbs(Create),
+	invalidChange("clusterIP", "a cluster IP outside the Service CIDR", spec.AllocStaticOutOfRange, isExternalName, toClusterIP, setOutOfRangeClusterIP).withVerbs(nonMergingVerbs...),
+	invalidChange("ports.nodePort", "a node port above the range", spec.APINodePortOutOfRange, hasNodePortType, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = int32(e.NodePorts.Last + 1) }),
+	invalidChange("ports.nodePort", "one node port for two TCP ports", spec.APINodePortDistinct, hasNodePortType, addPort, requestNodePort, addPort, requestNodePort),
+	invalidChange("healthCheckNodePort", "a health check node port above the range", spec.APIHealthCheckNodePortOutOfRange, hasNodePortType, toLoadBalancer, setLocalPolicy,
+		func(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = int32(e.NodePorts.Last + 1) }).withVerbs(Create),
+	invalidChange("healthCheckNodePort", "one number as node port and health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePortType, not(hasHealthCheck)),
+		toLoadBalancer, setLocalPolicy, addPort, requestNodePort, requestHealthCheck),
+	invalidChange("healthCheckNodePort", "its node port as health check node port", spec.APIHealthCheckNodePortInUse, allOf(hasNodePort, not(hasHealthCheck)), toLoadBalancer, setLocalPolicy,
+		func(s *corev1.Service, _ *Env) { s.Spec.HealthCheckNodePort = cmp.Or(lastPort(s).NodePort, -1) }).withVerbs(nonMergingVerbs...),
+	invalidChange("ports.nodePort", "its health check node port as node port", spec.APIHealthCheckNodePortAssigned, hasHealthCheck,
+		func(s *corev1.Service, _ *Env) { lastPort(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).withVerbs(nonMergingVerbs...),
+	invalidChange("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).withVerbs(nonMergingVerbs...),
+	invalidChange("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, setLoadBalancerClass("service-conformance/other")).withVerbs(nonMergingVerbs...),
 	{Name: "the name and values of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
 		edit: func(s *corev1.Service, e *Env) { s.Name, s.Spec = e.Stored.Name, *e.Stored.Spec.DeepCopy() }},
 	{Name: "the name of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
 		edit: func(s *corev1.Service, e *Env) { s.Name = e.Stored.Name }},
 }
 
-func otherClusterIP(s *corev1.Service, e *Env)   { setClusterIP(s, e.IP(New, e.family(s, 0))) }
-func outsideClusterIP(s *corev1.Service, e *Env) { setClusterIP(s, documentationIPs[e.family(s, 0)]) }
+func setOtherClusterIP(s *corev1.Service, e *Env) { setClusterIP(s, e.IP(New, e.family(s, 0))) }
+func setOutOfRangeClusterIP(s *corev1.Service, e *Env) {
+	setClusterIP(s, documentationIPs[e.family(s, 0)])
+}
 
-func class(name string) edit { return set(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = &name }) }
+func setLoadBalancerClass(name string) edit {
+	return editSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerClass = &name })
+}
 
 // copyPort appends a changed copy of the first port, without its node port.
 func copyPort(alter func(*corev1.ServicePort)) edit {
 	return func(s *corev1.Service, _ *Env) {
 		s.Spec.Ports = append(s.Spec.Ports, s.Spec.Ports[0])
-		last(s).NodePort = 0
-		alter(last(s))
+		lastPort(s).NodePort = 0
+		alter(lastPort(s))
 	}
 }

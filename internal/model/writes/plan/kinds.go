@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// Kind is a template for Services that have the same types of cluster IPs and node ports.
+// Kind is a template for a Service, such as a headless or a NodePort Service. Kinds differ in which cluster IPs and node ports they hold.
 type Kind struct {
 	Name string
 	// Needs lists the requirements that allow such a Service. If its creation is rejected, the first of them fails.
@@ -23,43 +23,43 @@ var (
 	ClusterIP    = &Kind{Name: "a ClusterIP Service", Needs: ids(spec.APITypeClusterIP)}
 	ExternalName = &Kind{Name: "an ExternalName Service", Needs: ids(spec.APITypeExternalName), edits: []edit{toExternalName}}
 	NodePort     = &Kind{Name: "a NodePort Service", Needs: ids(spec.APITypeNodePort), edits: []edit{toNodePort}}
-	LoadBalancer = &Kind{Name: "a LoadBalancer Service with two ports", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, selector, addPort}}
-	HealthCheck  = &Kind{Name: "a LoadBalancer Service with a health check node port", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, local}}
+	LoadBalancer = &Kind{Name: "a LoadBalancer Service with two ports", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, addSelector, addPort}}
+	HealthCheck  = &Kind{Name: "a LoadBalancer Service with a health check node port", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, setLocalPolicy}}
 	NoNodePorts  = &Kind{
-		Name: "a LoadBalancer Service without node ports", Needs: ids(spec.APILoadBalancerNodePortsDisabled), edits: []edit{toLoadBalancer, local, allocateNodePorts(false)},
+		Name: "a LoadBalancer Service without node ports", Needs: ids(spec.APILoadBalancerNodePortsDisabled), edits: []edit{toLoadBalancer, setLocalPolicy, allocateNodePorts(false)},
 	}
 	Terminating = &Kind{Name: "a terminating NodePort Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true, edits: []edit{toNodePort}}
 	DualStack   = &Kind{Name: "a RequireDualStack Service", Needs: ids(spec.APIRequireDualStack), DualStack: true, edits: []edit{requireDualStack}}
-	OtherFamily = &Kind{Name: "a Service of the secondary IP family", Needs: ids(spec.APIIPFamiliesChosen), DualStack: true, edits: []edit{families(1)}}
+	OtherFamily = &Kind{Name: "a Service of the secondary IP family", Needs: ids(spec.APIIPFamiliesChosen), DualStack: true, edits: []edit{setFamilies(1)}}
 
-	// TerminatingClusterIP stands in for Terminating where node ports are not claimed.
+	// TerminatingClusterIP replaces Terminating for implementations that do not claim node ports.
 	TerminatingClusterIP = &Kind{Name: "a terminating ClusterIP Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true}
 )
 
 // Kinds lists all kinds that the plan covers.
 var Kinds = []*Kind{
 	ClusterIP,
-	{Name: "a Service with external IPs", Needs: ids(spec.APIExternalTrafficPolicyDefault), edits: []edit{externalIP, selector, local}},
-	{Name: "a headless Service", Needs: ids(spec.APIClusterIPNone), edits: []edit{headless, selector}},
-	{Name: "a headless Service without a selector", Needs: ids(spec.APIHeadlessSelectorlessFamilies), edits: []edit{headless}},
+	{Name: "a Service with external IPs", Needs: ids(spec.APIExternalTrafficPolicyDefault), edits: []edit{addExternalIP, addSelector, setLocalPolicy}},
+	{Name: "a headless Service", Needs: ids(spec.APIClusterIPNone), edits: []edit{makeHeadless, addSelector}},
+	{Name: "a headless Service without a selector", Needs: ids(spec.APIHeadlessSelectorlessFamilies), edits: []edit{makeHeadless}},
 	ExternalName,
 	NodePort,
-	{Name: "a Service whose TCP and UDP ports share a node port", Needs: ids(spec.APINodePortShared), edits: []edit{toNodePort, local, addPort, addSharedPorts}},
+	{Name: "a Service whose TCP and UDP ports share a node port", Needs: ids(spec.APINodePortShared), edits: []edit{toNodePort, setLocalPolicy, addPort, addSharedPorts}},
 	LoadBalancer,
 	HealthCheck,
 	NoNodePorts,
 	{
 		Name: "a LoadBalancer Service with only a requested node port", Needs: ids(spec.APILoadBalancerNodePortsExplicit),
-		edits: []edit{toLoadBalancer, allocateNodePorts(false), addPort, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("own") }},
+		edits: []edit{toLoadBalancer, allocateNodePorts(false), addPort, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("own") }},
 	},
 	Terminating,
 	OtherFamily,
 	DualStack,
 	{
 		Name: "a PreferDualStack LoadBalancer Service with the secondary IP family first", Needs: ids(spec.APIIPFamiliesChosen), DualStack: true,
-		edits: []edit{toLoadBalancer, local, preferDualStack, families(1, 0)},
+		edits: []edit{toLoadBalancer, setLocalPolicy, preferDualStack, setFamilies(1, 0)},
 	},
-	{Name: "a dual-stack headless Service", Needs: ids(spec.APIHeadlessFamilies), DualStack: true, edits: []edit{headless, selector, preferDualStack}},
+	{Name: "a dual-stack headless Service", Needs: ids(spec.APIHeadlessFamilies), DualStack: true, edits: []edit{makeHeadless, addSelector, preferDualStack}},
 }
 
 // terminating returns the same kind of Service while a finalizer delays its deletion.
@@ -69,7 +69,7 @@ func (k *Kind) terminating() *Kind {
 	return &deleted
 }
 
-// Manifest returns a Service of this kind as its owner would write it, without a name.
+// Manifest returns an unnamed Service of this kind, as a user would write it.
 func (k *Kind) Manifest(e *Env) *corev1.Service {
 	s := &corev1.Service{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
@@ -80,7 +80,7 @@ func (k *Kind) Manifest(e *Env) *corev1.Service {
 	if k.Terminating {
 		addFinalizer(s, e)
 	}
-	all(k.edits...)(s, e)
+	combineEdits(k.edits...)(s, e)
 	return s
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// maxParts limits a composed write, because each further change can hide a bug that needs some field to stay as it is.
+// maxParts limits the changes in one composed write, because each extra change can hide a bug that shows only if some field is unchanged.
 const maxParts = 4
 
 // pair is two changes in the order of Changes.
@@ -22,12 +22,12 @@ func pairOf(a, b *Change) pair {
 	return pair{a, b}
 }
 
-// baseService is a kind of Service, live or terminating, that composed writes start from: its manifest, and what a server would store.
+// baseService is a live or terminating Service to which composed writes are applied. It holds the manifest and the stored form.
 type baseService struct {
 	kind             *Kind
 	terminating      bool
 	manifest, stored *corev1.Service
-	// pairs is true for the changes that are compatible on this Service, and that allocate, release or move a value.
+	// pairs maps a pair of changes to true if they can be combined on this Service, and allocate, release or move a cluster IP or node port.
 	pairs map[pair]bool
 }
 
@@ -67,10 +67,10 @@ func completeAllocations(s *corev1.Service, e *Env) {
 	}
 }
 
-// request returns the object that a client sends after it has made the changes to from.
-func (s *baseService) request(from *corev1.Service, parts []*Change) *corev1.Service {
+// applyChanges returns the object that a client sends after it has made the changes to from.
+func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev1.Service {
 	e := PlaceholdersFor(s.stored)
-	e.Port = func(purpose string) int32 { // each part keeps its port in every subset of the parts, and no stored port collides
+	e.Port = func(purpose string) int32 { // a part gets the same port in every subset of parts, and that port differs from all stored ones
 		if purpose == Shared {
 			return 31000
 		}
@@ -88,29 +88,29 @@ func (s *baseService) compatible(parts ...*Change) bool {
 	if c := Compose(parts...); len(c.Verbs()) == 0 || !c.AppliesTo(s.manifest) {
 		return false
 	}
-	whole, changed := s.request(s.stored, parts), map[string]bool{}
+	whole, changed := s.applyChanges(s.stored, parts), map[string]bool{}
 	for i := range parts {
-		for _, d := range writes.Changed(s.request(s.stored, parts[:i]), s.request(s.stored, parts[:i+1]), "") {
+		for _, d := range writes.Changed(s.applyChanges(s.stored, parts[:i]), s.applyChanges(s.stored, parts[:i+1]), "") {
 			if changed[d.Field] {
 				return false
 			}
-			changed[d.Field] = d.Field != "spec.ports" // changes to the list of ports add up
+			changed[d.Field] = d.Field != "spec.ports" // several changes may edit the list of ports
 		}
 		rest := slices.Delete(slices.Clone(parts), i, i+1)
-		if Compose(rest...).AppliesTo(s.manifest) && reflect.DeepEqual(whole, s.request(s.stored, rest)) {
+		if Compose(rest...).AppliesTo(s.manifest) && reflect.DeepEqual(whole, s.applyChanges(s.stored, rest)) {
 			return false
 		}
 	}
-	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.request(s.manifest, parts)}.Valid()
+	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.applyChanges(s.manifest, parts)}.Valid()
 }
 
 // valueConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
 var valueConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
 
-// keepsResultOf reports whether a Service holds, after all the parts, every value that it would hold after the lead alone, on the same
-// port. Otherwise the other parts could hide that the lead loses one of them.
+// keepsResultOf reports whether applying all parts preserves every cluster IP and node port that applying lead alone would give the
+// Service. Otherwise the other parts could hide a bug in which lead loses one of them.
 func (s *baseService) keepsResultOf(lead *Change, parts []*Change) bool {
-	alone, whole := s.request(s.stored, []*Change{lead}), s.request(s.stored, parts)
+	alone, whole := s.applyChanges(s.stored, []*Change{lead}), s.applyChanges(s.stored, parts)
 	if slices.ContainsFunc(valueConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
 		return false
 	}
@@ -124,7 +124,7 @@ func (s *baseService) movesAllocation(a, b *Change) bool {
 	if !s.compatible(a, b) {
 		return false
 	}
-	before, after := s.stored, s.request(s.stored, []*Change{a, b})
+	before, after := s.stored, s.applyChanges(s.stored, []*Change{a, b})
 	for _, holds := range valueConditions {
 		if holds(before) != holds(after) {
 			return true
@@ -170,13 +170,13 @@ func newPairSearch() *pairSearch {
 	return search
 }
 
-// covered returns the missing pairs that a write covers. A write that removes the last finalizer covers only the pairs with that
+// newlyCoveredPairs returns the missing pairs that a write covers. A write that removes the last finalizer covers only the pairs with that
 // change, because the Service is deleted before the results of the other changes can be seen.
-func (search *pairSearch) covered(s *baseService, parts []*Change) (pairs []pair) {
+func (search *pairSearch) newlyCoveredPairs(s *baseService, parts []*Change) (pairs []pair) {
 	for i, a := range parts {
 		for _, b := range parts[:i] {
 			p := pairOf(a, b)
-			// A pair that works with one IP family must also run on a single-stack cluster.
+			// A pair that can run on a single-stack cluster counts as covered only by a write that can run there too.
 			runsOnEveryCluster := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.onSingleStack(p)
 			if search.missing[p] && s.pairs[p] && runsOnEveryCluster && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
 				pairs = append(pairs, p)
@@ -193,14 +193,14 @@ func (search *pairSearch) onSingleStack(p pair) bool {
 // extend greedily adds the change that covers the most missing pairs, as long as the write stays compatible and allowed.
 func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(parts []*Change) bool) []*Change {
 	for len(parts) < maxParts {
-		best, most := parts, len(search.covered(s, parts))
+		best, most := parts, len(search.newlyCoveredPairs(s, parts))
 		for _, c := range Changes {
 			if slices.Contains(parts, c) {
 				continue
 			}
 			for at := len(parts); at >= 0; at-- {
 				longer := slices.Insert(slices.Clone(parts), at, c)
-				if n := len(search.covered(s, longer)); n > most && s.compatible(longer...) && allowed(longer) {
+				if n := len(search.newlyCoveredPairs(s, longer)); n > most && s.compatible(longer...) && allowed(longer) {
 					best, most = longer, n
 				}
 			}
@@ -214,7 +214,7 @@ func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(p
 }
 
 func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*Change) {
-	for _, p := range search.covered(s, parts) {
+	for _, p := range search.newlyCoveredPairs(s, parts) {
 		delete(search.missing, p)
 	}
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
@@ -242,7 +242,7 @@ func (search *pairSearch) addWrite(p pair) {
 	var bestBase *baseService
 	for _, s := range search.bases {
 		parts := p[:]
-		if len(search.covered(s, parts)) == 0 {
+		if len(search.newlyCoveredPairs(s, parts)) == 0 {
 			continue
 		}
 		if !s.compatible(parts...) {
@@ -250,7 +250,7 @@ func (search *pairSearch) addWrite(p pair) {
 		}
 		dualStack := s.kind.DualStack || Compose(parts...).DualStack
 		parts = search.extend(s, parts, func(parts []*Change) bool { return dualStack || !Compose(parts...).DualStack })
-		if bestBase == nil || len(search.covered(s, parts)) > len(search.covered(bestBase, best)) {
+		if bestBase == nil || len(search.newlyCoveredPairs(s, parts)) > len(search.newlyCoveredPairs(bestBase, best)) {
 			best, bestBase = parts, s
 		}
 	}

@@ -19,11 +19,11 @@ type Case struct {
 	Lead     *Change
 	Verb     Verb
 	Obstacle Obstacle
-	// Options creates the Service with all the Options set. Static makes it request its values from the lower (static) bands.
+	// Options creates the Service with every change in Options applied. Static makes it request its values from the lower (static) bands.
 	Options, Static bool
-	// EveryRival makes rivals request each value in every possible way. Otherwise Turn selects one way.
+	// EveryRival makes competing Services request each cluster IP and node port in every possible way. Otherwise Turn selects one way.
 	EveryRival bool
-	// Turn is a position in the plan, by which the cases rotate through the verbs, obstacles and rivals.
+	// Turn is the position of the case in the plan. It selects, in rotation, the verb, the obstacle and the competing request.
 	Turn int
 }
 
@@ -41,7 +41,7 @@ func (c Case) Features() (features []string) {
 	for _, s := range []*corev1.Service{manifest, c.Change.Of(manifest, PlaceholdersFor(manifest))} {
 		use(spec.FeatureExternalName, isExternalName(s))
 		use(spec.FeatureHeadlessService, isHeadless(s))
-		use(spec.FeatureNodePort, hasNodePortType(s) || last(s).NodePort != 0 || c.Obstacle == PortInUse)
+		use(spec.FeatureNodePort, hasNodePortType(s) || lastPort(s).NodePort != 0 || c.Obstacle == PortInUse)
 		use(spec.FeatureLoadBalancer, isLoadBalancer(s))
 		use(spec.FeatureHealthCheckNodePort, hasHealthCheck(s))
 		use(spec.FeatureExternalIPs, hasExternalIPs(s))
@@ -64,9 +64,9 @@ func (c Case) GainsAddress() bool {
 	return c.Persists() && c.Verb != Create && hasClusterIP(after) && (!hasClusterIP(before) || isDualStack(after) && !isDualStack(before))
 }
 
-// applicable returns a case for each change that applies to a kind, still without a verb. Turn depends on the position and not on
+// applicableCases returns a case, without a verb, for each change that applies to k. Turn depends on the position and not on
 // the seed, so that a baseline holds for every seed.
-func applicable(k *Kind, changes []*Change) (cases []Case) {
+func applicableCases(k *Kind, changes []*Change) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, change := range changes {
 		if change.AppliesTo(manifest) {
@@ -76,46 +76,46 @@ func applicable(k *Kind, changes []*Change) (cases []Case) {
 	return cases
 }
 
-func (c Case) with(o Obstacle, verbs ...Verb) Case {
+func (c Case) withObstacle(o Obstacle, verbs ...Verb) Case {
 	c.Verb, c.Obstacle = verbs[c.Turn%len(verbs)], o
 	return c
 }
 
-// Cases returns the valid changes of a kind. Each is sent as a dry run with every verb, for real with one verb (or with all, if
+// Cases returns the cases for the valid changes of k. Each change is sent as a dry run with every verb, for real with one verb (or all, if
 // persistAll is set), and with obstacles that keep it from being stored.
 func Cases(k *Kind, persistAll bool) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
-	for _, c := range applicable(k, Changes) {
+	for _, c := range applicableCases(k, Changes) {
 		verbs := c.Change.Verbs()
 		for _, verb := range verbs {
-			cases = append(cases, c.with(DryRun, verb))
-			if first := verb == c.with(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
-				persisted := c.with(None, verb)
+			cases = append(cases, c.withObstacle(DryRun, verb))
+			if first := verb == c.withObstacle(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
+				persisted := c.withObstacle(None, verb)
 				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(everyRivalKinds, k)
 				cases = append(cases, persisted)
 			}
 		}
 		if c.Change == Deletion {
-			cases = append(cases, c.with(StaleVersion, Delete))
+			cases = append(cases, c.withObstacle(StaleVersion, Delete))
 			continue
 		}
 		if c.Change == RemoveFinalizer { // the status subresource can change metadata too
-			cases = append(cases, c.with(None, StatusPatch))
+			cases = append(cases, c.withObstacle(None, StatusPatch))
 		}
 		// kube-apiserver allocates before it validates, so InvalidField and PortInUse make it roll back an allocation.
-		cases = append(cases, c.with(InvalidField, nonMergingVerbs...))
+		cases = append(cases, c.withObstacle(InvalidField, nonMergingVerbs...))
 		if hasNodePortType(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
-			cases = append(cases, c.with(PortInUse, Update, MergePatch))
+			cases = append(cases, c.withObstacle(PortInUse, Update, MergePatch))
 		}
 		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a status update can change metadata
-			cases = append(cases, c.with(early[c.Turn%len(early)], MergePatch, Update))
+			cases = append(cases, c.withObstacle(early[c.Turn%len(early)], MergePatch, Update))
 		}
 	}
-	for _, c := range applicable(k, []*Change{requestEverything}) {
-		cases = append(cases, c.with(InvalidField, Create), c.with(PortInUse, Create), c.with(DryRun, Create))
+	for _, c := range applicableCases(k, []*Change{requestEverything}) {
+		cases = append(cases, c.withObstacle(InvalidField, Create), c.withObstacle(PortInUse, Create), c.withObstacle(DryRun, Create))
 	}
-	for _, c := range applicable(k, optionChanges) {
-		cases = append(cases, c.with(DryRun, UpdateVerbs...))
+	for _, c := range applicableCases(k, optionChanges) {
+		cases = append(cases, c.withObstacle(DryRun, UpdateVerbs...))
 	}
 	return cases
 }
@@ -123,13 +123,13 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 // InvalidCases returns the requests for a kind that must be rejected, each as a create and as an update where both make sense.
 func InvalidCases(k *Kind) (cases []Case) {
 	for o, changes := range [][]*Change{None: invalidAllocations, DryRun: invalidValues} {
-		for _, c := range applicable(k, changes) {
+		for _, c := range applicableCases(k, changes) {
 			verbs := c.Change.Verbs()
 			if verbs[0] == Create {
-				cases, verbs = append(cases, c.with(Obstacle(o), Create)), verbs[1:]
+				cases, verbs = append(cases, c.withObstacle(Obstacle(o), Create)), verbs[1:]
 			}
 			if len(verbs) > 0 {
-				cases = append(cases, c.with(Obstacle(o), verbs...))
+				cases = append(cases, c.withObstacle(Obstacle(o), verbs...))
 			}
 		}
 	}
@@ -180,7 +180,7 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 	return kept
 }
 
-// everyRivalKinds get every rival. Together they cover each type of value, and a terminating Service.
+// everyRivalKinds are the kinds tested with Case.EveryRival. Together they cover each type of cluster IP and node port, and termination.
 var everyRivalKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
 // obstructedVerbs lists, for each obstacle other than a dry run, the verbs that it is tested with.

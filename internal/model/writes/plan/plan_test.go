@@ -78,7 +78,7 @@ func TestEveryTransitionIsPersisted(t *testing.T) {
 func TestEveryFieldOfTheSpecChanges(t *testing.T) {
 	changed := map[string]bool{}
 	for _, k := range Kinds {
-		for _, c := range applicable(k, slices.Concat(Changes, Options, optionChanges)) {
+		for _, c := range applicableCases(k, slices.Concat(Changes, Options, optionChanges)) {
 			before, after := beforeAndAfter(c)
 			for _, d := range writes.Changed(before, after, "") {
 				changed[d.Field] = true

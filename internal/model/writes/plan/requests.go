@@ -43,7 +43,7 @@ var UpdateVerbs = []Verb{Update, MergePatch, Replace, StrategicPatch, Apply, JSO
 // Obstacle is why a valid change is not persisted.
 type Obstacle int
 
-// The obstacles.
+// These obstacles keep a valid change from being stored.
 const (
 	None Obstacle = iota
 	DryRun
@@ -53,7 +53,7 @@ const (
 	WrongUID
 	StatusOnly
 	OtherManager
-	// ValueInUse is a value that the change itself requests, and that another Service holds.
+	// ValueInUse means that the change requests a cluster IP or node port that another Service holds.
 	ValueInUse
 )
 
@@ -64,7 +64,7 @@ type Request struct {
 	Query url.Values
 }
 
-// Creation returns the request that creates a Service, which a request with the verb next will then change.
+// Creation returns the request that creates a Service from manifest. next is the verb that will later update that Service.
 func Creation(manifest *corev1.Service, next Verb) (Request, error) {
 	if next != Apply { // an apply removes only the fields of an earlier apply, so it must also create the Service
 		next = Create
@@ -83,7 +83,7 @@ func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 		to.ResourceVersion = e.Stored.ResourceVersion
 	}
 	r = Request{Request: writes.Request{Method: http.MethodPatch}, Path: "/" + to.Name, Query: url.Values{}}
-	c.obstruct(&r, to, e)
+	c.addObstacle(&r, to, e)
 	switch c.Verb {
 	case Create:
 		r.Method, r.Path, r.ContentType, r.Body = http.MethodPost, "", runtime.ContentTypeJSON, encode(to)
@@ -104,7 +104,7 @@ func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 		r.Body, err = strategicPatch(from, to)
 	case JSONPatch:
 		r.ContentType = string(types.JSONPatchType)
-		r.Body, err = json.Marshal(jsonPatch(object(from), object(to)))
+		r.Body, err = json.Marshal(jsonPatch(toServiceJSON(from), toServiceJSON(to)))
 	case Delete:
 		r.Method = http.MethodDelete
 		if c.Obstacle == StaleVersion {
@@ -117,7 +117,7 @@ func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 	return r, err
 }
 
-func (c Case) obstruct(r *Request, to *corev1.Service, e *Env) {
+func (c Case) addObstacle(r *Request, to *corev1.Service, e *Env) {
 	switch c.Obstacle {
 	case DryRun:
 		r.Query.Set("dryRun", "All")
@@ -157,7 +157,7 @@ type serviceJSON struct {
 	Spec     map[string]any `json:"spec,omitempty"`
 }
 
-func object(s *corev1.Service) (p serviceJSON) {
+func toServiceJSON(s *corev1.Service) (p serviceJSON) {
 	_ = json.Unmarshal(encode(s), &p) // valid JSON always decodes
 	return p
 }

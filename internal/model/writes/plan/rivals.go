@@ -9,20 +9,20 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// A "way" is a Case that allocates a value. With the verb Create, its change is part of the manifest. Otherwise an update follows the create.
+// A "way" is a Case that allocates a cluster IP or node port. With the verb Create, its change is applied to the manifest, otherwise as an update.
 
 var (
 	withClusterIP    = change("request a cluster IP", ids(spec.APIClusterIPChosen), always, requestClusterIP)
 	withHealthCheck  = change("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), always, requestHealthCheck)
-	withUDP          = change("request a node port for UDP", portChange, always, flipProtocols, requestNodePort)
-	withUDPBesideTCP = change("request a node port for UDP, beside TCP on the same port", portChange, always, func(s *corev1.Service, e *Env) { last(s).NodePort = e.Port("beside") },
+	withUDP          = change("request a node port for UDP", portChangeIDs, always, flipProtocols, requestNodePort)
+	withUDPBesideTCP = change("request a node port for UDP, beside TCP on the same port", portChangeIDs, always, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("beside") },
 		copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "udp", corev1.ProtocolUDP }), requestNodePort)
 	noChange = change("leave every value to the server", ids(spec.APIClusterIPAssigned), always)
 )
 
 func way(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
 
-// WaysToRequest returns the cases in which a Service requests a value like v, which the Env must supply for the purpose New.
+// WaysToRequest returns the cases in which a Service explicitly requests v. The caller's Env must return v for the purpose New.
 // The simplest is first, and creates come before updates.
 func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	switch writes.FamilyOf(v.IP.String()) {
@@ -42,14 +42,14 @@ func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	}
 	return []Case{
 		way(OtherFamily, withClusterIP, Create), way(ClusterIP, UpgradeRequested, MergePatch), way(NodePort, UpgradeRequested, Update),
-		way(ExternalName, change(ToRequestedIP.Name, fromExternalName, always, toClusterIP, families(1), requestClusterIP).dualStack(), Update),
+		way(ExternalName, change(ToRequestedIP.Name, fromExternalNameIDs, always, toClusterIP, setFamilies(1), requestClusterIP).dualStack(), Update),
 	}
 }
 
 // Pool is a range that the server allocates from.
 type Pool int
 
-// The pools.
+// These are the ranges that the server allocates from.
 const (
 	PrimaryCIDR Pool = iota
 	SecondaryCIDR
@@ -58,7 +58,7 @@ const (
 
 // WaysToAllocate returns the cases that make the server allocate dynamically from a pool, the simplest first.
 func WaysToAllocate(p Pool) []Case {
-	dualStack := []Case{way(DualStack, noChange, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgrade, always, families(1, 0)), Create)}
+	dualStack := []Case{way(DualStack, noChange, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgradeIDs, always, setFamilies(1, 0)), Create)}
 	switch p {
 	case PrimaryCIDR:
 		return slices.Concat([]Case{
@@ -72,16 +72,16 @@ func WaysToAllocate(p Pool) []Case {
 	}
 	return []Case{
 		way(NodePort, noChange, Create), way(LoadBalancer, noChange, Create), way(HealthCheck, noChange, Create), way(NoNodePorts, noChange, Create),
-		way(NodePort, change("use UDP", portChange, always, flipProtocols), Create),
+		way(NodePort, change("use UDP", portChangeIDs, always, flipProtocols), Create),
 		way(ClusterIP, ToNodePort, Update), way(ClusterIP, ToHealthCheck, Update), way(ExternalName, ToLoadBalancer, Update),
 		way(NodePort, AddPort, Update), way(LoadBalancer, PolicyToLocal, Update), way(NoNodePorts, EnableNodePorts, Update), way(NoNodePorts, ToNodePort, Update),
 	}
 }
 
-// Resemblance is how a rival resembles the Service that owns a value. All rivals share its labels, and the name and number of a port.
+// Resemblance is how a competing Service resembles the one that holds a value. It always has the same labels, and one port name and number.
 type Resemblance int
 
-// The resemblances.
+// These are the kinds of Resemblance, followed by their number.
 const (
 	// Neighbor is in the owner's namespace, and has a name that starts with the owner's.
 	Neighbor Resemblance = iota
