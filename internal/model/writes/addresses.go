@@ -11,24 +11,24 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func (c *comparison) addresses() {
+func (c *comparison) compareAddresses() {
 	old, sent, got := c.old, c.sent, c.got
 	if !hasClusterIP(got) {
-		c.wiped("spec.clusterIP", old.ClusterIP, sent.ClusterIP, got.ClusterIP, spec.APIClusterIPCleared, spec.APITypeExternalName)
-		c.wiped("spec.clusterIPs", old.ClusterIPs, sent.ClusterIPs, got.ClusterIPs, spec.APIClusterIPCleared, spec.APITypeExternalName)
-		c.wiped("spec.ipFamilies", old.IPFamilies, sent.IPFamilies, got.IPFamilies, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
-		c.wiped("spec.ipFamilyPolicy", old.IPFamilyPolicy, sent.IPFamilyPolicy, got.IPFamilyPolicy, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		c.expectWiped("spec.clusterIP", old.ClusterIP, sent.ClusterIP, got.ClusterIP, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.expectWiped("spec.clusterIPs", old.ClusterIPs, sent.ClusterIPs, got.ClusterIPs, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.expectWiped("spec.ipFamilies", old.IPFamilies, sent.IPFamilies, got.IPFamilies, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		c.expectWiped("spec.ipFamilyPolicy", old.IPFamilyPolicy, sent.IPFamilyPolicy, got.IPFamilyPolicy, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
 		return
 	}
 	before := len(c.differences)
-	for _, rule := range []func(){c.primaryAddress, c.familyPolicy, c.familyCount, c.familyOrder, c.addressList} {
+	for _, rule := range []func(){c.compareClusterIP, c.compareFamilyPolicy, c.compareFamilyCount, c.comparePrimaryFamily, c.compareClusterIPs} {
 		if len(c.differences) == before { // each rule assumes that the earlier fields are right
 			rule()
 		}
 	}
 }
 
-func (c *comparison) primaryAddress() {
+func (c *comparison) compareClusterIP() {
 	const field = "spec.clusterIP"
 	switch old, sent, got := c.old.ClusterIP, c.sent.ClusterIP, c.got.ClusterIP; {
 	case old != "" && hasClusterIP(c.old) && c.old.Type != c.got.Type:
@@ -38,7 +38,7 @@ func (c *comparison) primaryAddress() {
 	case sent == corev1.ClusterIPNone:
 		c.expect(field, sent, got, asRequested, c.withUpdateRequirements(spec.APIClusterIPNone)...)
 	case FamilyOf(sent) != "":
-		c.expect(field, canonical(sent), canonical(got), asRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
+		c.expect(field, canonicalIP(sent), canonicalIP(got), asRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
 	case sent == "" && FamilyOf(got) == "":
 		c.expect(field, "an allocated address", got, "", c.withUpdateRequirements(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
 	}
@@ -51,30 +51,30 @@ func (c *comparison) withUpdateRequirements(onCreate ...spec.ID) []spec.ID {
 	return append([]spec.ID{spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange}, onCreate...)
 }
 
-func (c *comparison) headless() bool { return c.got.ClusterIP == corev1.ClusterIPNone }
+func (c *comparison) isHeadless() bool { return c.got.ClusterIP == corev1.ClusterIPNone }
 
-// anyFamily reports whether the Service is headless and has no selector, which lets it have IP families that the cluster lacks.
-func (c *comparison) anyFamily() bool { return c.headless() && len(c.sent.Selector) == 0 }
+// allowsAnyFamily reports whether the Service is headless and has no selector, which lets it have IP families that the cluster lacks.
+func (c *comparison) allowsAnyFamily() bool { return c.isHeadless() && len(c.sent.Selector) == 0 }
 
-func (c *comparison) familyPolicy() {
+func (c *comparison) compareFamilyPolicy() {
 	const field = "spec.ipFamilyPolicy"
 	switch old, sent, got := c.old.IPFamilyPolicy, c.sent.IPFamilyPolicy, c.got.IPFamilyPolicy; {
 	case sent != nil:
-		c.given(field, old, sent, got)
+		c.expectAsSent(field, old, sent, got)
 	case old != nil:
 		c.expect(field, old, got, asBefore, spec.APIIPFamilyPolicyKept)
-	case c.anyFamily():
+	case c.allowsAnyFamily():
 		c.expect(field, new(corev1.IPFamilyPolicyRequireDualStack), got, byDefault, spec.APIHeadlessSelectorlessFamilies)
 	default:
 		c.expect(field, new(corev1.IPFamilyPolicySingleStack), got, byDefault, spec.APIIPFamilyPolicyDefault)
 	}
 }
 
-func (c *comparison) familyCount() {
+func (c *comparison) compareFamilyCount() {
 	policy, had := *c.got.IPFamilyPolicy, len(c.old.IPFamilies)
 	expect := func(n int, breaks ...spec.ID) {
 		if len(c.got.IPFamilies) != n {
-			if c.headless() {
+			if c.isHeadless() {
 				breaks = append(breaks, spec.APIHeadlessFamilies)
 			}
 			c.expect("spec.ipFamilies", []string{1: "one family", 2: "both families"}[n], c.got.IPFamilies, "with ipFamilyPolicy "+string(policy), breaks...)
@@ -86,11 +86,11 @@ func (c *comparison) familyCount() {
 	case policy == corev1.IPFamilyPolicySingleStack:
 		expect(1, spec.APIIPFamiliesDefault, spec.APISingleStack)
 	case had == 1 && same(c.old.IPFamilyPolicy, &policy):
-		// The cluster was single-stack when the Service got this policy. Only a write that touches these fields may add a family.
+		// The cluster was single-stack when the Service got this policy. Only a write that changes the IP family fields may add a family.
 		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && same(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
 			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, asBefore, spec.APIDualStackEnabledExisting)
 		}
-	case c.anyFamily():
+	case c.allowsAnyFamily():
 		expect(2, spec.APIHeadlessSelectorlessFamilies)
 	case len(c.Families) < 2: // the cluster may have a second Service CIDR that the run is unaware of
 	case had == 1:
@@ -104,10 +104,10 @@ func (c *comparison) familyCount() {
 	}
 }
 
-func (c *comparison) familyOrder() {
+func (c *comparison) comparePrimaryFamily() {
 	const field = "spec.ipFamilies[0]"
-	switch got := at(c.got.IPFamilies, 0); {
-	case len(c.old.IPFamilies) > 0 && !c.headless():
+	switch got := elementOrZero(c.got.IPFamilies, 0); {
+	case len(c.old.IPFamilies) > 0 && !c.isHeadless():
 		c.expect(field, c.old.IPFamilies[0], got, asBefore, spec.APIIPFamiliesPrimaryImmutable)
 	case len(c.sent.IPFamilies) > 0:
 		c.expect(field, c.sent.IPFamilies[0], got, asRequested, spec.APIIPFamiliesChosen)
@@ -119,7 +119,7 @@ func (c *comparison) familyOrder() {
 	}
 }
 
-func (c *comparison) addressList() {
+func (c *comparison) compareClusterIPs() {
 	const field = "spec.clusterIPs"
 	got := c.got.ClusterIPs
 	var families []corev1.IPFamily
@@ -127,28 +127,28 @@ func (c *comparison) addressList() {
 		families = append(families, FamilyOf(ip))
 	}
 	switch {
-	case at(got, 0) != c.got.ClusterIP, c.headless():
+	case elementOrZero(got, 0) != c.got.ClusterIP, c.isHeadless():
 		c.expect(field, []string{c.got.ClusterIP}, got, "like spec.clusterIP", spec.APIClusterIPsAssigned, spec.APIClusterIPsFromClusterIP)
 	case FamilyOf(c.got.ClusterIP) == "": // an address format that only earlier Kubernetes versions accept
 	case !slices.Equal(families, c.got.IPFamilies):
-		c.expect(field, fmt.Sprint("addresses of ", text(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
+		c.expect(field, fmt.Sprint("addresses of ", formatValue(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
 	case len(got) < 2:
 	case len(c.old.ClusterIPs) == 2:
-		c.expect(field, c.old.ClusterIPs, got, asBefore, c.orTypeChange(spec.APIClusterIPsSecondaryImmutable, spec.APIDualStackPolicyChange)...)
+		c.expect(field, c.old.ClusterIPs, got, asBefore, c.withTypeChange(spec.APIClusterIPsSecondaryImmutable, spec.APIDualStackPolicyChange)...)
 	default:
-		c.expect(field+"[1]", canonical(cmp.Or(at(c.sent.ClusterIPs, 1), got[1])), canonical(got[1]), asRequested, spec.APIClusterIPsChosen, spec.APIDualStackUpgrade)
+		c.expect(field+"[1]", canonicalIP(cmp.Or(elementOrZero(c.sent.ClusterIPs, 1), got[1])), canonicalIP(got[1]), asRequested, spec.APIClusterIPsChosen, spec.APIDualStackUpgrade)
 	}
 }
 
-// at returns the element at an index, or the zero value if the index is out of range.
-func at[T any](list []T, i int) (element T) {
+// elementOrZero returns the element at an index, or the zero value if the index is out of range.
+func elementOrZero[T any](list []T, i int) (element T) {
 	if i >= 0 && i < len(list) {
 		return list[i]
 	}
 	return element
 }
 
-func canonical(ip string) string {
+func canonicalIP(ip string) string {
 	if addr, err := netip.ParseAddr(ip); err == nil {
 		return addr.String()
 	}

@@ -43,8 +43,8 @@ types:
 
 var mergeParser = sync.OnceValues(func() (*typed.Parser, error) { return typed.NewParser(mergeSchema) })
 
-// apply returns the result of a server-side apply. stored is the JSON of old, whose managedFields name the owner of each field.
-func apply(old *corev1.Service, stored, configuration []byte, manager string) ([]byte, error) {
+// serverSideApply returns the result of a server-side apply. stored is the JSON of old, whose managedFields name the owner of each field.
+func serverSideApply(old *corev1.Service, stored, configuration []byte, manager string) ([]byte, error) {
 	parser, err := mergeParser()
 	if err != nil {
 		return nil, err

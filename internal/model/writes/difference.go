@@ -34,19 +34,19 @@ func Changed(old, now *corev1.Service, why string, breaks ...spec.ID) []Differen
 
 func (c *comparison) expect(field string, want, got any, why string, breaks ...spec.ID) {
 	if !same(want, got) {
-		c.differences = append(c.differences, Difference{breaks, field, text(want), text(got), why})
+		c.differences = append(c.differences, Difference{breaks, field, formatValue(want), formatValue(got), why})
 	}
 }
 
-func unset(value any) bool {
+func isUnset(value any) bool {
 	v := reflect.ValueOf(value)
 	return !v.IsValid() || v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 }
 
-func same(a, b any) bool { return unset(a) && unset(b) || reflect.DeepEqual(a, b) }
+func same(a, b any) bool { return isUnset(a) && isUnset(b) || reflect.DeepEqual(a, b) }
 
-func text(value any) string {
-	if unset(value) {
+func formatValue(value any) string {
+	if isUnset(value) {
 		return ""
 	}
 	data, _ := json.Marshal(value) // the value was decoded from JSON, so it encodes

@@ -13,12 +13,12 @@ import (
 
 const anyNodePort = "an allocated node port"
 
-func (c *comparison) ports() {
-	c.healthCheck()
+func (c *comparison) comparePorts() {
+	c.compareHealthCheckPort()
 	sent, got := c.sent.Ports, c.got.Ports
 	if len(sent) != len(got) {
 		if hasClusterIP(c.got) { // a server may drop the ports of an ExternalName Service
-			c.given("spec.ports", c.old.Ports, sent, got)
+			c.expectAsSent("spec.ports", c.old.Ports, sent, got)
 		}
 		return
 	}
@@ -29,7 +29,7 @@ func (c *comparison) ports() {
 	oldNames := portNames(c.old.Ports)
 	for i := range sent {
 		before := len(c.differences)
-		c.port(at(c.old.Ports, slices.Index(oldNames, sent[i].Name)), sent[i], got[i])
+		c.comparePort(elementOrZero(c.old.Ports, slices.Index(oldNames, sent[i].Name)), sent[i], got[i])
 		for k := before; k < len(c.differences); k++ {
 			c.differences[k].Field = fmt.Sprintf("spec.ports[%d].%s", i, c.differences[k].Field)
 		}
@@ -43,54 +43,54 @@ func portNames(ports []corev1.ServicePort) (names []string) {
 	return names
 }
 
-// port compares one entry of spec.ports. old is the entry that had the same name before the write.
-func (c *comparison) port(old, sent, got corev1.ServicePort) {
-	c.given("name", old.Name, sent.Name, got.Name)
-	c.given("port", old.Port, sent.Port, got.Port)
-	c.given("appProtocol", old.AppProtocol, sent.AppProtocol, got.AppProtocol)
-	c.defaulted("protocol", old.Protocol, sent.Protocol, got.Protocol, corev1.ProtocolTCP, spec.APIPortProtocolDefault)
+// comparePort compares one entry of spec.ports. old is the entry that had the same name before the write.
+func (c *comparison) comparePort(old, sent, got corev1.ServicePort) {
+	c.expectAsSent("name", old.Name, sent.Name, got.Name)
+	c.expectAsSent("port", old.Port, sent.Port, got.Port)
+	c.expectAsSent("appProtocol", old.AppProtocol, sent.AppProtocol, got.AppProtocol)
+	c.expectSentOrDefault("protocol", old.Protocol, sent.Protocol, got.Protocol, corev1.ProtocolTCP, spec.APIPortProtocolDefault)
 	if sent.TargetPort.IntVal == 0 && sent.TargetPort.StrVal == "" {
 		c.expect("targetPort", intstr.FromInt32(got.Port), got.TargetPort, byDefault, spec.APITargetPortDefault)
 	} else {
-		c.given("targetPort", old.TargetPort, sent.TargetPort, got.TargetPort, spec.APITargetPortKinds)
+		c.expectAsSent("targetPort", old.TargetPort, sent.TargetPort, got.TargetPort, spec.APITargetPortKinds)
 	}
-	c.nodePort(old.NodePort, sent.NodePort, got.NodePort)
+	c.compareNodePort(old.NodePort, sent.NodePort, got.NodePort)
 }
 
-func (c *comparison) nodePort(old, sent, got int32) {
+func (c *comparison) compareNodePort(old, sent, got int32) {
 	const field = "nodePort"
 	moved := func(p corev1.ServicePort) bool { return p.NodePort == old }
 	switch {
 	case !hasNodePorts(c.got):
 		if hasNodePorts(c.old) || sent == 0 {
-			c.wiped(field, old, sent, got, spec.APINodePortCleared, spec.APITypeClusterIP)
+			c.expectWiped(field, old, sent, got, spec.APINodePortCleared, spec.APITypeClusterIP)
 		}
 	case sent != 0 && !allocatesNodePorts(c.got):
 		c.expect(field, sent, got, asRequested, spec.APILoadBalancerNodePortsExplicit)
 	case sent != 0 && sent == old && c.old.Type != c.got.Type:
 		c.expect(field, sent, got, asBefore, spec.APITypeChange)
 	case sent != 0:
-		c.given(field, old, sent, got, spec.APINodePortChosen)
+		c.expectAsSent(field, old, sent, got, spec.APINodePortChosen)
 	case !allocatesNodePorts(c.got) && old != 0 && old == got:
 		c.expect(field, nil, got, "because the request removed it", spec.APILoadBalancerNodePortsRemoved)
 	case !allocatesNodePorts(c.got):
 		c.expect(field, nil, got, "because allocateLoadBalancerNodePorts is false", spec.APILoadBalancerNodePortsDisabled)
 	case got == 0:
-		c.expect(field, anyNodePort, got, "", c.orTypeChange(spec.APINodePortAssigned)...)
+		c.expect(field, anyNodePort, got, "", c.withTypeChange(spec.APINodePortAssigned)...)
 	case old != 0 && allocatesNodePorts(c.old) && !slices.ContainsFunc(c.sent.Ports, moved):
-		c.expect(field, old, got, asBefore, c.orTypeChange(spec.APINodePortKept)...)
+		c.expect(field, old, got, asBefore, c.withTypeChange(spec.APINodePortKept)...)
 	}
 }
 
-func (c *comparison) healthCheck() {
+func (c *comparison) compareHealthCheckPort() {
 	const field = "spec.healthCheckNodePort"
 	switch old, sent, got := c.old.HealthCheckNodePort, c.sent.HealthCheckNodePort, c.got.HealthCheckNodePort; {
 	case !NeedsHealthCheck(c.got):
-		c.wiped(field, old, sent, got, spec.APIHealthCheckNodePortCleared, spec.APIHealthCheckNodePortApplies)
+		c.expectWiped(field, old, sent, got, spec.APIHealthCheckNodePortCleared, spec.APIHealthCheckNodePortApplies)
 	case old != 0 && NeedsHealthCheck(c.old):
 		c.expect(field, old, got, asBefore, spec.APIHealthCheckNodePortImmutable)
 	case got == 0:
-		c.expect(field, anyNodePort, got, "", c.orTypeChange(spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortApplies)...)
+		c.expect(field, anyNodePort, got, "", c.withTypeChange(spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortApplies)...)
 	default:
 		c.expect(field, cmp.Or(sent, got), got, asRequested, spec.APIHealthCheckNodePortChosen)
 	}

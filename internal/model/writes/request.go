@@ -29,13 +29,13 @@ type Request struct {
 type Write struct {
 	// Old is the Service before the write, or nil for a create.
 	Old *corev1.Service
-	// Requested is the Service that the request describes, before any default.
+	// Requested is the Service that the request describes, before defaults are applied.
 	Requested *corev1.Service
 	// Verb lists the requirements that define the verb or patch type of the request.
 	Verb []spec.ID
 }
 
-// Resolve applies the request to a Service, which is nil if there is none yet.
+// Resolve returns the Write that results from applying the request to old, which is nil for a create.
 func (r Request) Resolve(old *corev1.Service) (Write, error) {
 	w := Write{Old: old, Requested: &corev1.Service{}, Verb: []spec.ID{spec.APIUpdateReplaces}}
 	body, stored := r.Body, []byte("{}")
@@ -65,7 +65,7 @@ func (r Request) Resolve(old *corev1.Service) (Write, error) {
 		}
 	case types.ApplyPatchType:
 		w.Verb = []spec.ID{spec.APIApplyRemovesOwn}
-		body, err = apply(old, stored, body, r.FieldManager)
+		body, err = serverSideApply(old, stored, body, r.FieldManager)
 	default:
 		err = fmt.Errorf("unknown content type %q", r.ContentType)
 	}

@@ -15,14 +15,16 @@ func (w Write) Valid() bool {
 }
 
 // unsetOrSame reports whether a request omits a field or leaves it unchanged. Only then does the server wipe a field that no longer applies.
-func unsetOrSame(old, sent any) bool { return unset(sent) || same(old, sent) }
+func unsetOrSame(old, sent any) bool { return isUnset(sent) || same(old, sent) }
 
-func protocol(p corev1.ServicePort) corev1.Protocol { return cmp.Or(p.Protocol, corev1.ProtocolTCP) }
+func protocolOrTCP(p corev1.ServicePort) corev1.Protocol {
+	return cmp.Or(p.Protocol, corev1.ProtocolTCP)
+}
 
 func validPorts(ports []corev1.ServicePort) bool {
 	for i, p := range ports {
 		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
-			return p.Name == q.Name || p.Port == q.Port && protocol(p) == protocol(q)
+			return p.Name == q.Name || p.Port == q.Port && protocolOrTCP(p) == protocolOrTCP(q)
 		}) {
 			return false
 		}
@@ -38,7 +40,7 @@ func validNodePorts(old, sent *corev1.ServiceSpec) bool {
 	ports := slices.Clone(sent.Ports)
 	for i := range ports {
 		p := &ports[i]
-		previous := at(old.Ports, slices.Index(portNames(old.Ports), p.Name)).NodePort
+		previous := elementOrZero(old.Ports, slices.Index(portNames(old.Ports), p.Name)).NodePort
 		if !hasNodePorts(sent) && p.NodePort != 0 && p.NodePort != previous {
 			return false
 		}
@@ -64,7 +66,7 @@ func validAddresses(old, sent *corev1.ServiceSpec) bool {
 		return unchanged && unsetOrSame(old.ClusterIP, sent.ClusterIP) && unsetOrSame(old.IPFamilyPolicy, sent.IPFamilyPolicy)
 	}
 	ip := cmp.Or(sent.ClusterIP, old.ClusterIP)
-	family := cmp.Or(at(old.IPFamilies, 0), FamilyOf(ip), at(sent.IPFamilies, 0))
+	family := cmp.Or(elementOrZero(old.IPFamilies, 0), FamilyOf(ip), elementOrZero(sent.IPFamilies, 0))
 	switch {
 	case hasClusterIP(old) && ip != old.ClusterIP, ip == corev1.ClusterIPNone && hasNodePorts(sent):
 		return false
