@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Minimize replaces an input with the first of its variants that fails, until none does. try may cut a failing variant further.
+// Minimize repeatedly replaces input with its first failing variant, until no variant fails. try may return an even smaller failing input.
 func Minimize[T any](input T, variants func(T) []T, try func(T) (_ T, fails bool)) T {
 	for _, variant := range variants(input) {
 		if smaller, fails := try(variant); fails {
@@ -17,7 +17,7 @@ func Minimize[T any](input T, variants func(T) []T, try func(T) (_ T, fails bool
 	return input
 }
 
-// Shorter returns the variants of a list that lack a run of elements, the longest runs first. All keep the last element, which failed.
+// Shorter returns copies of list with consecutive elements removed, the largest removals first. The last element, the failing one, always stays.
 func Shorter[E any](list []E) (variants [][]E) {
 	for size := len(list) - 1; size > 0; size /= 2 {
 		for end := len(list) - 1; end >= size; end -= size {
@@ -37,7 +37,7 @@ func Simpler[E any](list []E, simpler func(E) []E) (variants [][]E) {
 	return variants
 }
 
-// Path leads to a key or a list element of decoded JSON. It consists of keys, results of KeyOf, and Every.
+// Path locates a map entry or list element in decoded JSON. Each step is a map key, a result of KeyOf, or Every.
 type Path []any
 
 // Every stands for all elements of a list in a Path.
@@ -51,7 +51,7 @@ func KeyOf(index int, element any) any {
 	return index
 }
 
-// Paths lists everything below a node, except some keys. Later elements come first, so that removing one does not shift the others.
+// Paths returns the path of every value below node, skipping the keys in except. Later list elements come first, so removals do not shift others.
 func Paths(node any, except ...string) (all []Path) {
 	add := func(step, child any) {
 		all = append(all, Path{step})
@@ -74,7 +74,7 @@ func Paths(node any, except ...string) (all []Path) {
 	return all
 }
 
-// Remove deletes the end of the path from a node, in place, and returns the node.
+// Remove deletes the value at path p from node, in place, and returns the updated node.
 func (p Path) Remove(node any) any {
 	switch node := node.(type) {
 	case map[string]any:
