@@ -18,30 +18,30 @@ import (
 type Violation struct {
 	// Breaks lists the violated requirements, the most specific first. The violation is reported under one with the highest level.
 	Breaks []spec.ID
-	// Formerly are further requirements under which earlier releases reported it.
+	// Formerly lists further requirements under which earlier releases of the suite reported this violation.
 	Formerly []spec.ID
 	// Field and Kind identify the bug. An empty Kind means that the status code is wrong.
 	Field, Kind string
-	// Subject, Expected and Observed are for people. An empty Observed stands for the response.
+	// Subject, Expected and Observed are the text of the failure message. An empty Observed defaults to a description of the response.
 	Subject, Expected, Observed string
 	// Within is how long a correct server may give this response. A reproducer repeats the request for that long.
 	Within time.Duration
 
-	// requests are those of the check up to the wrong response.
+	// requests are the requests that the check has sent, up to and including the one with the wrong response.
 	requests []*entry
 }
 
-// Key is the same for violations that show the same bug at the same level, so a SHOULD never stands in for a MUST.
+// Key returns a string that identifies the bug. It includes the requirement level, so a violated SHOULD cannot hide a violated MUST.
 func (v *Violation) Key() string {
 	return fmt.Sprint(v.Breaks[0], " ", highestLevel(v.Breaks), " ", recap.FieldName(v.Field), " ", v.Kind)
 }
 
-// Trial runs one case of a check that has many. It returns the violations that the invariants and Violated have recorded
-// meanwhile, which count only if they are passed to Report. Its requests appear in no other failure.
+// Trial calls run, which tests one of a check's many cases, and returns the violations recorded meanwhile by the invariants or by
+// Violated. They fail the check only if passed to Report. The requests that run sends are left out of other failure reports.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	m, forget := cp.invariants, cp.journal.aside()
 	earlier := m.swap(nil)
-	defer func() { // also if the check ends, so that what was seen still counts
+	defer func() { // deferred, so that the violations are kept even if run aborts the check
 		rest := m.swap(nil)
 		m.swap(append(earlier, rest...))
 	}()
@@ -57,7 +57,7 @@ func (cp *ControlPlane) Violating() bool {
 	return len(cp.invariants.violations) > 0
 }
 
-// Unlisted runs steps that no failure shows, such as a cleanup before the assertions.
+// Unlisted calls steps and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
 func (cp *ControlPlane) Unlisted(steps func()) {
 	defer cp.journal.aside()()
 	steps()
@@ -123,8 +123,8 @@ func (v *Violation) requirement() (best spec.ID) {
 	return best
 }
 
-// selected reports whether the run's selection includes the violated requirement. It may not with --skip, with a
-// --focus on another requirement of a generated check, or when only the proxy suite runs.
+// selected reports whether the violated requirement is selected for this run. It can be unselected because of --skip,
+// because --focus names another requirement of a generated check, or because only the proxy suite runs.
 func (v *Violation) selected() bool {
 	d := *current.declared
 	if slices.Contains(d.Requirements, v.requirement()) || setup.Select == nil {
@@ -137,14 +137,14 @@ func (v *Violation) selected() bool {
 	return setup.Select(d)
 }
 
-// Report fails the requirement that a violation of a Trial breaks, and lets the check go on.
+// Report records a violation returned by Trial as a failure of its requirement. The check continues.
 func (cp *ControlPlane) Report(v Violation) {
 	if v.requirement() != "" && v.selected() {
 		failLater(cp.finding(v))
 	}
 }
 
-// FailsRun reports whether a violation breaks a selected MUST, and is no known deviation.
+// FailsRun reports whether v breaks a selected MUST requirement and is not a known deviation.
 func (cp *ControlPlane) FailsRun(v Violation) bool {
 	id := v.requirement()
 	if id == "" || !v.selected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
@@ -181,7 +181,7 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 	return f
 }
 
-// restates reports whether a violation is what a failed assertion of the check has already described, at no lower level.
+// restates reports whether a failed assertion of the check has already reported the same bug as v, at the same or a higher level.
 func (m *invariants) restates(v *Violation) bool {
 	var failed []spec.ID
 	note(func(l *ledger) {
@@ -206,7 +206,7 @@ func (m *invariants) conclude() {
 		}
 		f := m.cp.finding(v)
 		facts := &f.Observations[0].Facts
-		facts.When, facts.Request = "", "" // they depend on which check comes first
+		facts.When, facts.Request = "", "" // cleared because they depend on which check sees the bug first
 		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.undisturbed() {
 			setup.violated.Store(fmt.Sprint(f.Requirement, *facts), true)
 			failLater(f)
