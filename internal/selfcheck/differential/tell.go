@@ -22,16 +22,16 @@ import (
 	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
-// Told is a difference between the two servers in a generated sequence.
+// Told is a difference between the responses of the reference and the real API server to a generated request sequence.
 type Told struct {
 	// Step is the index of the request in the sequence.
 	Step    int
 	Request Request
 	// What is the part that differs, such as "code" or a field path. Reference and Real are the two servers' values.
 	What, Reference, Real string
-	// Tolerated names the tolerance that covers the difference, or is empty.
+	// Tolerated is the name of the tolerance (an accepted, known difference) that covers this difference, or is empty.
 	Tolerated string
-	// Listed is true for a difference in endpoints. What then starts with "slices" or "endpoints".
+	// Listed is true if the listed endpoints differ, rather than the responses. The field What then starts with "slices" or "endpoints".
 	Listed bool
 }
 
@@ -104,7 +104,7 @@ type sequenceRun struct {
 	uids         map[string]string
 	dynamic      map[string]string // the placeholder for each address and port that the server allocated
 	startVersion string            // the namespace's resourceVersion
-	usedKinds    map[string]bool   // diffPaths of the kinds that the sequence has used
+	usedKinds    map[string]bool   // the API paths of the resource kinds that the sequence has used
 }
 
 func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error) {
@@ -236,7 +236,7 @@ func (t *sequenceRun) deletesServiceAddress(ctx context.Context, r Request) (boo
 	return valueAt(a.object, "metadata.labels") != nil && strings.Contains(toJSON(valueAt(a.object, "metadata.labels")), "ipallocator.k8s.io"), err
 }
 
-// For an unknown object, {version} and {uid} become values that no object has, and {since} becomes the start of the sequence.
+// placeholder matches {version NAME}, {uid NAME} and {since NAME}. For an unknown NAME, send fills in a dummy value, or startVersion for since.
 var placeholder = regexp.MustCompile(`\{(version|uid|since) ([\w.:-]+)\}`)
 
 // send fills in a request's placeholders, sends it, and returns the normalized response.
@@ -317,7 +317,7 @@ func (t *sequenceRun) normalize(value any) any {
 		if finalizers, ok := v["finalizers"].([]any); ok && slices.Contains(finalizers, cidrFinalizer) { // the controller may add its finalizer before or after others
 			slices.SortFunc(finalizers, func(a, b any) int { return cmp.Compare(a.(string), b.(string)) })
 		}
-		if v["type"] == "Ready" && v["lastTransitionTime"] != nil { // a ServiceCIDR's condition: no generated request has this type
+		if v["type"] == "Ready" && v["lastTransitionTime"] != nil { // only the controller's condition on a ServiceCIDR has this type
 			v["lastTransitionTime"] = "set"
 		}
 		if _, is := v["columnDefinitions"]; is { // a Table's column descriptions are free text
@@ -426,8 +426,8 @@ type exchange struct {
 	want, got        apiResponse
 }
 
-// runSequence sends each request to both servers, and calls after with the responses until it returns ends. If before is
-// not nil, it is called before each request.
+// runSequence sends each request to both servers and passes the responses to the callback after, which can end the sequence.
+// The callback before, if not nil, runs before each request.
 func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*sequenceRun, Request) error, after func(*exchange) (found []Told, ends bool, err error)) (found []Told, err error) {
 	reference, err := startRun(ctx, p.Reference, slot)
 	if err != nil {

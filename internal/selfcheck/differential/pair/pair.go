@@ -24,17 +24,17 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Observer compares one aspect of the two sides, such as traffic or DNS.
+// Observer compares one kind of behavior, such as traffic or DNS, between the reference and the real implementation.
 type Observer interface {
 	// Prepare starts what the observer needs on a side.
 	Prepare(ctx context.Context, side *Side) error
 	// ForReference adapts a scenario for the reference.
 	ForReference(scenario.Scenario) scenario.Scenario
-	// Compare tests a state that was applied to both sides. It gives the real side up to patience to converge.
+	// Compare tests a state that was applied to both sides. patience is how long the real side may take to converge.
 	Compare(ctx context.Context, reference, other Placed, state *scenario.State, patience time.Duration) ([]Difference, error)
 }
 
-// Side is one of the two implementations, which the comparison has exclusive use of.
+// Side is one of the two implementations being compared. Nothing else may use it during the comparison.
 type Side struct {
 	Name  string
 	Plane candidate.DataPlane
@@ -55,7 +55,7 @@ type Difference struct {
 	Test  any
 	// Reference and Real are the results. Kind describes the difference without details that vary between inputs.
 	Reference, Real, Kind string
-	// Tolerated names the tolerance that covers the difference, or is empty.
+	// Tolerated is the name of the tolerance (an accepted, known difference) that covers this difference, or is empty.
 	Tolerated string
 }
 
@@ -74,7 +74,7 @@ type Pair struct {
 	observer        Observer
 	reference, real *Side
 	patience        time.Duration
-	// Tests counts the probes and questions compared so far.
+	// Tests counts the traffic probes and DNS queries compared so far.
 	Tests atomic.Int64
 }
 
@@ -170,8 +170,8 @@ func Classify(test, reference, other string) string {
 // shrinkWidth is the number of smaller scenarios that are compared at a time.
 const shrinkWidth = 8
 
-// Shrink returns the smallest scenario that it finds with a difference of the same class, even if the context ends.
-// It uses the first slots, so nothing else may be compared meanwhile.
+// Shrink reduces s to the smallest scenario it can find that shows a difference of the same kind as d. If ctx ends, it returns the best so far.
+// It uses slots 0 to shrinkWidth-1, so no other comparison may run at the same time.
 func (p *Pair) Shrink(ctx context.Context, s scenario.Scenario, d Difference) (_ scenario.Scenario, _ Difference, err error) {
 	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkWidth, func(_, _ scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
 		results, errs := make([]*Difference, len(candidates)), make([]error, len(candidates))
