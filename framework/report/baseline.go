@@ -15,7 +15,7 @@ const extendsBuiltIn = "built-in"
 // failedInBaseline is the default reason of a generated entry.
 const failedInBaseline = "It failed in the baseline run."
 
-// Extend appends the built-in entries to those of a file that has `extends: built-in`.
+// Extend appends the built-in known deviations to e if its file has `extends: built-in`.
 func (e *Expectations) Extend(builtIn Expectations) {
 	if e.Extends != "" {
 		e.BuiltIn, e.Deviations = true, slices.Concat(e.Deviations, builtIn.Deviations) // if two entries cover a failure, the later one counts
@@ -49,7 +49,7 @@ func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []
 }
 
 func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []byte, notes []string, err error) {
-	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.known() == nil })
+	unknown := slices.DeleteFunc(r.outcomesIn(verdict.Inconclusive), func(f failure) bool { return f.check.Effect == "" && f.knownDeviation() == nil })
 	switch {
 	case r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0:
 		advice := "repeat it first"
@@ -57,7 +57,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 			advice = "repeat its command with --resume first"
 		}
 		return nil, nil, errors.New("the run did not finish, so it may lack failures; " + advice)
-	case len(unknown) > 0 && len(r.failures())+len(r.passed()) == 0:
+	case len(unknown) > 0 && len(r.failures())+len(r.passedRequirements()) == 0:
 		return nil, nil, fmt.Errorf("the run decided nothing; fix this and repeat it: %s", visible(oneLine(unknown[0].Evidence)))
 	case r.format().NoFacts:
 		return r.legacyBaseline(data)
@@ -71,10 +71,10 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	}
 	u := baselineUpdate{matcher: r.matcher(), file: file, narrow: narrow, notes: file.Warnings}
 	u.baseline = file.Run
-	u.run = u.nextRun()
+	u.run = u.runToRecord()
 	u.findBugs()
 	u.attributeInconclusive(unknown)
-	u.rewrite()
+	u.rewriteEntries()
 	if r.format().NoPasses && len(u.bugs) > len(file.Deviations) {
 		u.note("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
 	}
@@ -92,9 +92,9 @@ type baselineUpdate struct {
 	*matcher
 	narrow bool
 	file   *baselineFile
-	// run describes the run that the updated file records. It may be nil.
+	// run is the selection and seed to write to the updated file. It may be nil.
 	run *Experiment
-	// bugs has an element for each entry of the file, followed by the new bugs. It is zero if the entry describes no bug of this run.
+	// bugs has one element for each entry of the file (zero if this run did not show that entry's bug), followed by the new bugs.
 	bugs    []bug.Bug
 	entries []baselineEntry
 	notes   []string
@@ -109,19 +109,19 @@ func (u *baselineUpdate) note(format string, args ...any) {
 func (u *baselineUpdate) findBugs() {
 	u.bugs = make([]bug.Bug, len(u.file.Deviations))
 	for i := range u.bugs {
-		if x := &u.file.Deviations[i]; x.Own && x.Typed() && len(u.coveredBy(x)) > 0 {
+		if x := &u.file.Deviations[i]; x.Own && x.Typed() && len(u.outcomesCoveredBy(x)) > 0 {
 			u.bugs[i] = x.bug()
 		}
 	}
-	kept := slices.DeleteFunc(slices.Clone(u.file.Deviations), func(x Expectation) bool { return x.legacy() })
-	u.bugs = append(u.bugs, u.entriesFor(u.uncovered(kept, u.file.Extends != ""))...)
+	kept := slices.DeleteFunc(slices.Clone(u.file.Deviations), func(x Expectation) bool { return x.hasLegacyFormat() })
+	u.bugs = append(u.bugs, u.entriesFor(u.uncoveredFailures(kept, u.file.Extends != ""))...)
 }
 
 // attributeInconclusive lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
 func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 	failures := u.failures()
 	for _, o := range unknown {
-		i := slices.IndexFunc(u.bugs, o.shows)
+		i := slices.IndexFunc(u.bugs, o.showsBug)
 		for _, related := range []func(f failure) bool{
 			func(f failure) bool {
 				return f.check == o.check || slices.Contains(o.check.BlockedBy[o.Requirement], f.Requirement)
@@ -131,30 +131,30 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 		} {
 			if i < 0 {
 				i = slices.IndexFunc(u.bugs, func(b bug.Bug) bool {
-					return b.Typed() && slices.ContainsFunc(failures, func(f failure) bool { return related(f) && f.shows(b) })
+					return b.Typed() && slices.ContainsFunc(failures, func(f failure) bool { return related(f) && f.showsBug(b) })
 				})
 			}
 		}
 		switch {
 		case i < 0 || o.Reason != verdict.Precondition:
 			u.note("not covered: %s was inconclusive, and no bug explains it: %s", o.Requirement, oneLine(o.Evidence))
-		case !o.shows(u.bugs[i]):
+		case !o.showsBug(u.bugs[i]):
 			u.bugs[i].Blocks = bug.SetOf(u.bugs[i].Blocks, bug.Set(o.Requirement))
 			u.note("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
 		}
 	}
 }
 
-// entriesSuggestingRandomBug is the number of entries for one requirement and result that suggests a random bug, which no setting triggers.
+// If one requirement and result need this many entries, the bug probably occurs at random and not because of a setting.
 const entriesSuggestingRandomBug = 6
 
-func (u *baselineUpdate) rewrite() {
+func (u *baselineUpdate) rewriteEntries() {
 	converted := 0
 	for i := range u.file.Deviations {
 		x, entry := &u.file.Deviations[i], u.file.entry(i)
-		covered := u.coveredBy(x)
+		covered := u.outcomesCoveredBy(x)
 		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retested(x)
-		successors := u.successors(entry, covered, tested)
+		successors := u.replacementBugs(entry, covered, tested)
 		if x.expired(u.Started) {
 			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
 		}
@@ -164,10 +164,10 @@ func (u *baselineUpdate) rewrite() {
 		}
 		switch {
 		case u.narrow && width.passed > 0:
-			if width.failures[0].known() != nil {
+			if width.failures[0].knownDeviation() != nil {
 				u.note("known failures are not shrunk, so a run without --expectations may give simpler entries")
 			}
-			for k, b := range u.narrowed(u.bugs[i], width.failures) {
+			for k, b := range u.narrowerBugs(u.bugs[i], width.failures) {
 				u.add(entry.withBug(b, k == 0))
 				u.note("narrowed: %s: %s", b.Requirement, b.Describe())
 			}
@@ -183,8 +183,8 @@ func (u *baselineUpdate) rewrite() {
 		case len(covered) > 0:
 		case x.excludes(&u.Candidate) != "":
 			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
-		case tested && x.Intermittent && !x.legacy(): // one passing run does not show that an intermittent bug is fixed
-		case tested && u.unused(x):
+		case tested && x.Intermittent && !x.hasLegacyFormat(): // one passing run does not show that an intermittent bug is fixed
+		case tested && u.bugIsFixed(x):
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
 		case tested && !u.held[x.Requirement]:
 			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
@@ -210,29 +210,30 @@ func (u *baselineUpdate) rewrite() {
 			entry.markIntermittent()
 			u.note("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
 		}
-		if u.add(entry) && u.file.existed {
+		added := u.add(entry)
+		if added && u.file.existed {
 			u.note("added: %s: %s", b.Requirement, b.Describe())
 		}
 	}
 }
 
-// successors returns the bugs that take the place of an entry in an earlier format.
-func (u *baselineUpdate) successors(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
-	if !e.legacy() {
+// replacementBugs returns the bugs that take the place of an entry in an earlier format.
+func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
+	if !e.hasLegacyFormat() {
 		return nil
 	}
 	for _, b := range u.bugs {
-		if tested && e.unedited() && b.Names(e.Requirement) { // with this seed, the bug shows in other checks
+		if tested && e.unedited() && b.Names(e.Requirement) { // with this seed, the entry's bug appears in other checks than the one it names
 			return []bug.Bug{b}
 		}
-		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.shows(b) }) {
+		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.showsBug(b) }) {
 			all = append(all, b)
 		}
 	}
 	return all
 }
 
-// add appends an entry and reports true, unless it can be merged with one for the same bug without losing what the user wrote.
+// add appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, add merges them and returns false.
 func (u *baselineUpdate) add(e baselineEntry) bool {
 	for i, other := range u.entries {
 		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {
@@ -244,7 +245,7 @@ func (u *baselineUpdate) add(e baselineEntry) bool {
 		}
 		if other.unedited() {
 			e.takeComments(other.node)
-			e.place = other.place
+			e.fileIndex = other.fileIndex
 			u.entries[i] = e
 			return false
 		}

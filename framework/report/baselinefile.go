@@ -21,9 +21,9 @@ type baselineFile struct {
 	existed  bool
 	document yaml.Node
 	list     *yaml.Node
-	// written and nodes hold the entries as they were read, before any update.
-	written []Expectation
-	nodes   []*yaml.Node
+	// originalEntries and nodes hold the entries as they were read, before any update.
+	originalEntries []Expectation
+	nodes           []*yaml.Node
 }
 
 func openBaseline(name string, data []byte) (f *baselineFile, err error) {
@@ -41,21 +41,21 @@ func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 	_, f.list = yamlfile.Member(root, "deviations")
 	if f.list == nil {
 		f.list = &yaml.Node{}
-		root.Content = append(root.Content, yamlText("deviations"), f.list)
+		root.Content = append(root.Content, yamlStringNode("deviations"), f.list)
 	}
 	if root.Kind != yaml.MappingNode || len(f.list.Content) != len(f.Deviations) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
-	f.written, f.nodes = slices.Clone(f.Deviations), f.list.Content
+	f.originalEntries, f.nodes = slices.Clone(f.Deviations), f.list.Content
 	return f, nil
 }
 
-// encode returns the file with the given entries. It edits only the lines of changed entries, unless reformatted is true.
+// encode returns the file's text with the given entries. It edits only the changed lines if it can, and otherwise sets reformatted.
 func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted bool, err error) {
 	var nodes []*yaml.Node
 	byPlace := map[int][]*yaml.Node{}
 	for _, e := range entries {
-		nodes, byPlace[e.place] = append(nodes, e.node), append(byPlace[e.place], e.node)
+		nodes, byPlace[e.fileIndex] = append(nodes, e.node), append(byPlace[e.fileIndex], e.node)
 	}
 	if slices.Equal(nodes, f.list.Content) {
 		return f.original, false, nil
@@ -66,7 +66,7 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 			replaced[i] = byPlace[i]
 		}
 	}
-	text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[newEntryPlace])
+	text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[newEntryIndex])
 	if f.verify(text, entries) == nil {
 		return text, false, nil
 	}
@@ -95,8 +95,8 @@ func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 		got = append(got, key(x))
 	}
 	for _, e := range entries {
-		if e.place != newEntryPlace && e.node == f.nodes[e.place] {
-			e.Expectation = f.written[e.place]
+		if e.fileIndex != newEntryIndex && e.node == f.nodes[e.fileIndex] {
+			e.Expectation = f.originalEntries[e.fileIndex]
 		}
 		want = append(want, key(e.Expectation))
 	}
@@ -108,14 +108,14 @@ func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 	return nil
 }
 
-// newEntryPlace is the baselineEntry.place of a new entry, which is appended to the file.
-const newEntryPlace = -1
+// newEntryIndex is the baselineEntry.place of a new entry, which is appended to the file.
+const newEntryIndex = -1
 
 type baselineEntry struct {
 	Expectation
 	node *yaml.Node
-	// place is the index in the file of this entry, or of the entry that it replaces.
-	place int
+	// fileIndex is the index in the file of this entry, or of the entry that it replaces.
+	fileIndex int
 }
 
 func (f *baselineFile) entry(i int) baselineEntry {
@@ -123,16 +123,16 @@ func (f *baselineFile) entry(i int) baselineEntry {
 }
 
 func newBaselineEntry(b bug.Bug) baselineEntry {
-	node := &yaml.Node{Content: []*yaml.Node{yamlText("reason"), yamlText(failedInBaseline)}}
-	return baselineEntry{Expectation{Reason: failedInBaseline}, node, newEntryPlace}.withBug(b, false)
+	node := &yaml.Node{Content: []*yaml.Node{yamlStringNode("reason"), yamlStringNode(failedInBaseline)}}
+	return baselineEntry{Expectation{Reason: failedInBaseline}, node, newEntryIndex}.withBug(b, false)
 }
 
 func (e *baselineEntry) markIntermittent() {
 	e.Intermittent = true
-	e.node.Content = append(e.node.Content, yamlText("intermittent"), &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
+	e.node.Content = append(e.node.Content, yamlStringNode("intermittent"), &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
 }
 
-// unedited reports whether the entry has no field that a user wrote.
+// unedited reports whether the entry is still as it was generated: it has the default reason and no field that a user added.
 func (e baselineEntry) unedited() bool {
 	return (e.Reason == failedInBaseline || e.Reason == blockedInBaseline) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
 }
@@ -140,14 +140,14 @@ func (e baselineEntry) unedited() bool {
 // withBug returns a copy of the entry that describes the bug b. It keeps the other fields, such as the reason.
 func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
 	old, replaced := cmp.Or(e.node.Alias, e.node), []string{"also"}
-	if e.legacy() {
+	if e.hasLegacyFormat() {
 		replaced = []string{"check", "symptom", "cases", "inconclusive", "intermittent"}
 		e.Check, e.Symptom, e.Cases, e.Inconclusive, e.Intermittent = "", "", nil, false, false
 	}
 	var document yaml.Node
 	_ = yaml.Unmarshal(asJSON(b), &document) // JSON is YAML, and keeps the order of the fields
 	e.Requirement, e.Pattern, e.node = b.Requirement, b.Pattern, document.Content[0]
-	restyle(e.node)
+	applyPlainYAMLStyle(e.node)
 	e.node.Style = 0
 	for pair := range slices.Chunk(e.node.Content, 2) {
 		replaced = append(replaced, pair[0].Value)
@@ -175,11 +175,11 @@ func (e baselineEntry) takeComments(nodes ...*yaml.Node) {
 	}
 }
 
-// restyle converts nodes parsed from JSON to plain YAML style: no quotes, no brackets around one value, and long lists line by line.
-func restyle(n *yaml.Node) {
+// applyPlainYAMLStyle converts nodes parsed from JSON to plain YAML style: no quotes, no brackets around one value, and long lists line by line.
+func applyPlainYAMLStyle(n *yaml.Node) {
 	width := 0
 	for _, child := range n.Content {
-		restyle(child)
+		applyPlainYAMLStyle(child)
 		width += len(child.Value) + 2
 	}
 	switch {
@@ -188,14 +188,14 @@ func restyle(n *yaml.Node) {
 	case n.Value == "true" || n.Value == "false" || n.Tag == "!!int":
 		n.Style, n.Tag = 0, ""
 	case n.Kind == yaml.ScalarNode:
-		*n = *yamlText(n.Value)
+		*n = *yamlStringNode(n.Value)
 	case width > 110:
 		n.Style = 0
 	}
 }
 
-// yamlText quotes a string only if it would be read as something else.
-func yamlText(value string) *yaml.Node {
+// yamlStringNode returns a YAML node for value. The value is quoted only if it would otherwise not be parsed as this string.
+func yamlStringNode(value string) *yaml.Node {
 	var n yaml.Node
 	_ = n.Encode(value) // a string always encodes
 	return &n

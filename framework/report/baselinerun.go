@@ -25,10 +25,10 @@ type BaselineRun struct {
 	Untried []string `json:"untried,omitempty"`
 }
 
-// Digest identifies the content of a file, without its comments and layout.
+// Digest returns a hash of the expectations. It does not depend on the comments or layout of their file.
 func (e *Expectations) Digest() string { return fmt.Sprintf("sha256:%x", sha256.Sum256(asJSON(e))) }
 
-// BaselineWarning warns that the run tests more than its baseline's run did. It returns "" if the run does not.
+// BaselineWarning returns a warning if this run tests more than the run that its baseline was made from, and otherwise "".
 func (run *Run) BaselineWarning() string {
 	b := cmp.Or(run.Selection, &Selection{}).Baseline
 	if b == nil {
@@ -42,7 +42,7 @@ func (run *Run) BaselineWarning() string {
 		}
 	}
 	add(len(b.Untried) > 0, counted(len(b.Untried), "more check"))
-	add(own.sampleSize() > b.sampleSize(), "larger samples")
+	add(own.sampleSizeRank() > b.sampleSizeRank(), "larger samples")
 	add(!b.includesClaim(own), "a wider claim")
 	add(own.ServiceCIDRs != b.ServiceCIDRs, "other Service CIDRs")
 	add(own.Seed != b.Seed, "another seed")
@@ -52,8 +52,8 @@ func (run *Run) BaselineWarning() string {
 	return fmt.Sprintf("this run is wider than that of its baseline (%s), so old bugs can fail it: it has %s", b.Experiment, strings.Join(more, ", "))
 }
 
-// tried reports whether the baseline's run tried the cases of a failure that the later run, job, found.
-func (b *BaselineRun) tried(f failure, job Experiment) bool {
+// triedCasesOf reports whether the baseline's run also tested the cases of f. job describes the later run, which found f.
+func (b *BaselineRun) triedCasesOf(f failure, job Experiment) bool {
 	claim := verdict.Claim{Features: b.Features.List()}
 	for _, name := range b.Profiles.List() {
 		claim.Profiles = append(claim.Profiles, spec.Profile(name))
@@ -80,14 +80,14 @@ func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 	}
 	failures := r.failures()
 	for i, f := range failures {
-		failures[i] = f.without(f.check.Deviations())
+		failures[i] = f.withoutCasesCoveredBy(f.check.Deviations())
 	}
 	failures = slices.DeleteFunc(failures, func(f failure) bool {
 		q := spec.Default().Get(f.Requirement)
-		return len(f.cases) == 0 || f.known() != nil || q == nil || q.Level != spec.Must
+		return len(f.cases) == 0 || f.knownDeviation() != nil || q == nil || q.Level != spec.Must
 	})
 	job := r.experiment()
-	return r.splitRegressions(failures, func(f failure) bool { return r.Selection.Baseline.tried(f, job) })
+	return r.splitRegressions(failures, func(f failure) bool { return r.Selection.Baseline.triedCasesOf(f, job) })
 }
 
 func (r *Report) baselineItems() (items []summaryItem) {
@@ -102,14 +102,14 @@ func (r *Report) baselineItems() (items []summaryItem) {
 	return items
 }
 
-// nextRun returns the run that the file records after the update, or nil. That run must be able to show the bug of every entry.
-func (u *baselineUpdate) nextRun() *Experiment {
+// runToRecord returns the run to record in the updated file, or nil. Repeating the recorded run must be able to reproduce the bug of every entry.
+func (u *baselineUpdate) runToRecord() *Experiment {
 	own, recorded := u.experiment(), u.file.Run
 	if !u.ranWholeSelection() || own.validate() != nil {
 		return recorded
 	}
 	if recorded == nil {
-		unseen := slices.ContainsFunc(u.file.Deviations, func(x Expectation) bool { return x.Own && !x.Intermittent && len(u.coveredBy(&x)) == 0 })
+		unseen := slices.ContainsFunc(u.file.Deviations, func(x Expectation) bool { return x.Own && !x.Intermittent && len(u.outcomesCoveredBy(&x)) == 0 })
 		if unseen && u.Selection.Partial() {
 			return nil
 		}
@@ -139,9 +139,9 @@ func (u *baselineUpdate) recordRun(text []byte) []byte {
 	}
 	var document yaml.Node
 	_ = yaml.Unmarshal(asJSON(u.run), &document) // JSON is YAML, and keeps the order of the fields
-	restyle(document.Content[0])
+	applyPlainYAMLStyle(document.Content[0])
 	edited := yamlfile.SetMember(text, "run", document.Content[0], "deviations")
-	before, _ := parseExpectations("", text) // encode has verified it
+	before, _ := parseExpectations("", text) // cannot fail: baselineFile.encode has already parsed this text
 	before.Run = u.run
 	if after, err := parseExpectations("", edited); err != nil || after.Digest() != before.Digest() {
 		u.note("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.run))

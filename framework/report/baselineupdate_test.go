@@ -11,13 +11,13 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// passing returns the result of a check in which some cases passed, each of which could have shown its result.
-func passing(id spec.ID, title string, cases ...bug.Facts) check.Result {
+// resultWithPassedCases returns the result of a check in which the given cases passed. Each case rules out the wrong result in its Observed field.
+func resultWithPassedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	var passes []bug.Pass
 	for _, f := range cases {
 		passes = append(passes, bug.Pass{From: f.From, To: f.To, When: f.When, RulesOut: bug.Set(f.Observed)})
 	}
-	r := seeing(id, title)
+	r := resultWithFailedCases(id, title)
 	r.Passed = bug.PassesOf(passes...)
 	return r
 }
@@ -27,7 +27,7 @@ func withSetting(f bug.Facts, name string) bug.Facts {
 	return f
 }
 
-func updated(t *testing.T, r *Report, file string) (text, notes string) {
+func mustUpdateBaseline(t *testing.T, r *Report, file string) (text, notes string) {
 	t.Helper()
 	data, all, err := r.UpdateBaseline("f", []byte(file))
 	if err != nil {
@@ -37,23 +37,23 @@ func updated(t *testing.T, r *Report, file string) (text, notes string) {
 }
 
 func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
-	corner := withSetting(overTCP, "afterSecondPort")
-	a, b, c := seeing(localDrops, "a", corner), passing(localDrops, "b", overTCP), seeing(spec.ProxyServiceRecreated, "c")
+	corner := withSetting(remoteAnswerOverTCP, "afterSecondPort")
+	a, b, c := resultWithFailedCases(localDrops, "a", corner), resultWithPassedCases(localDrops, "b", remoteAnswerOverTCP), resultWithFailedCases(spec.ProxyServiceRecreated, "c")
 	old := Build(Run{}, []check.Result{a, b, c})
-	file, _ := updated(t, old, "")
+	file, _ := mustUpdateBaseline(t, old, "")
 	for name, now := range map[string]struct {
 		results []check.Result
 		isNew   bool
 	}{
 		"the same":                {[]check.Result{a, b, c}, false},
-		"under another name":      {[]check.Result{a, b, seeing(spec.ProxyServiceRecreated, "c", corner)}, false},
-		"the whole feature":       {[]check.Result{a, seeing(localDrops, "b", overTCP), c}, true},
-		"in the check that fails": {[]check.Result{seeing(localDrops, "a", corner, overTCP), b, c}, true},
+		"under another name":      {[]check.Result{a, b, resultWithFailedCases(spec.ProxyServiceRecreated, "c", corner)}, false},
+		"the whole feature":       {[]check.Result{a, resultWithFailedCases(localDrops, "b", remoteAnswerOverTCP), c}, true},
+		"in the check that fails": {[]check.Result{resultWithFailedCases(localDrops, "a", corner, remoteAnswerOverTCP), b, c}, true},
 	} {
-		job := Build(Run{Expectations: ownList(t, file)}, now.results)
+		job := Build(Run{Expectations: parseUserExpectations(t, file)}, now.results)
 		for _, r := range []*Report{job, Build(Run{}, now.results)} {
 			changes := Changes(old, r)
-			text, _ := updated(t, r, file)
+			text, _ := mustUpdateBaseline(t, r, file)
 			got := [...]bool{job.ExitCode() == 1, Regressed(changes), strings.HasPrefix(countBugs(changes), "1 new bug"), text != file}
 			if got != [...]bool{now.isNew, now.isNew, now.isNew, now.isNew} {
 				t.Errorf("%s: job, diff, count and update say %v under\n%s", name, got, file)
@@ -63,45 +63,45 @@ func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
 }
 
 func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
-	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{seeing(localDrops, "a", fallsBack)}
-	file, _ := updated(t, Build(run, results), "")
-	file, notes := updated(t, Build(run, results), file+`  versions: "<1.30"`)
-	run.Expectations = ownList(t, file)
+	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}
+	file, _ := mustUpdateBaseline(t, Build(run, results), "")
+	file, notes := mustUpdateBaseline(t, Build(run, results), file+`  versions: "<1.30"`)
+	run.Expectations = parseUserExpectations(t, file)
 	if Build(run, results).ExitCode() != 0 || !strings.Contains(notes, "does not apply") {
 		t.Errorf("%s\n%s", notes, file)
 	}
 }
 
 func TestAnUpdateDoesNotCallAnIntermittentBugFixed(t *testing.T) {
-	file, _ := updated(t, Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack)}), "")
+	file, _ := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}), "")
 	for line, want := range map[string]bool{"": true, "  intermittent: true\n": false} {
-		if _, notes := updated(t, Build(Run{}, []check.Result{passing(localDrops, "a", fallsBack)}), file+line); strings.Contains(notes, "no longer fails") != want {
+		if _, notes := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithPassedCases(localDrops, "a", remoteAnswerOverUDP)}), file+line); strings.Contains(notes, "no longer fails") != want {
 			t.Errorf("with %q: %q", line, notes)
 		}
 	}
 }
 
 func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
-	passes := []bug.Facts{fallsBack}
+	passes := []bug.Facts{remoteAnswerOverUDP}
 	for _, name := range bug.SettingNames[:12] {
-		passes = append(passes, withSetting(fallsBack, name))
+		passes = append(passes, withSetting(remoteAnswerOverUDP, name))
 	}
-	results := []check.Result{seeing(localDrops, "a", withSetting(fallsBack, "labels")), passing(localDrops, "b", passes...)}
-	for _, wide := range []string{knownFallback, "deviations:\n- {requirement: proxy-external-local-drops, reason: issues/123}\n"} {
-		r := Build(Run{Expectations: ownList(t, wide)}, results)
-		if text, notes := updated(t, r, wide); text != wide || r.ExitCode() != 0 || strings.Count(fmt.Sprint(notes, r.ExpectationNotes), "may hide new bugs") != 2 {
+	results := []check.Result{resultWithFailedCases(localDrops, "a", withSetting(remoteAnswerOverUDP, "labels")), resultWithPassedCases(localDrops, "b", passes...)}
+	for _, wide := range []string{remoteAnswerYAML, "deviations:\n- {requirement: proxy-external-local-drops, reason: issues/123}\n"} {
+		r := Build(Run{Expectations: parseUserExpectations(t, wide)}, results)
+		if text, notes := mustUpdateBaseline(t, r, wide); text != wide || r.ExitCode() != 0 || strings.Count(fmt.Sprint(notes, r.ExpectationNotes), "may hide new bugs") != 2 {
 			t.Errorf("%s %q\n%s", notes, r.ExpectationNotes, text)
 		}
 		data, _, err := r.NarrowBaseline("f", []byte(wide))
 		text := string(data)
-		if err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, results...) != 0 || exitCodeWith(t, text, seeing(localDrops, "b", fallsBack)) != 1 {
+		if err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, results...) != 0 || exitCodeWith(t, text, resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP)) != 1 {
 			t.Errorf("%v\n%s", err, text)
 		}
 	}
 }
 
 func TestAnUpdateLeavesOtherLinesAlone(t *testing.T) {
-	r := Build(Run{}, []check.Result{seeing(spec.AllocUnique, "a", bug.Facts{Observed: bug.Duplicate})})
+	r := Build(Run{}, []check.Result{resultWithFailedCases(spec.AllocUnique, "a", bug.Facts{Observed: bug.Duplicate})})
 	const added = "- requirement: alloc-unique\n  observed: allocated-twice\n  reason: " + failedInBaseline + "\n"
 	const head = "\ufeff---\ndeviations:\n\n    -   requirement:  'proxy-hairpin'   # ours\n        reason: |\n          - a\n          # b\n"
 	const merges = "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- <<: *a\n  reason: s\n"
@@ -115,7 +115,7 @@ func TestAnUpdateLeavesOtherLinesAlone(t *testing.T) {
 		"{\"deviations\": []}\n":      "{\"deviations\": [\n    " + `{"observed":"allocated-twice","reason":"` + failedInBaseline + `","requirement":"alloc-unique"}]}` + "\n",
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
-			if got, _ := updated(t, r, strings.ReplaceAll(file, "\n", newline)); got != strings.ReplaceAll(want, "\n", newline) {
+			if got, _ := mustUpdateBaseline(t, r, strings.ReplaceAll(file, "\n", newline)); got != strings.ReplaceAll(want, "\n", newline) {
 				t.Errorf("got  %q\nwant %q", got, want)
 			}
 		}
@@ -128,15 +128,15 @@ func TestNoPartOfAFileIsDroppedSilently(t *testing.T) {
 		"  form: pod": `f:7: unknown field "form"`, "  intermittent: often": "f:7: intermittent must be true or false", "  from: {a: b}": "f:7: found",
 		"  from: moon": "f:2: deviation 1",
 	} {
-		if list, err := parseExpectations("f", []byte(knownFallback+line)); !strings.Contains(fmt.Sprint(list.Warnings, err), want) {
+		if list, err := parseExpectations("f", []byte(remoteAnswerYAML+line)); !strings.Contains(fmt.Sprint(list.Warnings, err), want) {
 			t.Errorf("%s: %q, %v", line, list.Warnings, err)
 		}
 	}
 }
 
 func TestAnEntryCanNameItsCheckByID(t *testing.T) {
-	file, title := knownFallback+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDrops][0]
-	if exitCodeWith(t, file, seeing(localDrops, title, fallsBack)) != 0 || exitCodeWith(t, file, seeing(localDrops, "another", fallsBack)) != 1 {
+	file, title := remoteAnswerYAML+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDrops][0]
+	if exitCodeWith(t, file, resultWithFailedCases(localDrops, title, remoteAnswerOverUDP)) != 0 || exitCodeWith(t, file, resultWithFailedCases(localDrops, "another", remoteAnswerOverUDP)) != 1 {
 		t.Error("the entry does not cover exactly that check")
 	}
 }

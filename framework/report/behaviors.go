@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// BehaviorResult is the result of a run for one of the six behaviors.
+// BehaviorResult is the result of a run for one of the six headline behaviors of spec.Behaviors, such as traffic policies.
 type BehaviorResult struct {
 	// Name is the translation key of the behavior, and Class is the CSS class of the result.
 	Name, Class string
@@ -30,7 +30,7 @@ type BehaviorResult struct {
 func (b BehaviorResult) String() string {
 	item := summaryItem{Text: b.Result, IDs: b.Failed}
 	if len(b.Details) > 0 {
-		item.Text = words.Say("aside", b.Result, listOf(b.Details))
+		item.Text = words.Say("aside", b.Result, joinPhrases(b.Details))
 	}
 	return item.String()
 }
@@ -43,8 +43,8 @@ var behaviorSettings = map[string][]serviceSetting{
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
 
-// behaviorGroups returns the verdict on each behavior. A failed MUST outside a behavior also fails it, if the failure occurs
-// only with the behavior turned on, or is a false conflict.
+// behaviorGroups returns the verdict of each behavior. A failed MUST requirement that is not part of a behavior still fails that behavior if the
+// failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.decide(r.catalogue())
 	failures := map[spec.ID][]check.Outcome{}
@@ -64,7 +64,7 @@ func (r *Report) behaviorGroups() []verdict.Group {
 			if q.Level != spec.Must || !q.Broken || slices.Contains(g.Members, q) {
 				continue
 			}
-			if dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && showRefusal(failures[q.ID]) {
+			if dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && includeRejectedCreate(failures[q.ID]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
 			}
 		}
@@ -72,8 +72,8 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	return v.Behaviors
 }
 
-// showRefusal reports whether one of the failures is a create that the API server refused, after the check's set-up had worked.
-func showRefusal(failures []check.Outcome) bool {
+// includeRejectedCreate reports whether one of the failures is a create that the API server refused, after the check's set-up had worked.
+func includeRejectedCreate(failures []check.Outcome) bool {
 	return slices.ContainsFunc(failures, func(o check.Outcome) bool {
 		return !o.SetUp && slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
 			return f.Request == "create" && (f.Observed == bug.Status(http.StatusUnprocessableEntity) || f.Observed == bug.Status(http.StatusInternalServerError))
@@ -81,7 +81,7 @@ func showRefusal(failures []check.Outcome) bool {
 	})
 }
 
-// dependOnSetting reports whether traffic failures depend on one of the settings: a fully shrunk scenario has it, or every failed case does.
+// dependOnSetting reports whether traffic failures need one of the settings: a minimized failing scenario uses it, or every failed case does.
 func dependOnSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
@@ -97,7 +97,7 @@ func dependOnSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	return always
 }
 
-// Behaviors returns the result of each behavior. Reports do not store them, so older ones get today's rules too.
+// Behaviors returns the result of each behavior. Reports do not store these results, so the current rules also apply to older reports.
 func (r *Report) Behaviors() (all []BehaviorResult) {
 	stored := r.ByID()
 	for i, g := range r.behaviorGroups() {
@@ -128,7 +128,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		}
 		switch {
 		case b.Result.Key == "inconclusive" && len(causes) > 0:
-			b.Details = append(b.Details, words.Say("because-of", namesOf(slices.Sorted(maps.Keys(causes)))))
+			b.Details = append(b.Details, words.Say("because-of", formatIDList(slices.Sorted(maps.Keys(causes)))))
 		case v == InPart && len(incomplete) > 0:
 			b.Details = append(b.Details, words.Count("musts-incomplete", len(incomplete)))
 		case v == InPart:
@@ -137,7 +137,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 		if n := countsOf(g.Members).KnownDeviations; n > 0 && (v == InPart || v == check.Conformant) {
 			b.Details = append(b.Details, words.Count("n-known", n))
 		}
-		if names := r.leftOutOf(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
+		if names := r.unclaimedProfilesAndFeatures(&g); len(names) > 0 && (v == InPart || v == check.Conformant) {
 			b.Details = append(b.Details, words.Say("left-out-of-behavior", strings.Join(names, ", ")))
 		}
 		all = append(all, b)
@@ -145,8 +145,8 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 	return all
 }
 
-// leftOutOf returns the profiles and features of a behavior's MUSTs that are not claimed, or that the cluster forbids or ignores.
-func (r *Report) leftOutOf(g *verdict.Group) (names []string) {
+// unclaimedProfilesAndFeatures returns the profiles and features of a behavior's MUSTs that are not claimed, or that the cluster forbids or ignores.
+func (r *Report) unclaimedProfilesAndFeatures(g *verdict.Group) (names []string) {
 	claim := r.claim(r.catalogue())
 	for _, q := range g.Members {
 		forbidden := r.Candidate.Admission != nil && r.Candidate.Admission.Refused[q.Feature] != ""

@@ -15,7 +15,7 @@ import (
 type failure struct {
 	*check.Outcome
 	check *CheckVerdict
-	index int // of the check
+	index int // position of check in Report.Checks
 	cases []bug.Facts
 }
 
@@ -34,11 +34,11 @@ func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 	return all
 }
 
-// known returns the known deviation under which the report lists the failure, or nil.
-func (f failure) known() *Expectation { return f.check.For(f.Requirement).KnownDeviation }
+// knownDeviation returns the known deviation under which the report lists the failure, or nil.
+func (f failure) knownDeviation() *Expectation { return f.check.For(f.Requirement).KnownDeviation }
 
-// without returns the failure with only the cases that none of the entries covers.
-func (f failure) without(entries []*Expectation) failure {
+// withoutCasesCoveredBy returns the failure with only the cases that none of the entries covers.
+func (f failure) withoutCasesCoveredBy(entries []*Expectation) failure {
 	f.cases = slices.Clone(f.cases)
 	for _, x := range entries {
 		d := x.deviation()
@@ -47,16 +47,16 @@ func (f failure) without(entries []*Expectation) failure {
 	return f
 }
 
-// shows reports whether a case of the failure matches the bug or, for an outcome that is not a violation, whether the bug blocks it.
-func (f failure) shows(b bug.Bug) bool {
+// showsBug reports whether a failed case of f matches b. If f is inconclusive rather than failed, it reports whether b blocks f's requirement.
+func (f failure) showsBug(b bug.Bug) bool {
 	if f.State != verdict.Violated {
 		return f.Reason == verdict.Precondition && b.Blocks.Has(string(f.Requirement))
 	}
 	return slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return b.Covers(f.Requirement, c) })
 }
 
-// passed returns the requirements that held in at least one check that had no failure.
-func (r *Report) passed() map[spec.ID]bool {
+// passedRequirements returns the requirements that held in at least one check that had no failure.
+func (r *Report) passedRequirements() map[spec.ID]bool {
 	all := map[spec.ID]bool{}
 	for _, o := range r.outcomesIn(verdict.Held, verdict.Bounded) {
 		all[o.Requirement] = all[o.Requirement] || o.check.Failure == nil
@@ -65,10 +65,10 @@ func (r *Report) passed() map[spec.ID]bool {
 }
 
 func (r *Report) bugsOf(failures []failure) []bug.Bug {
-	return bug.Group(casesOf(failures), r.passed())
+	return bug.Group(toBugFailures(failures), r.passedRequirements())
 }
 
-func casesOf(failures []failure) (all []bug.Failure) {
+func toBugFailures(failures []failure) (all []bug.Failure) {
 	for _, f := range failures {
 		if len(f.cases) > 0 && f.State == verdict.Violated {
 			held := slices.DeleteFunc(f.Facts(true), func(c bug.Facts) bool { return c == bug.Facts{} })
@@ -81,13 +81,13 @@ func casesOf(failures []failure) (all []bug.Failure) {
 	return all
 }
 
-// openBugs returns the bugs that are not known deviations.
-func (r *Report) openBugs() []bug.Bug {
-	return r.bugsOf(slices.DeleteFunc(r.withFacts(r.failures()), func(f failure) bool { return f.known() != nil }))
+// unexpectedBugs returns the bugs that are not known deviations.
+func (r *Report) unexpectedBugs() []bug.Bug {
+	return r.bugsOf(slices.DeleteFunc(r.withFacts(r.failures()), func(f failure) bool { return f.knownDeviation() != nil }))
 }
 
-// bugIn returns the index of the bug that covers the check's first failed case of a requirement, or -1.
-func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
+// indexOfCoveringBug returns the index of the bug that covers the check's first failed case of a requirement, or -1.
+func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	for _, o := range c.found().Recorded() {
 		if o.Requirement == id {
 			return slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Covers(id, o.Facts(false)[0]) })
@@ -96,8 +96,8 @@ func bugIn(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	return -1
 }
 
-// forResults returns the run with its known deviations adjusted to all results. An entry whose bug is shown to be fixed no
-// longer blocks other requirements, and an entry in an earlier format is extended to the bug that it matched.
+// forResults returns a copy of the run whose known deviations are adjusted to the complete results. An entry whose bug is fixed no longer blocks
+// other requirements, and an entry in an earlier format also covers other checks that hit the same bug.
 func (run Run) forResults(results []check.Result) Run {
 	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
 	for _, result := range results {
@@ -107,7 +107,7 @@ func (run Run) forResults(results []check.Result) Run {
 	for i := range entries {
 		alone := entries[i]
 		alone.Blocks = ""
-		if entries[i].Blocks != "" && !run.Selection.ofShard() && m.unused(&alone) {
+		if entries[i].Blocks != "" && !run.Selection.ofShard() && m.bugIsFixed(&alone) {
 			entries[i] = alone
 		}
 	}

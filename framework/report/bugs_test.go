@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-func ownList(t *testing.T, text string) Expectations {
+func parseUserExpectations(t *testing.T, text string) Expectations {
 	t.Helper()
 	list, err := parseExpectations("known.yaml", []byte(text))
 	if err = errors.Join(err, list.MarkOwn(&candidate.Description{})); err != nil {
@@ -24,8 +24,8 @@ func ownList(t *testing.T, text string) Expectations {
 	return list
 }
 
-// seeing returns the result of a check that fails a requirement with the given cases, or passes if there are none.
-func seeing(id spec.ID, title string, cases ...bug.Facts) check.Result {
+// resultWithFailedCases returns the result of a check that fails a requirement with the given cases, or passes if there are none.
+func resultWithFailedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	o := check.Outcome{Requirement: id, State: verdict.Held}
 	for _, f := range cases {
 		o.State, o.Evidence, o.Cases = verdict.Violated, title, []string{"reworded"}
@@ -37,7 +37,7 @@ func seeing(id spec.ID, title string, cases ...bug.Facts) check.Result {
 // exitCodeWith returns the exit code of a run with an expectations file, and checks that the stored report can be read back.
 func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
 	t.Helper()
-	r, err := Decode(asJSON(Build(Run{Expectations: ownList(t, file)}, results)))
+	r, err := Decode(asJSON(Build(Run{Expectations: parseUserExpectations(t, file)}, results)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,12 +47,12 @@ func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
 const localDrops = spec.ProxyExternalLocalDrops
 
 var (
-	fallsBack = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none\nprotocol=UDP", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
-	overTCP   = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
-	noAnswer  = bug.Facts{When: fallsBack.When, From: "external", To: "nodePort", Observed: bug.NoAnswer}
+	remoteAnswerOverUDP = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none\nprotocol=UDP", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
+	remoteAnswerOverTCP = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
+	noAnswerOverUDP     = bug.Facts{When: remoteAnswerOverUDP.When, From: "external", To: "nodePort", Observed: bug.NoAnswer}
 )
 
-const knownFallback = `deviations:
+const remoteAnswerYAML = `deviations:
 - requirement: proxy-external-local-drops
   when: {externalTrafficPolicy: Local, protocol: UDP}
   to: [nodePort]
@@ -60,7 +60,7 @@ const knownFallback = `deviations:
   reason: https://example.com/issues/123
 `
 
-const fallbackInWords = `# Our bugs.
+const textBasedYAML = `# Our bugs.
 deviations:
 # Since 2.3.
 - check: "proxy-external-local-drops: a" # seen in CI
@@ -73,41 +73,41 @@ deviations:
 
 func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 	withSymptom := `deviations: [{requirement: proxy-external-local-drops, check: "*: a", symptom: "^after: the Service is created", reason: r}]`
-	for _, file := range []string{knownFallback, fallbackInWords, withSymptom} {
+	for _, file := range []string{remoteAnswerYAML, textBasedYAML, withSymptom} {
 		for name, c := range map[string]struct {
 			later check.Result
 			want  int
 		}{
-			"a new check":                    {seeing(localDrops, "b", fallsBack), 0},
-			"a check of another requirement": {seeing(spec.ProxyEveryWay, "b", fallsBack), 0},
-			"another trigger":                {seeing(localDrops, "b", fallsBack, overTCP), 1},
-			"another result":                 {seeing(localDrops, "b", noAnswer), 1},
+			"a new check":                    {resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP), 0},
+			"a check of another requirement": {resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP), 0},
+			"another trigger":                {resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP, remoteAnswerOverTCP), 1},
+			"another result":                 {resultWithFailedCases(localDrops, "b", noAnswerOverUDP), 1},
 		} {
-			if got := exitCodeWith(t, file, seeing(localDrops, "a", fallsBack), c.later); got != c.want {
+			if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), c.later); got != c.want {
 				t.Errorf("%s exits %d under\n%s", name, got, file)
 			}
 		}
-		if got := exitCodeWith(t, file, seeing(localDrops, "a", overTCP)); got != 1 && file != withSymptom {
+		if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverTCP)); got != 1 && file != withSymptom {
 			t.Errorf("another bug in the same check exits %d under\n%s", got, file)
 		}
 	}
-	if got := exitCodeWith(t, knownFallback, seeing(localDrops, "a")); got != 0 {
+	if got := exitCodeWith(t, remoteAnswerYAML, resultWithFailedCases(localDrops, "a")); got != 0 {
 		t.Errorf("a selection without the bug exits %d", got)
 	}
 }
 
 func TestAnEntryInWordsCoversANewerGeneratedCheckOfItsRequirement(t *testing.T) {
 	generated := func(id spec.ID, f bug.Facts) check.Result {
-		r := seeing(id, "generated: newer", f)
+		r := resultWithFailedCases(id, "generated: newer", f)
 		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
 		return r
 	}
-	failed, wider := seeing(localDrops, "a", fallsBack), generated(localDrops, overTCP)
+	failed, wider := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), generated(localDrops, remoteAnswerOverTCP)
 	for name, c := range map[string]struct{ got, want int }{
-		"a wider trigger":       {exitCodeWith(t, fallbackInWords, failed, wider), 0},
-		"another requirement":   {exitCodeWith(t, fallbackInWords, failed, generated(spec.ProxyNodePortReachable, noAnswer)), 1},
-		"the old bug is fixed":  {exitCodeWith(t, fallbackInWords, seeing(localDrops, "a"), wider), 1},
-		"the file is converted": {exitCodeWith(t, knownFallback, failed, wider), 1},
+		"a wider trigger":       {exitCodeWith(t, textBasedYAML, failed, wider), 0},
+		"another requirement":   {exitCodeWith(t, textBasedYAML, failed, generated(spec.ProxyNodePortReachable, noAnswerOverUDP)), 1},
+		"the old bug is fixed":  {exitCodeWith(t, textBasedYAML, resultWithFailedCases(localDrops, "a"), wider), 1},
+		"the file is converted": {exitCodeWith(t, remoteAnswerYAML, failed, wider), 1},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: exit code %d, want %d", name, c.got, c.want)
@@ -121,18 +121,18 @@ func TestAnEntryInWordsCoversTheSameBreakageUnderAnotherName(t *testing.T) {
 	elsewhere, silent := missesOne, missesOne
 	elsewhere.To, silent.Observed = "nodePort", bug.NoAnswer
 	for f, want := range map[bug.Facts]int{missesOne: 0, elsewhere: 1, silent: 1} {
-		newer := seeing(spec.ProxyLoadBalancerReachable, "generated: newer", f)
+		newer := resultWithFailedCases(spec.ProxyLoadBalancerReachable, "generated: newer", f)
 		newer.Outcomes[0].Incidental, newer.Failure.Diagnosed = true, true
-		if got := exitCodeWith(t, file, seeing(spec.ProxyExternalLocalNodeEndpoints, "a", missesOne), newer); got != want {
+		if got := exitCodeWith(t, file, resultWithFailedCases(spec.ProxyExternalLocalNodeEndpoints, "a", missesOne), newer); got != want {
 			t.Errorf("%s to %s exits %d, want %d", f.Observed, f.To, got, want)
 		}
 	}
 }
 
 func TestOnlyAnEntryInWordsLeavesAFailureProvisional(t *testing.T) {
-	for file, want := range map[string]bool{knownFallback: false, fallbackInWords: true} {
-		live := NewLive(Run{Expectations: ownList(t, file)})
-		if got := live.Provisional(live.Judge(seeing(localDrops, "b", overTCP))); got != want {
+	for file, want := range map[string]bool{remoteAnswerYAML: false, textBasedYAML: true} {
+		live := NewLive(Run{Expectations: parseUserExpectations(t, file)})
+		if got := live.Provisional(live.Judge(resultWithFailedCases(localDrops, "b", remoteAnswerOverTCP))); got != want {
 			t.Errorf("provisional is %t under\n%s", got, file)
 		}
 	}
@@ -151,21 +151,21 @@ func TestACopyOfAReleasedEntryGetsThePublishedFields(t *testing.T) {
 }
 
 func TestEntriesTogetherCoverACheck(t *testing.T) {
-	file := knownFallback + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
-	if got := exitCodeWith(t, file, seeing(localDrops, "a", fallsBack, noAnswer)); got != 0 {
+	file := remoteAnswerYAML + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
+	if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP, noAnswerOverUDP)); got != 0 {
 		t.Errorf("exit code %d", got)
 	}
 }
 
 func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
 	unknown := func(reason verdict.Reason) check.Result {
-		return seeing(spec.ProxyEveryWay, "b").WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
+		return resultWithFailedCases(spec.ProxyEveryWay, "b").WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
 	}
-	failed := seeing(localDrops, "a", fallsBack)
+	failed := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)
 	file, _ := Build(Run{}, []check.Result{failed, unknown(verdict.Precondition)}).Baseline()
 	got := [...]int{
 		exitCodeWith(t, string(file), failed, unknown(verdict.Precondition)), exitCodeWith(t, string(file), failed, unknown("")),
-		exitCodeWith(t, string(file), seeing(localDrops, "a"), unknown(verdict.Precondition)),
+		exitCodeWith(t, string(file), resultWithFailedCases(localDrops, "a"), unknown(verdict.Precondition)),
 	}
 	if got != [...]int{0, 2, 2} {
 		t.Errorf("exit codes %v under\n%s", got, file)
@@ -176,9 +176,9 @@ func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
 }
 
 func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
-	r := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack), seeing(spec.ProxyHairpin, "b"), seeing(spec.ProxyUDPForwarded, "c", noAnswer)})
+	r := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
 	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
-	text, notes, err := r.UpdateBaseline("known.yaml", []byte(fallbackInWords+fixed))
+	text, notes, err := r.UpdateBaseline("known.yaml", []byte(textBasedYAML+fixed))
 	want := `# Our bugs.
 deviations:
 # Since 2.3.
@@ -201,7 +201,7 @@ func TestAMistakenEntryIsExplained(t *testing.T) {
 		{"protocol:", "protokoll:"}: `unknown setting "protokoll"`, {"UDP", "udp"}: "TCP, UDP, SCTP", {"UDP", "[TCP, UDP]"}: "exactly one value",
 		{"[nodePort]", "[]"}: "omit it", {"[nodePort]", ""}: "omit it", {"observed:", "source:"}: "observed is required", {"to:", "also:"}: "unknown requirement",
 	} {
-		if _, err := parseExpectations("f", []byte(strings.Replace(knownFallback, mistake[0], mistake[1], 1))); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseExpectations("f", []byte(strings.Replace(remoteAnswerYAML, mistake[0], mistake[1], 1))); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", mistake, err)
 		}
 	}
@@ -209,20 +209,20 @@ func TestAMistakenEntryIsExplained(t *testing.T) {
 
 func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 	of := func(results ...check.Result) *Report { return Build(Run{}, results) }
-	a, b := seeing(localDrops, "a", fallsBack), seeing(spec.ProxyExternalIPReachable, "b", fallsBack)
-	none := of(seeing(localDrops, "a"), seeing(spec.ProxyExternalIPReachable, "b"), seeing(localDrops, "c"))
-	one, two := of(a, b, seeing(localDrops, "c")), of(a, b, seeing(localDrops, "c", noAnswer))
+	a, b := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP)
+	none := of(resultWithFailedCases(localDrops, "a"), resultWithFailedCases(spec.ProxyExternalIPReachable, "b"), resultWithFailedCases(localDrops, "c"))
+	one, two := of(a, b, resultWithFailedCases(localDrops, "c")), of(a, b, resultWithFailedCases(localDrops, "c", noAnswerOverUDP))
 	if len(one.failureViews()) != 1 || len(two.failureViews()) != 2 {
 		t.Errorf("one bug has %d entries, and two have %d", len(one.failureViews()), len(two.failureViews()))
 	}
-	duplicate := seeing(spec.AllocDuplicateRefused, "a", bug.Facts{Request: "create", Observed: bug.Accepted})
-	mutable := seeing(spec.APIClusterIPImmutable, "b", bug.Facts{Request: "patch", Field: "spec.clusterIP", Observed: bug.Accepted})
+	duplicate := resultWithFailedCases(spec.AllocDuplicateRefused, "a", bug.Facts{Request: "create", Observed: bug.Accepted})
+	mutable := resultWithFailedCases(spec.APIClusterIPImmutable, "b", bug.Facts{Request: "patch", Field: "spec.clusterIP", Observed: bug.Accepted})
 	if n := len(of(duplicate, mutable).failureViews()); n != 2 {
 		t.Errorf("two missing validations have %d entries", n)
 	}
 	for pair, want := range map[[2]*Report]string{
 		{none, one}: "1 new bug, 0 fixed bugs, 0 ", {one, two}: "1 new bug, 0 fixed bugs, 0 ", {one, none}: "0 new bugs, 1 fixed bug, 0 ",
-		{two, one}: "0 new bugs, 1 fixed bug, 0 ", {one, of(seeing(localDrops, "c"))}: "0 new bugs, 0 fixed bugs, 2 ",
+		{two, one}: "0 new bugs, 1 fixed bug, 0 ", {one, of(resultWithFailedCases(localDrops, "c"))}: "0 new bugs, 0 fixed bugs, 2 ",
 	} {
 		if changes := Changes(pair[0], pair[1]); !strings.HasPrefix(countBugs(changes), want) {
 			t.Errorf("got %s, want %s: %+v", countBugs(changes), want, changes)
@@ -231,7 +231,7 @@ func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 }
 
 func TestEachBugOfARequirementRerunsItsOwnCheck(t *testing.T) {
-	views := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack), seeing(localDrops, "b", noAnswer)}).failureViews()
+	views := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(localDrops, "b", noAnswerOverUDP)}).failureViews()
 	if len(views) != 2 || views[0].Rerun == views[1].Rerun {
 		t.Errorf("%+v", views)
 	}
@@ -242,7 +242,7 @@ func TestABugWithoutTheTriggerOfItsFoundationHasItsOwnEntry(t *testing.T) {
 	miscounted := bug.Facts{When: "externalTrafficPolicy=Local", From: "external", To: "healthCheckNodePort", Observed: bug.Status(200)}
 	for second, want := range map[bug.Facts]int{closed: 1, miscounted: 2} {
 		r := Build(Run{}, []check.Result{
-			seeing(spec.ProxyHealthCheckLocalEndpoints, "a"), seeing(spec.ProxyHealthCheckLocalEndpoints, "b", closed), seeing(spec.ProxyHealthCheckResponse, "c", second),
+			resultWithFailedCases(spec.ProxyHealthCheckLocalEndpoints, "a"), resultWithFailedCases(spec.ProxyHealthCheckLocalEndpoints, "b", closed), resultWithFailedCases(spec.ProxyHealthCheckResponse, "c", second),
 		})
 		if got := len(r.failureViews()); got != want {
 			t.Errorf("%d entries with %s, want %d", got, second.Observed, want)
@@ -254,7 +254,7 @@ func TestAnEntryForAClosedHealthCheckPortCoversNoWrongStatus(t *testing.T) {
 	const file = "deviations: [{requirement: proxy-health-check-local-endpoints, to: healthCheckNodePort, observed: [answered-by-non-endpoint, no-answer], reason: r}]"
 	for observed, want := range map[string]int{bug.NoAnswer: 0, bug.NonEndpoint: 0, bug.Status(200): 1} {
 		facts := bug.Facts{From: "external", To: "healthCheckNodePort", Observed: observed}
-		if got := exitCodeWith(t, file, seeing(spec.ProxyTerminatingHealthCheckFails, "a", facts)); got != want {
+		if got := exitCodeWith(t, file, resultWithFailedCases(spec.ProxyTerminatingHealthCheckFails, "a", facts)); got != want {
 			t.Errorf("%s exits %d", observed, got)
 		}
 	}
@@ -263,22 +263,22 @@ func TestAnEntryForAClosedHealthCheckPortCoversNoWrongStatus(t *testing.T) {
 func TestABugThatACheckCameAcrossKeepsItsTrigger(t *testing.T) {
 	afterUpdate := bug.Facts{When: "deleted=true\nupdated=true", From: "pod", To: "nodePort", Observed: bug.NonEndpoint}
 	always := bug.Facts{When: "deleted=true", From: "pod", To: "clusterIP", Observed: bug.NonEndpoint}
-	found := seeing(spec.ProxyServiceRemoved, "a", afterUpdate)
+	found := resultWithFailedCases(spec.ProxyServiceRemoved, "a", afterUpdate)
 	found.Outcomes[0].Incidental, found.Failure.Diagnosed = true, true
 	file, _ := Build(Run{}, []check.Result{found}).Baseline()
-	if exitCodeWith(t, string(file), found) != 0 || exitCodeWith(t, string(file), found, seeing(spec.ProxyServiceRemoved, "b", always)) != 1 {
+	if exitCodeWith(t, string(file), found) != 0 || exitCodeWith(t, string(file), found, resultWithFailedCases(spec.ProxyServiceRemoved, "b", always)) != 1 {
 		t.Errorf("the baseline does not tell the two bugs apart:\n%s", file)
 	}
 }
 
 func FuzzExpectationsFile(f *testing.F) {
-	for _, seed := range []string{knownFallback, fallbackInWords, emptyBaseline, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
+	for _, seed := range []string{remoteAnswerYAML, textBasedYAML, emptyBaseline, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
 		f.Add([]byte(seed))
 	}
-	r := Build(Run{}, []check.Result{seeing(localDrops, "a", fallsBack)})
+	r := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		text, _, err := r.UpdateBaseline("f", data)
-		if err == nil && !slices.ContainsFunc(ownList(t, string(text)).Deviations, func(x Expectation) bool { return len(r.matcher().coveredBy(&x)) > 0 }) {
+		if err == nil && !slices.ContainsFunc(parseUserExpectations(t, string(text)).Deviations, func(x Expectation) bool { return len(r.matcher().outcomesCoveredBy(&x)) > 0 }) {
 			t.Errorf("the updated file does not cover the bug:\n%s", text)
 		}
 	})

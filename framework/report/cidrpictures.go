@@ -34,7 +34,7 @@ type bandPanel struct {
 	Start, Size int
 	// Allocated are the distinct allocated addresses, as sorted offsets from Start.
 	Allocated []int
-	// Marks and Wrong are SVG paths with a dot for each correct and each wrong allocation, in order from the top.
+	// Marks and Wrong are SVG paths with a dot for each correct and each wrong allocation. Earlier allocations are drawn higher up.
 	Marks, Wrong string
 }
 
@@ -43,15 +43,15 @@ const gridWidth, gridHeight = 400, 100
 
 const maxCIDRPictures = 24
 
-// cidrPictures returns a picture for each Service CIDR of which a check recorded addresses, failures first and
-// then the largest CIDR of each family. It shows a failed check if there is one, and otherwise the one with the most addresses.
+// cidrPictures returns a picture for each Service CIDR in which a check recorded addresses. Failures come first, then the largest CIDR of each IP
+// family. Each picture shows a failed check if there is one, and otherwise the check with the most addresses.
 func (r *Report) cidrPictures() (all []cidrPicture) {
 	best := map[netip.Prefix]*cidrPicture{}
 	weight := func(p *cidrPicture) []int {
 		return []int{severity(p.Class), min(1, len(p.Lower.Wrong)), len(p.Lower.Allocated) + len(p.Upper.Allocated)}
 	}
 	for i := range r.Checks {
-		for _, p := range picturesOf(&r.Checks[i]) {
+		for _, p := range cidrPicturesOf(&r.Checks[i]) {
 			if old := best[p.CIDR]; old == nil || slices.Compare(weight(&p), weight(old)) > 0 {
 				best[p.CIDR] = &p
 			}
@@ -67,7 +67,7 @@ func (r *Report) cidrPictures() (all []cidrPicture) {
 	return all[:min(len(all), maxCIDRPictures)]
 }
 
-func picturesOf(c *CheckVerdict) (all []cidrPicture) {
+func cidrPicturesOf(c *CheckVerdict) (all []cidrPicture) {
 	for _, e := range c.Evidence {
 		if e.Addresses == nil {
 			continue
@@ -82,10 +82,10 @@ func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 		offsets, early := e.Addresses.Offsets, 0
 		for i, offset := range offsets {
 			if offset > p.Offset && i >= e.Addresses.Concurrent && c.Failure != nil {
-				early = i // the upper band still had room after each earlier allocation
+				early = i // an upper-band address was still free, so the lower-band addresses before it were allocated too early
 			}
 		}
-		p.Lower, p.Upper = panelOf(1, p.Offset, offsets, early), panelOf(1+p.Offset, int(p.Usable.Int64())-p.Offset, offsets, 0)
+		p.Lower, p.Upper = newBandPanel(1, p.Offset, offsets, early), newBandPanel(1+p.Offset, int(p.Usable.Int64())-p.Offset, offsets, 0)
 		if p.Lower.Wrong != "" {
 			p.Notes = append(p.Notes, words.Say("bands-early"))
 		} else if p.Lower.Marks != "" && slices.Contains(c.Requirements, spec.AllocUpperBandFirst) && c.VerdictOn(spec.AllocUpperBandFirst) == check.Conformant {
@@ -99,8 +99,8 @@ func picturesOf(c *CheckVerdict) (all []cidrPicture) {
 	return all
 }
 
-// panelOf draws the offsets that lie in a band. The offsets before index wrong are marked as wrong.
-func panelOf(start, size int, offsets []int, wrong int) bandPanel {
+// newBandPanel draws the offsets that lie in the band [start, start+size). Those in offsets[:wrong] are marked as wrong.
+func newBandPanel(start, size int, offsets []int, wrong int) bandPanel {
 	p := bandPanel{Start: start, Size: max(0, size)}
 	var marks, wrongMarks strings.Builder
 	for i, offset := range offsets {
@@ -129,7 +129,6 @@ func (p cidrPicture) Words() words.Phrase {
 // The widths of the bands in the plain-text picture, in characters.
 const lowerColumns, upperColumns = 8, 32
 
-// text draws the picture as plain text.
 func (p cidrPicture) text() string {
 	if p.Lower.Size == 0 {
 		return "|" + p.Upper.text(lowerColumns+1+upperColumns) + "|"

@@ -28,13 +28,13 @@ func (r *Report) consistencySeconds() (seconds []float64) {
 	return seconds
 }
 
-// summarizeConsistency returns nil if there are no measurements.
+// summarizeConsistency returns the percentiles of the measured times to consistency, or nil if there are no measurements.
 func (r *Report) summarizeConsistency() *TimeToConsistency {
 	seconds := r.consistencySeconds()
 	if len(seconds) == 0 {
 		return nil
 	}
 	slices.Sort(seconds)
-	rank := func(p float64) float64 { return seconds[max(0, int(math.Ceil(p*float64(len(seconds))))-1)] } // nearest rank
+	rank := func(p float64) float64 { return seconds[max(0, int(math.Ceil(p*float64(len(seconds))))-1)] } // percentile by the nearest-rank method
 	return &TimeToConsistency{Changes: len(seconds), P50: rank(0.5), P99: rank(0.99), Max: seconds[len(seconds)-1]}
 }

@@ -17,18 +17,18 @@ type Covered struct {
 	*Report
 }
 
-// CoverageMarkdown renders a table that shows for each check and report whether it was tested, or why not. One Service CIDR
-// is enough. Reasons are numbered by frequency. Reports with the same name, such as those of several suites, share a column.
+// CoverageMarkdown renders a table that shows whether each report tested each check on at least one Service CIDR, and if not, why. Reasons are
+// numbered by frequency. Reports with the same name, such as those of several suites, share a column.
 func CoverageMarkdown(reports []Covered) string {
 	var columns []string
 	for _, g := range groupBy(reports, func(r Covered) string { return r.Name }) {
 		columns = append(columns, g[0].Name)
 	}
-	cells := map[string][]coverage{} // by check name, with a cell for each column
+	cells := map[string][]coverageCell{} // by check name, with a cell for each column
 	for _, r := range reports {
 		for _, c := range r.Checks {
 			if cells[c.Check] == nil {
-				cells[c.Check] = make([]coverage, len(columns))
+				cells[c.Check] = make([]coverageCell, len(columns))
 			}
 			cells[c.Check][slices.Index(columns, r.Name)].add(&c)
 		}
@@ -109,11 +109,11 @@ const (
 	stateNotApplicable = "not bound"
 )
 
-// coverage is a cell of the coverage table: the state of a check, and the reason if it was not tested.
-type coverage struct{ status, reason string }
+// coverageCell is a cell of the coverage table: the state of a check, and the reason if it was not tested.
+type coverageCell struct{ status, reason string }
 
 // add merges a result into the cell. Tested takes precedence over not tested, and not tested over not applicable.
-func (c *coverage) add(v *CheckVerdict) {
+func (c *coverageCell) add(v *CheckVerdict) {
 	state, why := stateTested, ""
 	switch v.Verdict {
 	case check.NotJudged:

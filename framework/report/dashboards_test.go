@@ -29,7 +29,7 @@ func requirementCases(t *testing.T, r *Report) (all []junitCase) {
 
 func TestTheRequirementsViewAlwaysHasTheSameCasesAndNamesWhatIsBroken(t *testing.T) {
 	id := spec.ProxyInternalLocalNodeEndpoints
-	cases := requirementCases(t, Build(Run{}, []check.Result{localPolicyIgnored("a", "b"), result(requirement(t, spec.Should), "a", check.NonConformant)}))
+	cases := requirementCases(t, Build(Run{}, []check.Result{ignoredLocalPolicyResult("a", "b"), result(requirement(t, spec.Should), "a", check.NonConformant)}))
 	if !slices.EqualFunc(cases, requirementCases(t, Build(Run{Interrupted: true}, nil)), func(a, b junitCase) bool { return a.Name == b.Name && a.Classname == b.Classname }) {
 		t.Error("an interrupted run has other cases")
 	}
@@ -44,7 +44,7 @@ func TestTheRequirementsViewAlwaysHasTheSameCasesAndNamesWhatIsBroken(t *testing
 }
 
 func TestTheRequirementsViewAgreesWithTheExitCode(t *testing.T) {
-	forRandomRuns(t, func(t *testing.T, run *lawRun) {
+	forRandomRuns(t, func(t *testing.T, run *randomizedRun) {
 		r := Build(run.Run, run.results)
 		data, _ := r.RequirementsJUnit()
 		failed, undecided, code := bytes.Contains(data, []byte("<failure ")), bytes.Contains(data, []byte("<error ")), r.ExitCode()

@@ -12,7 +12,7 @@ import (
 
 // This file connects a report to package verdict, which makes every decision.
 
-// decide applies today's rules to the results, with the known deviations that they name.
+// decide computes all verdicts from the check results and the known deviations stored with them, using the current rules.
 func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
@@ -179,7 +179,7 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 	return n
 }
 
-// Live decides results one by one during a run. It cannot know yet whether a check that ends later will block a result.
+// Live computes the verdict of each check as soon as it ends. It cannot know yet whether the failure of a later check will block that result.
 type Live struct {
 	run    *Run
 	failed *[]verdict.Record // a pointer keeps Live comparable
@@ -208,14 +208,14 @@ func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
 	all = run.renamedEntries(result)
 	for i := range run.Expectations.Deviations {
 		x := &run.Expectations.Deviations[i]
-		if x.concerns(result, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
+		if x.mayApplyTo(result, &run.Candidate) && run.Expectations.inForce(x, run.Started) {
 			all = append(all, x)
 		}
 	}
 	return all
 }
 
-// concerns reports whether the entry may cover something that a check found. A user's bug can show in any check.
-func (x *Expectation) concerns(result *check.Result, c *candidate.Description) bool {
+// mayApplyTo reports whether the entry may cover a failure in result. A user's entry with a bug pattern is not limited to its own requirement.
+func (x *Expectation) mayApplyTo(result *check.Result, c *candidate.Description) bool {
 	return (x.Own && x.Typed() || slices.ContainsFunc(result.Requirements, x.bug().Names)) && x.appliesTo(result.Check, c)
 }

@@ -20,8 +20,8 @@ var ErrNoDefect = errors.New("none of its checks failed in this report")
 // maxDefectChecks is the maximum number of failed checks in a bug report. The run's report has the others.
 const maxDefectChecks = 2
 
-// runNamespace matches the names of the namespaces that checks create. A bug report replaces them with defectNamespace.
-var runNamespace = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|api|[0-9]+)-[0-9]+(-again)?(-[0-9]+)?`)
+// runNamespacePattern matches the names of the namespaces that checks create. A bug report replaces them with defectNamespace.
+var runNamespacePattern = regexp.MustCompile(`conformance-[a-z0-9]{6}-(lent|api|[0-9]+)-[0-9]+(-again)?(-[0-9]+)?`)
 
 const defectNamespace = "defect"
 
@@ -45,7 +45,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	b.WriteString("\n## Observed behavior\n")
 	for _, c := range failing[:min(len(failing), maxDefectChecks)] {
 		v := c.failureView(id)
-		fmt.Fprintf(&b, "\n```\n%s\n```\n", escapeCodeBlock(v.text(Palette{}, fullBounds)))
+		fmt.Fprintf(&b, "\n```\n%s\n```\n", escapeCodeBlock(v.text(Palette{}, fullLimits)))
 	}
 	if n := len(failing) - maxDefectChecks; n > 0 {
 		fmt.Fprintf(&b, "\n%s failed.\n", counted(n, "more check"))
@@ -68,7 +68,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 	if requests := failing[0].Failure.Reproduce; len(requests) > 0 {
 		requests = slices.DeleteFunc(portableRequests(requests), func(request string) bool { return strings.HasPrefix(request, "kubectl create namespace ") })
 		fmt.Fprintf(&b, "The requests that the check sent, with the values that this cluster chose:\n\n```sh\nkubectl create namespace %s\n%s\n```\n\n", defectNamespace,
-			escapeCodeBlock(runNamespace.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
+			escapeCodeBlock(runNamespacePattern.ReplaceAllString(strings.Join(requests, "\n"), defectNamespace)))
 	}
 	fmt.Fprintf(&b, "To run the whole check:\n\n```sh\nconformance run --tier cluster --kubeconfig KUBECONFIG --focus %s\n```\n\n## Environment\n\n%s", shellescape.Quote(r.Focus(id)), r.environmentMarkdown())
 	return []byte(b.String()), nil
@@ -113,7 +113,7 @@ func portableRequests(requests []string) []string {
 	return rewritten
 }
 
-// Accused names the component that implements a requirement: the service proxy, DNS, the load balancer provider or the control plane.
+// Accused returns the name of the component responsible for a requirement: the service proxy, DNS, load balancer provider or control plane.
 func (r *Report) Accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
 	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the submitter claims only this feature

@@ -19,10 +19,10 @@ type Kind string
 const (
 	Regression Kind = "regression" // the requirement got worse, is no longer a known deviation, or has another bug
 	Fix        Kind = "fix"        // it failed before and passes now
-	New        Kind = "new"        // the old report did not decide it
-	Gone       Kind = "gone"       // the new report does not decide it
-	Relisted   Kind = "relisted"   // it has the same result under another heading, such as a known deviation
-	// Intermittent is a published known deviation that shows only in some runs, and did in one of the two.
+	New        Kind = "new"        // the old report has no pass or failure for it
+	Gone       Kind = "gone"       // the new report has no pass or failure for it
+	Relisted   Kind = "relisted"   // the result is the same but is classified differently, for example as a known deviation
+	// Intermittent means that a published known deviation, which occurs only in some runs, occurred in exactly one of the two.
 	Intermittent Kind = "intermittent"
 )
 
@@ -44,7 +44,7 @@ type Change struct {
 	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
 	Untried bool `json:"untried,omitempty"`
 
-	oldResult, newResult string // see Report.Results
+	oldResult, newResult string // replace a "blocked" Old or New for display; see Report.Results
 }
 
 // Results returns Old and New as display text.
@@ -68,9 +68,9 @@ func Changes(old, now *Report) (all []Change) {
 		c := Change{Requirement: id, Level: n.Level, Kind: Relisted, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
 		failed, fails := before[id].Verdict == check.NonConformant, after[id].Verdict == check.NonConformant
 		switch {
-		case o.unjudged(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
+		case o.untestedOrInapplicable(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
 			c.Kind = New
-		case n.unjudged():
+		case n.untestedOrInapplicable():
 			c.Kind = Gone
 		case o.Verdict == check.Conformant && now.failsIntermittently(n), n.Verdict == check.Conformant && old.failsIntermittently(o):
 			c.Kind = Intermittent
@@ -140,8 +140,7 @@ func (v RequirementVerdict) Class() string {
 	return class
 }
 
-// unjudged reports whether the requirement was not tested or is not applicable.
-func (v RequirementVerdict) unjudged() bool {
+func (v RequirementVerdict) untestedOrInapplicable() bool {
 	return v.Verdict == check.NotApplicable || v.Verdict == check.NotJudged
 }
 
@@ -153,7 +152,7 @@ func (v RequirementVerdict) rank() int {
 	return map[check.Verdict]int{check.Unknown: 2, check.Blocked: 3, check.NonConformant: 4}[v.Verdict]
 }
 
-// Regressed reports whether a requirement got worse, or a newly decided MUST requirement failed.
+// Regressed reports whether a requirement got worse, or a MUST requirement that had no pass or failure before now fails.
 func Regressed(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool {
 		return c.Kind == Regression || c.Kind == New && c.Level == spec.Must && c.New == string(check.NonConformant)
@@ -196,7 +195,7 @@ func ComparisonNote(old, now *Report) string {
 	return fmt.Sprintf("the reports use different catalogues (%s and %s), so a change may come from the checks", catalogues.Name(old.Catalogue), catalogues.Name(now.Catalogue))
 }
 
-// ChangesMarkdown renders changes for a pull request.
+// ChangesMarkdown renders the changes as Markdown, for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), countBugs(changes), label(now.Standing()), label(old.Standing()))

@@ -14,10 +14,10 @@ import (
 
 // This file attributes the changes between two reports to bugs.
 
-// withBugs names the bug behind each change, and adds the bugs that came or went in a requirement that fails in both reports.
+// withBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
 func withBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.matcher(), now.matcher()}
-	if now.format().NoPasses { // its cases lack the settings that distinguish them from cases that passed
+	if now.format().NoPasses { // the new report's failed cases lack the detailed settings, so they cannot be compared with passed cases
 		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.held, nil, nil) }
 	}
 	if !old.format().NoFacts && !now.format().NoFacts {
@@ -25,8 +25,8 @@ func withBugs(changes []Change, old, now *Report) []Change {
 		d.addFixedBugs()
 	}
 	d.withdrawUntestedFixes()
-	d.name(now, now.withFacts(now.failures()))
-	d.name(old, old.withFacts(old.failures()))
+	d.setBugNames(now, now.withFacts(now.failures()))
+	d.setBugNames(old, old.withFacts(old.failures()))
 	return d.changes
 }
 
@@ -42,8 +42,8 @@ func (d *bugDiff) changeOf(id spec.ID) *Change {
 	return nil
 }
 
-// mark records a change of the given kind for a requirement that has the same result in both reports.
-func (d *bugDiff) mark(id spec.ID, kind Kind) {
+// markChanged records a change of the given kind for a requirement that has the same result in both reports.
+func (d *bugDiff) markChanged(id spec.ID, kind Kind) {
 	if c := d.changeOf(id); c == nil {
 		is := d.now.ByID()[id]
 		d.changes = append(d.changes, Change{Requirement: id, Level: is.Level, Kind: kind, Old: d.old.ByID()[id].Words(), New: is.Words()})
@@ -56,10 +56,10 @@ func failsIn(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// addNewBugs treats a failure as new if a job that uses the old report's baseline would report it. Any other failure is an
-// old bug, even if a check now attributes it to a requirement that passed before.
+// addNewBugs marks a failure as a regression if a baseline made from the old report would not cover it. Any other failure is an old bug, even if a
+// check now attributes it to a requirement that passed before.
 func (d *bugDiff) addNewBugs() {
-	failures, newFailures := d.now.failures(), d.now.uncovered(d.old.accepted(), false)
+	failures, newFailures := d.now.failures(), d.now.uncoveredFailures(d.old.acceptedDeviations(), false)
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
@@ -67,13 +67,13 @@ func (d *bugDiff) addNewBugs() {
 			c.Kind = Relisted
 		}
 	}
-	newFailures = slices.DeleteFunc(newFailures, func(f failure) bool { return f.known() != nil })
+	newFailures = slices.DeleteFunc(newFailures, func(f failure) bool { return f.knownDeviation() != nil })
 	for _, f := range newFailures {
-		d.mark(f.Requirement, Regression)
+		d.markChanged(f.Requirement, Regression)
 	}
-	d.name(d.now.Report, newFailures)
+	d.setBugNames(d.now.Report, newFailures)
 	found := d.now.experiment()
-	_, untried := d.now.splitRegressions(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.counterpart(f, d.now), f, found) == "" })
+	_, untried := d.now.splitRegressions(newFailures, func(f failure) bool { return d.old.whyNotTried(d.old.resultOfSameCheck(f, d.now), f, found) == "" })
 	for _, id := range untried {
 		d.changeOf(id).Untried = true
 	}
@@ -85,12 +85,12 @@ func (d *bugDiff) addFixedBugs() {
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotCleared(f, d.old) == "" })
 	open = append(open, d.now.failures()...)
 	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
-		return slices.ContainsFunc(open, func(f failure) bool { return f.shows(b) })
+		return slices.ContainsFunc(open, func(f failure) bool { return f.showsBug(b) })
 	})
 	for _, f := range failures {
-		if k, x := slices.IndexFunc(fixed, f.shows), f.known(); k >= 0 && (x == nil || x.Own) {
-			d.mark(f.Requirement, Fix)
-			d.changeOf(f.Requirement).name(fixed[k])
+		if k, x := slices.IndexFunc(fixed, f.showsBug), f.knownDeviation(); k >= 0 && (x == nil || x.Own) {
+			d.markChanged(f.Requirement, Fix)
+			d.changeOf(f.Requirement).setBugName(fixed[k])
 		}
 	}
 }
@@ -116,23 +116,23 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		}
 		if why := d.now.whyNotCleared(f, d.old); why != "" {
 			c.Kind, c.Why = Gone, "no fix is shown: "+why
-		} else if k := slices.IndexFunc(bugs, f.shows); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.shows(bugs[k]) }) {
+		} else if k := slices.IndexFunc(bugs, f.showsBug); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.showsBug(bugs[k]) }) {
 			c.Kind, c.Why = Relisted, ""
 		}
 	}
 }
 
-// name sets the Bug of each change that has none yet, from the given failures of r.
-func (d *bugDiff) name(r *Report, failures []failure) {
+// setBugNames sets the Bug of each change that has none yet, from the given failures of r.
+func (d *bugDiff) setBugNames(r *Report, failures []failure) {
 	bugs := r.bugsOf(failures)
 	for _, f := range failures {
-		if c, k := d.changeOf(f.Requirement), slices.IndexFunc(bugs, f.shows); c != nil && k >= 0 {
-			c.name(bugs[k])
+		if c, k := d.changeOf(f.Requirement), slices.IndexFunc(bugs, f.showsBug); c != nil && k >= 0 {
+			c.setBugName(bugs[k])
 		}
 	}
 }
 
-func (c *Change) name(b bug.Bug) {
+func (c *Change) setBugName(b bug.Bug) {
 	c.Bug = cmp.Or(c.Bug, fmt.Sprintf("%s: %s", b.Requirement, b.Describe()))
 }
 
@@ -163,8 +163,8 @@ func isBugHeading(heading string) bool {
 	return heading == newBug || heading == notTriedBefore || heading == fixedBug
 }
 
-// groupsUnder returns the changes that belong under a heading, grouped by bug.
-func groupsUnder(heading string, changes []Change) (groups [][]Change) {
+// changesUnderHeading returns the changes that belong under a heading, grouped by bug.
+func changesUnderHeading(heading string, changes []Change) (groups [][]Change) {
 	for _, c := range changes {
 		switch i := slices.IndexFunc(groups, func(g []Change) bool { return g[0].Bug == c.Bug }); {
 		case c.heading() != heading:
@@ -181,9 +181,9 @@ func countBugs(changes []Change) string {
 	if len(changes) == 0 {
 		return CountChanges(nil)
 	}
-	count := func(heading, noun string) string { return counted(len(groupsUnder(heading, changes)), noun) }
+	count := func(heading, noun string) string { return counted(len(changesUnderHeading(heading, changes)), noun) }
 	text := fmt.Sprintf("%s, %s, %s %s", count(newBug, newBug), count(fixedBug, fixedBug), count(noLongerTested, "requirement"), noLongerTested)
-	if len(groupsUnder(notTriedBefore, changes)) > 0 {
+	if len(changesUnderHeading(notTriedBefore, changes)) > 0 {
 		text += ", " + count(notTriedBefore, "failure") + " in cases that the old run did not try"
 	}
 	return text
@@ -195,7 +195,7 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 		{newBug, "New bugs", p.Red}, {notTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
 		{fixedBug, "Fixed bugs", p.Green}, {noLongerTested, "No longer tested", p.Yellow}, {otherChange, "Other changes", ""},
 	} {
-		groups, lastWhy := groupsUnder(section.heading, changes), ""
+		groups, lastWhy := changesUnderHeading(section.heading, changes), ""
 		if len(groups) == 0 {
 			continue
 		}

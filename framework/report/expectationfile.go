@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// currentFormat is the format of expectations files that were written since checks use the model of API writes.
+// currentFormat is the value of the format field in new expectations files. Files without it predate the model that checks API writes.
 const currentFormat = 2
 
 // ReadExpectations reads and validates an expectations file.

@@ -12,35 +12,35 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// matcher compares entries with the results of a run. The notes of a run, the update of a baseline and the comparison of reports all
-// use it, and it matches a case as the verdict does, by verdict.Deviation.Covers.
+// matcher matches the entries of an expectations file against the results of a run. It is used for a run's notes, baseline updates and report diffs.
+// It matches cases with verdict.Deviation.Covers, so it always agrees with the verdict.
 type matcher struct {
 	*Report
 	// outcomes holds the failed and inconclusive outcomes.
 	outcomes []failure
-	// names has the requirements that the cases of each outcome break.
-	names [][]spec.ID
-	held  map[spec.ID]bool
-	// evidence returns what passed in the run. Below revision 6, it knows only requirements, not cases.
+	// brokenIDs[i] lists the requirements that the cases of outcomes[i] violate.
+	brokenIDs [][]spec.ID
+	held      map[spec.ID]bool
+	// evidence returns the requirements and cases that passed in the run. Reports below revision 6 record only the requirements.
 	evidence func() *bug.Evidence
 	// baseline is the run that the user's entries come from, or nil.
 	baseline *Experiment
-	// heldOn returns the Service CIDRs on which each requirement held in full, and cutShort the checks that ended without deciding it.
-	heldOn, cutShort func() map[spec.ID][]string
+	// By requirement: the Service CIDRs on which it passed in full, and the checks that ended without a result for it.
+	passedOnCIDRs, unfinishedChecks func() map[spec.ID][]string
 	// byName has the results of each check, by its stable name.
 	byName func() map[string][]*CheckVerdict
-	// leftOut returns the claimed checks that have no result.
-	leftOut func() []check.Declaration
+	// missingChecks returns the claimed checks that have no result.
+	missingChecks func() []check.Declaration
 }
 
 func (r *Report) matcher() *matcher {
-	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), held: r.passed()}
+	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), held: r.passedRequirements()}
 	for _, f := range m.outcomes {
 		ids := []spec.ID{f.Requirement}
 		for _, c := range f.cases {
 			ids = append(ids, c.Breaks, c.Evident())
 		}
-		m.names = append(m.names, union(ids))
+		m.brokenIDs = append(m.brokenIDs, union(ids))
 	}
 	m.evidence = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
@@ -65,9 +65,9 @@ func (r *Report) matcher() *matcher {
 			return all
 		})
 	}
-	m.heldOn = index(func(c *CheckVerdict) string { return c.ServiceCIDR }, verdict.Held)
-	m.cutShort = index(func(c *CheckVerdict) string { return c.Check }, verdict.NotReached, verdict.Inconclusive)
-	m.byName, m.leftOut = sync.OnceValue(r.resultsByName), sync.OnceValue(r.checksWithoutResult)
+	m.passedOnCIDRs = index(func(c *CheckVerdict) string { return c.ServiceCIDR }, verdict.Held)
+	m.unfinishedChecks = index(func(c *CheckVerdict) string { return c.Check }, verdict.NotReached, verdict.Inconclusive)
+	m.byName, m.missingChecks = sync.OnceValue(r.resultsByName), sync.OnceValue(r.checksWithoutResult)
 	return m
 }
 
@@ -94,11 +94,11 @@ func (r *Report) checksWithoutResult() []check.Declaration {
 func (m *matcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
 	anyName := x.textBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
-	return (anyName || slices.ContainsFunc(m.names[i], x.bug().Names)) && x.concerns(f.check.found(), &m.Candidate)
+	return (anyName || slices.ContainsFunc(m.brokenIDs[i], x.bug().Names)) && x.mayApplyTo(f.check.found(), &m.Candidate)
 }
 
-// coveredBy returns the outcomes of which an entry covers a case.
-func (m *matcher) coveredBy(x *Expectation) (all []failure) {
+// outcomesCoveredBy returns the outcomes of which an entry covers a case.
+func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 	d := x.deviation()
 	for i, f := range m.outcomes {
 		if m.mayCover(x, i) && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) {
@@ -108,8 +108,8 @@ func (m *matcher) coveredBy(x *Expectation) (all []failure) {
 	return all
 }
 
-// uncovered returns the failures, with only the cases that the entries do not cover. If builtIn is set, the built-in entries count too.
-func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure) {
+// uncoveredFailures returns the failures, with only the cases that the entries do not cover. If builtIn is set, the built-in entries count too.
+func (m *matcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []failure) {
 	for k, f := range m.outcomes {
 		if f.State != verdict.Violated {
 			continue
@@ -120,7 +120,7 @@ func (m *matcher) uncovered(entries []Expectation, builtIn bool) (all []failure)
 				applied = append(applied, &entries[i])
 			}
 		}
-		f = f.without(applied)
+		f = f.withoutCasesCoveredBy(applied)
 		if len(f.cases) > 0 {
 			all = append(all, f)
 		}
@@ -133,11 +133,11 @@ func (m *matcher) entriesFor(failures []failure) []bug.Bug {
 	if len(failures) == 0 {
 		return nil
 	}
-	return bug.Entries(casesOf(failures), m.evidence())
+	return bug.Entries(toBugFailures(failures), m.evidence())
 }
 
-// accepted returns the entries that the run used, and those that an update would add to them.
-func (m *matcher) accepted() (entries []Expectation) {
+// acceptedDeviations returns the known deviations that the run used, plus those that a baseline update would add.
+func (m *matcher) acceptedDeviations() (entries []Expectation) {
 	for i := range m.Checks {
 		for _, x := range m.Checks[i].Deviations() {
 			if !slices.Contains(entries, *x) {
@@ -145,13 +145,13 @@ func (m *matcher) accepted() (entries []Expectation) {
 			}
 		}
 	}
-	for _, b := range m.entriesFor(m.uncovered(entries, true)) {
+	for _, b := range m.entriesFor(m.uncoveredFailures(entries, true)) {
 		entries = append(entries, Expectation{Requirement: b.Requirement, Pattern: b.Pattern, Own: true})
 	}
 	return entries
 }
 
-// ranChecksOf reports whether a check that an entry names reached a verdict.
+// ranChecksOf reports whether at least one of the checks that x refers to passed or failed.
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
 	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {
@@ -159,23 +159,23 @@ func (m *matcher) ranChecksOf(x *Expectation) bool {
 	})
 }
 
-// breadth measures how much more an entry matches than the failures that it covers.
-type breadth struct {
+// entryBreadth compares the failed and the passed cases that an expectations entry matches, to detect an entry that is too broad.
+type entryBreadth struct {
 	// failures holds only the cases that the entry covers.
 	failures []failure
-	// failed and passed count the kinds of case that match the entry's conditions.
+	// failed and passed count the distinct failed and passed cases that match the entry's conditions.
 	failed, passed int
 }
 
 // farTooWide reports whether the entry matches far more passes than failures. The margin allows for intermittent bugs.
-func (b breadth) farTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
+func (b entryBreadth) farTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
 
-func (m *matcher) breadthOf(x *Expectation) (b breadth) {
-	if !x.Own || x.legacy() || x.Intermittent || x.Check != "" {
+func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
+	if !x.Own || x.hasLegacyFormat() || x.Intermittent || x.Check != "" {
 		return b
 	}
 	d, p, kinds := x.deviation(), x.Pattern, map[bug.Facts]bool{}
-	for _, f := range m.coveredBy(x) {
+	for _, f := range m.outcomesCoveredBy(x) {
 		f.cases = slices.DeleteFunc(slices.Clone(f.cases), func(c bug.Facts) bool { return !d.Covers(f.Outcome, c) })
 		b.failures = append(b.failures, f)
 		for _, c := range f.cases {
@@ -191,8 +191,8 @@ func (m *matcher) breadthOf(x *Expectation) (b breadth) {
 	return b
 }
 
-// narrowed returns bugs that cover the same failures as a wide entry, but no case that passed. They keep the entry's conditions.
-func (m *matcher) narrowed(wide bug.Bug, failures []failure) []bug.Bug {
+// narrowerBugs returns bugs that cover the same failures as a wide entry, but no case that passed. They keep the entry's conditions.
+func (m *matcher) narrowerBugs(wide bug.Bug, failures []failure) []bug.Bug {
 	all := m.entriesFor(failures)
 	for i := range all {
 		b := &all[i]

@@ -30,10 +30,10 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passIsUnexpected(x)
 		switch builtIn := list.builtIn(x); {
 		case x.Universal: // an implementation need not share the bugs of Kubernetes
-		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.unused(x) && !list.FailOnUnexpectedPass:
+		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.bugIsFixed(x) && !list.FailOnUnexpectedPass:
 			r.UnusedExpectations = append(r.UnusedExpectations, *x)
 			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
-		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !m.unused(x)):
+		case x.Own && x.Typed() && passed && (!list.FailOnUnexpectedPass || !m.bugIsFixed(x)):
 		case passed && builtIn && !list.FailOnUnexpectedPass:
 			r.noteExpectation("built-in known deviation %s did not occur; this build may include a fix", x.Requirement)
 		case passed:
@@ -44,7 +44,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 			}
 		case x.expired(run.Started):
 			r.noteExpectation("known deviation %d (%s) expired on %s and no longer covers failures; extend or remove it", i+1, x.Requirement, x.Expires)
-		case len(verdicts) == 0 && len(m.coveredBy(x)) == 0:
+		case len(verdicts) == 0 && len(m.outcomesCoveredBy(x)) == 0:
 			if cause := r.whyUnmatched(x); cause != "" {
 				r.noteExpectation("known deviation %d (%s) matches nothing: %s", i+1, x.Requirement, cause)
 			}
@@ -52,28 +52,28 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// passIsUnexpected reports whether a pass of the entry's checks counts as unexpected. For a text-based entry it does even if
-// --focus selected only some of its checks, because jobs on released versions rely on that.
+// passIsUnexpected reports whether it is an unexpected pass if the checks of x pass. For a text-based entry, this is true even if --focus selected
+// only some of its checks, because CI jobs written for earlier releases rely on that.
 func (m *matcher) passIsUnexpected(x *Expectation) bool {
 	if x.textBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
 	}
-	return m.retested(x) && len(m.heldOn()[x.Requirement]) > 0
+	return m.retested(x) && len(m.passedOnCIDRs()[x.Requirement]) > 0
 }
 
-// noteOtherBugs explains, once for each requirement, a failure that a known deviation names but does not cover.
+// noteOtherBugs adds a note for each requirement that has a known deviation but failed in a way that the deviation does not cover.
 func (r *Report) noteOtherBugs(run *Run) {
 	reported := map[spec.ID]bool{}
 	for _, f := range r.failures() {
 		entries := run.deviationsOf(f.check.found())
-		if f.known() != nil || reported[f.Requirement] {
+		if f.knownDeviation() != nil || reported[f.Requirement] {
 			continue
 		}
 		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.textBased() }) {
 			r.noteExpectation("the expectations file describes failures in words; `conformance report baseline REPORT --update FILE` converts it")
 		}
 		k := slices.IndexFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) })
-		if left := f.without(entries).cases; len(left) > 0 && k >= 0 {
+		if left := f.withoutCasesCoveredBy(entries).cases; len(left) > 0 && k >= 0 {
 			reported[f.Requirement] = true
 			r.noteExpectation("the known deviation of %s has another symptom than this: %s", f.Requirement, entries[k].Unlike(left[0]).Describe())
 		}
@@ -83,7 +83,7 @@ func (r *Report) noteOtherBugs(run *Run) {
 // noteSkipped explains a failure of a requirement that the user asked to skip.
 func (r *Report) noteSkipped() {
 	for _, f := range r.failures() {
-		if r.Selection != nil && f.known() == nil && slices.ContainsFunc(r.Selection.Skip, func(glob string) bool { return spec.Glob(glob)(string(f.Requirement)) }) {
+		if r.Selection != nil && f.knownDeviation() == nil && slices.ContainsFunc(r.Selection.Skip, func(glob string) bool { return spec.Glob(glob)(string(f.Requirement)) }) {
 			r.noteExpectation("--skip leaves out checks, and another check found a skipped requirement broken; " +
 				"to accept a known bug, pass the output of `conformance report baseline` to --expectations")
 		}

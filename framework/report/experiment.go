@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Experiment is the selection and the seed of a run, which together decide the cases that it tries. A baseline records the Experiment
-// of its run, with fields named after the flags. The Go types of its lists are not a stable API.
+// Experiment holds the selection and seed of a run, which together determine the cases that it tests. A baseline records the Experiment of its run,
+// with fields named after the command-line flags. The Go types of the list fields are not a stable API.
 type Experiment struct {
 	Seed         int64   `json:"seed"`
 	Smoke        bool    `json:"smoke,omitempty"`
@@ -57,8 +57,8 @@ func (r *Report) ranWholeSelection() bool {
 	return s != nil && s.Shard == nil && s.MergedRuns == 0 && r.NotRun == 0 && !r.Interrupted
 }
 
-// sampleSize orders runs by the size of their samples.
-func (e Experiment) sampleSize() int {
+// sampleSizeRank ranks the run by how many random cases its checks generate: 0 for --smoke, 1 by default, and 2 for --slow.
+func (e Experiment) sampleSizeRank() int {
 	switch {
 	case e.Smoke:
 		return 0
@@ -68,9 +68,9 @@ func (e Experiment) sampleSize() int {
 	return 1
 }
 
-// generatesCasesOf reports whether a check that runs in both experiments generates in e every case that it generates in other.
+// generatesCasesOf reports whether each check that both runs select generates at least the same cases in e as in other.
 func (e Experiment) generatesCasesOf(other Experiment) bool {
-	return e.Seed == other.Seed && e.sampleSize() >= other.sampleSize() && e.ServiceCIDRs == other.ServiceCIDRs
+	return e.Seed == other.Seed && e.sampleSizeRank() >= other.sampleSizeRank() && e.ServiceCIDRs == other.ServiceCIDRs
 }
 
 // includes reports whether the experiment tries every case that other tries.
@@ -103,7 +103,7 @@ func (e Experiment) String() string {
 		}
 	}
 	const longest = 100
-	return visible(cut(shellescape.QuoteCommand(slices.Concat([]string{"--seed", fmt.Sprint(e.Seed)}, flags)), longest))
+	return visible(truncateText(shellescape.QuoteCommand(slices.Concat([]string{"--seed", fmt.Sprint(e.Seed)}, flags)), longest))
 }
 
 // Limits on the patterns of a recorded run, each of which is matched against every check.

@@ -18,14 +18,14 @@ import (
 const (
 	// screenLines is the space for the failures and the summary. The rest of a 60-line screen is for the run's earlier output.
 	screenLines = 53
-	// Up to fewFailures failures may well be one bug, so the first entry is shortened to fit the screen.
+	// With at most fewFailures failures, there is probably only one bug, so the first failure is shortened to fit the screen.
 	fewFailures       = 3
 	maxListedFailures = 20
 	failureWidth      = 160
 )
 
-// WriteFailures writes an entry for each failure that is not a known deviation, MUSTs first. again builds the rerun command
-// from --focus patterns. If it is nil, that line is omitted.
+// WriteFailures prints each failure that is not a known deviation, MUST requirements first. The function again builds the rerun command from --focus
+// patterns. If again is nil, the command is omitted.
 func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) string) {
 	r.WriteFailuresOf(w, p, "", again)
 }
@@ -57,14 +57,14 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 		if v.scripted && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
-		text := "\n" + v.text(p, briefBounds, script...)
-		for _, b := range tighterBounds {
+		text := "\n" + v.text(p, briefLimits, script...)
+		for _, b := range tighterLimits {
 			if i == 0 && oneScreen && strings.Count(text, "\n") > room {
 				text = "\n" + v.text(p, b, script...)
 			}
 		}
 		fits := strings.Count(text, "\n") <= room || v.Requirement.Level == spec.Must
-		if i > 0 && !fits && path != "" || i >= maxListedFailures { // without a stored report, the user could not look it up
+		if i > 0 && !fits && path != "" || i >= maxListedFailures { // failures that do not fit are omitted only if a report file has them
 			rest++
 			continue
 		}
@@ -98,18 +98,17 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 	if len(failed) == 0 {
 		return nil, fmt.Errorf("%s: %w", id, ErrNoDefect)
 	}
-	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.effort(), b.effort()) })
+	slices.SortStableFunc(failed, func(a, b *CheckVerdict) int { return cmp.Compare(a.reproductionEffort(), b.reproductionEffort()) })
 	return failed, nil
 }
 
-// effort rates how hard it is to reproduce the failure of a check.
-func (c *CheckVerdict) effort() int {
+func (c *CheckVerdict) reproductionEffort() int {
 	const withoutScript = 1 << 20
 	if t := c.Failure.Transcript; t != nil && t.Obstacle == "" {
 		return len(t.Steps)
 	}
 	shrunk := func(o check.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
-	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // its scenario has settings that do not matter
+	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // the scenario was not minimized, so it has irrelevant settings
 		return 2*withoutScript + len(c.Failure.Message)
 	}
 	return withoutScript + len(c.Failure.Message)
@@ -157,7 +156,7 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 
 // focus returns the --focus pattern that selects only this check.
 func (c *CheckVerdict) focus() string {
-	// A check of another program has no ID. A list of patterns is split at commas only if it has no ": ".
+	// A user's own check has no ID, so its name is used. "?" replaces ": " and ",", which affect how a list of patterns is split.
 	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
 }
 

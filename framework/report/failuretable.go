@@ -15,7 +15,7 @@ type failureTable struct {
 	Rows   [][]tableCell
 	// Legend explains the wrong cells.
 	Legend []detail
-	// to names the destination, if there is only one.
+	// to describes the destination if all cases have the same one.
 	to string
 }
 
@@ -24,7 +24,7 @@ type tableCell struct {
 	Wrong bool
 }
 
-// With fewProbes probes or fewer, it is a matter of chance which backend answers.
+// If a case sent at most fewProbes probes, the backend that answered is random and says nothing about the bug.
 const fewProbes = 2
 
 func clientLabel(p *verdict.Place) string {
@@ -63,7 +63,7 @@ func addressOf(p *verdict.Place) string {
 
 // tableOf returns the table of traffic cases. With one destination, each row has a client and its expected and observed
 // results. With several, each destination has a column.
-func tableOf(cases []verdict.Case, b bounds) *failureTable {
+func tableOf(cases []verdict.Case, b displayLimits) *failureTable {
 	var clients, destinations []verdict.Place
 	for _, c := range cases {
 		c.Client.Name = ""
@@ -77,22 +77,22 @@ func tableOf(cases []verdict.Case, b bounds) *failureTable {
 	t, columns := &failureTable{}, 0
 	if len(destinations) == 1 {
 		t.to, t.Header = "to the "+addressOf(&destinations[0]), []string{"client", "expected", "observed"}
-		t.list(cases)
+		t.fillClientRows(cases)
 	} else {
-		columns = t.matrix(cases, clients, destinations, b)
+		columns = t.fillMatrix(cases, clients, destinations, b)
 	}
 	if rows := len(t.Rows); rows > b.rows || columns > b.columns {
 		t.Rows = keepWrongFirst(t.Rows, b.rows, anyWrong)
-		t.Legend = addFact(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
+		t.Legend = appendDetail(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t
 }
 
-// minClientsToMerge is the number of similar clients, with the same kind of result, from which they share one row.
+// minClientsToMerge is the minimum number of similar clients with the same result that are merged into one row.
 const minClientsToMerge = 3
 
-// list fills the table with a row for each client of one destination.
-func (t *failureTable) list(cases []verdict.Case) {
+// fillClientRows fills the table with a row for each client of one destination.
+func (t *failureTable) fillClientRows(cases []verdict.Case) {
 	type kind struct {
 		client             verdict.Place
 		expected, observed string
@@ -146,9 +146,9 @@ type tableColumn struct {
 	cells []tableCell
 }
 
-// matrix fills the table with a cell for each client and destination. A wrong cell has a key, which the legend explains. It
-// returns the number of columns before the limit is applied.
-func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verdict.Place, b bounds) int {
+// fillMatrix fills the table with a cell for each client and destination. A failed cell has a number, which the legend explains. matrix returns the
+// number of columns that the table would have without the limit b.columns.
+func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []verdict.Place, b displayLimits) int {
 	var kinds []string
 	cell := func(c *verdict.Case) tableCell {
 		if c.Met && len(c.Observed.Results) > 0 && c.Observed.Results[0].Backend == "" {
@@ -167,7 +167,7 @@ func (t *failureTable) matrix(cases []verdict.Case, clients, destinations []verd
 		kind := fmt.Sprint(c.Expected.Text, c.Observed.Text, slices.Compact(slices.Sorted(slices.Values(results))))
 		if !slices.Contains(kinds, kind) && len(kinds) < b.keys {
 			kinds = append(kinds, kind)
-			t.Legend = addFact(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+observationText(&c.Expected), "observed (first cell): "+observationText(&c.Observed))
+			t.Legend = appendDetail(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+observationText(&c.Expected), "observed (first cell): "+observationText(&c.Observed))
 		}
 		if key := slices.Index(kinds, kind); key >= 0 {
 			return tableCell{fmt.Sprint("wrong ", key+1), true}

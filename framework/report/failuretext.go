@@ -23,17 +23,17 @@ const (
 	blockWidth = 500
 )
 
-// bounds limits how much of a failure is shown.
-type bounds struct {
+// displayLimits limits how much of a failure is shown.
+type displayLimits struct {
 	factLines, related  int
-	rows, columns, keys int // of the table
+	rows, columns, keys int // limits on the table's rows, columns and legend entries
 }
 
 var (
-	fullBounds  = bounds{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
-	briefBounds = bounds{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
-	// tighterBounds lists the limits that are tried in turn for a failure that does not fit on the screen.
-	tighterBounds = []bounds{
+	fullLimits  = displayLimits{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
+	briefLimits = displayLimits{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
+	// tighterLimits lists the limits that are tried in turn for a failure that does not fit on the screen.
+	tighterLimits = []displayLimits{
 		{factLines: 8, related: 2, rows: 8, columns: 5, keys: 3},
 		{factLines: 6, related: 2, rows: 6, columns: 3, keys: 2},
 		{factLines: 4, related: 0, rows: 4, columns: 3, keys: 2},
@@ -49,8 +49,8 @@ func (v *failureView) heading(p Palette) string {
 }
 
 // text renders the failure within the limits b, followed by further details.
-func (v *failureView) text(p Palette, b bounds, further ...detail) string {
-	lines := append([]string{v.heading(p)}, wrapped("  ", "  ", v.Requirement.Statement)...)
+func (v *failureView) text(p Palette, b displayLimits, further ...detail) string {
+	lines := append([]string{v.heading(p)}, wrapWithPrefixes("  ", "  ", v.Requirement.Statement)...)
 	add := func(facts ...detail) {
 		for _, f := range facts {
 			own := f.text()
@@ -68,7 +68,7 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 		add(detail{Label: "Source", Lines: []string{source}})
 	}
 	location := v.Check.Failure.Location
-	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // shared code ended the check
+	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // the assertion is in shared code
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
 	title := cmp.Or(idAndTitle(v.Check.Check), spec.CheckTitle(v.Check.Check))
@@ -83,7 +83,7 @@ func (v *failureView) text(p Palette, b bounds, further ...detail) string {
 		lines = slices.Concat(lines, []string{""}, table.text(p), []string{""})
 		add(table.Legend...)
 	}
-	add(slices.Concat(v.Findings, v.related(b), further)...)
+	add(slices.Concat(v.Findings, v.relatedDetails(b), further)...)
 	if v.Rerun != "" {
 		add(detail{"Rerun", []string{v.Rerun}, true})
 	}
@@ -96,23 +96,23 @@ func (f *detail) text() (lines []string) {
 		if f.Verbatim {
 			lines = append(lines, visible(label+line))
 		} else {
-			lines = append(lines, wrapped(label, indent+"  ", line)...)
+			lines = append(lines, wrapWithPrefixes(label, indent+"  ", line)...)
 		}
 		label = indent
 	}
 	return lines
 }
 
-// wrapped breaks text into lines of textWidth. The first line has the prefix first, and the others the prefix rest.
-func wrapped(first, rest, text string) (lines []string) {
+// wrapWithPrefixes breaks text into lines of textWidth. The first line has the prefix first, and the others the prefix rest.
+func wrapWithPrefixes(first, rest, text string) (lines []string) {
 	for _, line := range wrap(text, textWidth-len(first), textWidth-len(rest)) {
 		lines, first = append(lines, visible(first+line)), rest
 	}
 	return lines
 }
 
-// wrap breaks a text at spaces into a first line and further lines of at most the given widths. A longer word is broken
-// only after a comma.
+// wrap breaks text into lines at spaces. width limits the length of the first line, and further that of the other lines. A word that is too long for
+// a line is broken only after a comma.
 func wrap(text string, width, further int) (lines []string) {
 	for rest := []rune(strings.TrimRight(text, " ")); len(rest) > 0; width = further {
 		end := len(rest)
@@ -158,8 +158,8 @@ func (t *failureTable) text(p Palette) (lines []string) {
 	for k := range widths {
 		word := 0
 		for _, row := range slices.DeleteFunc(slices.Clone(rows), func(row []tableCell) bool { return k >= len(row) }) {
-			widths[k] = max(widths[k], longest(strings.Split(row[k].Text, "\n"))+gap)
-			word = max(word, longest(strings.Fields(strings.ReplaceAll(row[k].Text, ",", ", ")))+gap)
+			widths[k] = max(widths[k], maxRuneCount(strings.Split(row[k].Text, "\n"))+gap)
+			word = max(word, maxRuneCount(strings.Fields(strings.ReplaceAll(row[k].Text, ",", ", ")))+gap)
 		}
 		spare[k], total = widths[k]-word, total+widths[k]
 	}
@@ -197,7 +197,7 @@ func (t *failureTable) text(p Palette) (lines []string) {
 	return lines
 }
 
-func longest(texts []string) (n int) {
+func maxRuneCount(texts []string) (n int) {
 	for _, text := range texts {
 		n = max(n, utf8.RuneCountInString(text))
 	}
@@ -210,12 +210,12 @@ func failureText(c *CheckVerdict) string {
 	for _, v := range c.failureViews() {
 		var further []detail
 		if x := c.For(v.Requirement.ID).KnownDeviation; x != nil {
-			further = addFact(addFact(nil, "Reason", x.Reason), "Upstream", x.Source)
+			further = appendDetail(appendDetail(nil, "Reason", x.Reason), "Upstream", x.Source)
 		}
 		if why := c.alsoUnknown(c.Requirements...); why != "" {
-			further = addFact(further, "Also", "inconclusive: "+why)
+			further = appendDetail(further, "Also", "inconclusive: "+why)
 		}
-		texts = append(texts, v.text(Palette{}, fullBounds, further...))
+		texts = append(texts, v.text(Palette{}, fullLimits, further...))
 	}
 	if len(c.Failure.Reproduce) > 0 {
 		texts = append(texts, "requests:\n  "+strings.Join(c.Failure.Reproduce, "\n  ")+"\n")
@@ -223,7 +223,7 @@ func failureText(c *CheckVerdict) string {
 	return strings.Join(texts, "\n")
 }
 
-// alsoUnknown returns why a failed check left one of these requirements unknown, unless it merely stopped at its failure.
+// alsoUnknown returns why a failed check was also inconclusive for one of ids. It returns "" if the check merely stopped at its failure.
 func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	for _, o := range c.Outcomes {
 		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == check.Unknown {
@@ -235,13 +235,13 @@ func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	return ""
 }
 
-// serverFields matches the managedFields of an object in a command. The server set them, and the client only sent them back.
-var serverFields = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
+// managedFieldsPattern matches the managedFields of an object in a command. The server set them, and the client only sent them back.
+var managedFieldsPattern = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 
 // offendingCommands returns the requests that caused a failure, for reports that store no context.
 func (c *CheckVerdict) offendingCommands() (commands []string) {
 	for _, command := range c.Failure.Offending {
-		commands = append(commands, cut(serverFields.ReplaceAllString(command, ""), blockWidth))
+		commands = append(commands, truncateText(managedFieldsPattern.ReplaceAllString(command, ""), blockWidth))
 	}
 	return commands
 }
@@ -254,7 +254,7 @@ func (c *CheckVerdict) Line() string {
 	return c.failureViews()[0].sentence() + visible(inParens(c.Failure.Location))
 }
 
-// lineOn is Line for one of the requirements that the check failed.
+// lineOn is like Line, but describes the check's failure of the requirement id.
 func (c *CheckVerdict) lineOn(id spec.ID) string {
 	if c.Failure == nil || !c.found().Violates(id) {
 		return c.Line()
@@ -265,10 +265,10 @@ func (c *CheckVerdict) lineOn(id spec.ID) string {
 
 // oneLine collapses text to one line and truncates it to failureWidth.
 func oneLine(text string) string {
-	return visible(cut(strings.Join(strings.Fields(text), " "), failureWidth))
+	return visible(truncateText(strings.Join(strings.Fields(text), " "), failureWidth))
 }
 
-func cut(text string, width int) string {
+func truncateText(text string, width int) string {
 	if runes := []rune(text); len(runes) > width {
 		return string(runes[:width]) + " …"
 	}

@@ -42,9 +42,9 @@ type failureView struct {
 	// cases holds the cases in the table, and failed the cases that failed.
 	cases, failed []verdict.Case
 	message       string
-	// stopped lists the MUSTs that the checks did not reach because of a failure below MUST level.
+	// stopped lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
 	stopped []spec.ID
-	// needs names the settings without which a generated scenario passes. smallest is set if the scenario cannot be shrunk further.
+	// needs lists the settings that a generated scenario needs in order to fail. smallest is set if that scenario is already minimal.
 	needs    string
 	smallest bool
 	// size rates the complexity of the failure. scripted is set if a script can reproduce it.
@@ -52,7 +52,7 @@ type failureView struct {
 	scripted bool
 }
 
-// detail is a labeled part of a failure. Each line is a paragraph, unless it is Verbatim.
+// detail is a labeled section of a failure message. Each line is word-wrapped, unless Verbatim is set.
 type detail struct {
 	Label    string
 	Lines    []string
@@ -75,7 +75,7 @@ func (r *Report) failureViews() (views []failureView) {
 	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
 		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
-	bugs := r.openBugs()
+	bugs := r.unexpectedBugs()
 	for _, q := range r.Requirements { // a blocked requirement may also have a bug of its own
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
 		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
@@ -86,7 +86,7 @@ func (r *Report) failureViews() (views []failureView) {
 		checks, _ := r.FailedChecks(q.ID) // on error, checks is empty
 		byBug := map[int][]*CheckVerdict{}
 		for _, c := range checks {
-			if k := bugIn(bugs, c, q.ID); c.KnownDeviation == nil {
+			if k := indexOfCoveringBug(bugs, c, q.ID); c.KnownDeviation == nil {
 				byBug[k] = append(byBug[k], c)
 			}
 		}
@@ -99,7 +99,7 @@ func (r *Report) failureViews() (views []failureView) {
 			if k >= 0 {
 				own.bug = bugs[k]
 			}
-			if i := slices.IndexFunc(views, func(v failureView) bool { return v.sameAs(&own) }); i < 0 {
+			if i := slices.IndexFunc(views, func(v failureView) bool { return v.isSameBugAs(&own) }); i < 0 {
 				views = append(views, own)
 			} else if v := &views[i]; v.Requirement.ID != q.ID && !slices.Contains(v.Also, q.ID) {
 				v.Also = append(v.Also, q.ID)
@@ -121,9 +121,9 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// sameAs reports whether two failures show the same bug, or come from one assertion. One bug of an API server shows in many ways,
-// so failures about one field, or counts of one kind of allocation, are also the same unless their facts set them apart.
-func (v *failureView) sameAs(other *failureView) bool {
+// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so two failures about
+// the same field, or about allocation counts in the same behavior, also match unless their facts rule that out.
+func (v *failureView) isSameBugAs(other *failureView) bool {
 	a, b := v.Requirement, other.Requirement
 	switch {
 	case v.bug.Typed() && v.bug == other.bug, a.ID != b.ID && v.Check.Violates(b.ID) && v.Check.For(b.ID).Failure.Message == v.message:
@@ -155,24 +155,24 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 		v.scripted = v.scripted || other.scripted
 		if !v.smallest && v.needs == "" && other.needs != "" {
 			v.needs = other.needs
-			v.Findings = addFact(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
+			v.Findings = appendDetail(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
 		}
 	}
-	if x := r.deviationOfMode(v.Check, id); x != nil {
-		v.Findings = addFact(v.Findings, "Cause", fmt.Sprintf("a known deviation of kube-proxy in %s mode, which a certificate does not accept: %s", x.ProxyMode, x.Reason))
+	if x := r.proxyModeDeviation(v.Check, id); x != nil {
+		v.Findings = appendDetail(v.Findings, "Cause", fmt.Sprintf("a known deviation of kube-proxy in %s mode, which a certificate does not accept: %s", x.ProxyMode, x.Reason))
 		v.rerunFlags = " --strict"
 	}
-	v.Findings = addFact(v.Findings, "Cause", r.settingsBehind(&v)...)
+	v.Findings = appendDetail(v.Findings, "Cause", r.explainingMisconfigurations(&v)...)
 	v.Rerun = r.rerun(v.Check) + v.rerunFlags
 	return v
 }
 
-// deviationOfMode returns the built-in entry for the proxy mode that would cover a certification run's failure in a plain run, or nil.
-func (r *Report) deviationOfMode(c *CheckVerdict, id spec.ID) *Expectation {
-	ownList := func(flag string) bool {
+// proxyModeDeviation returns the built-in known deviation of the proxy mode that would cover the failure if the run were not a certification, or nil.
+func (r *Report) proxyModeDeviation(c *CheckVerdict, id spec.ID) *Expectation {
+	overridesDeviations := func(flag string) bool {
 		return strings.HasPrefix(flag, "--strict") || strings.HasPrefix(flag, "--expectations")
 	}
-	if r.Submitter == nil || r.Selection == nil || slices.ContainsFunc(r.Selection.RerunFlags, ownList) {
+	if r.Submitter == nil || r.Selection == nil || slices.ContainsFunc(r.Selection.RerunFlags, overridesDeviations) {
 		return nil
 	}
 	list, _ := RunExpectations(&r.Candidate) // on error, the failure is shown without a cause
@@ -199,7 +199,7 @@ func (r *Report) rerun(c *CheckVerdict) string {
 	return shellescape.QuoteCommand(append(arguments, "--focus", strings.Join(c.rerunFocus(), ",")))
 }
 
-// failureViews returns a view for each different failure of a check, whatever else the run found.
+// failureViews returns a view for each distinct failure of the check, regardless of the results of other checks.
 func (c *CheckVerdict) failureViews() (views []failureView) {
 	for _, o := range c.found().Recorded() {
 		if o.State != verdict.Violated {
@@ -224,7 +224,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
 		o = c.Outcomes[i]
 	}
-	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, stopped: c.stoppedMusts()}
+	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, stopped: c.unreachedMusts()}
 	if q := spec.Default().Get(id); q != nil {
 		v.Requirement = *q
 		if sources := spec.Default().References(q); len(sources) > 0 {
@@ -235,7 +235,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	o = nodenames.Apply(names, o)
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
-	v.Facts, v.needs = contextFacts(context), strings.Join(triggers(id, context.Needs), ", or without ")
+	v.Facts, v.needs = contextDetails(context), strings.Join(triggeringSettings(id, context.Needs), ", or without ")
 	v.smallest = len(context.Needs) > 0
 	v.scripted, v.size = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
 	for _, s := range context.Services {
@@ -251,7 +251,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if len(c.Requirements) > 0 && c.Requirements[0] != id {
 		v.size += 3
 	}
-	if c.Failure.Diagnosed || len(v.failed) == 0 { // it has one case, or none
+	if c.Failure.Diagnosed || len(v.failed) == 0 { // such a failure has at most one case to show
 		v.size += 6
 	}
 	if o.Context == nil && c.Suite != "proxy" && len(c.Failure.Offending) > 0 {
@@ -261,20 +261,20 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	case len(v.failed) == 0:
 		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
 	case v.failed[0].Client.Kind != "":
-		v.Facts = addFact(v.Facts, "When", stepText(&v.failed[0]))
-		v.cases, v.Table = o.Observations, tableOf(o.Observations, fullBounds)
-		v.Facts = addFact(v.Facts, "Traffic", v.Table.to)
+		v.Facts = appendDetail(v.Facts, "When", stepText(&v.failed[0]))
+		v.cases, v.Table = o.Observations, tableOf(o.Observations, fullLimits)
+		v.Facts = appendDetail(v.Facts, "Traffic", v.Table.to)
 	default:
-		v.Facts = append(v.Facts, caseFacts(v.failed, len(o.Observations)-len(v.failed))...)
+		v.Facts = append(v.Facts, caseDetails(v.failed, len(o.Observations)-len(v.failed))...)
 	}
 	if v.needs != "" {
-		v.Findings = addFact(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.needs)
+		v.Findings = appendDetail(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.needs)
 	}
-	v.Findings = addFact(v.Findings, "Note", context.Notes...)
+	v.Findings = appendDetail(v.Findings, "Note", context.Notes...)
 	if o.SetUp {
-		v.Findings = addFact(v.Findings, "Note", "the check failed in its set-up, before the change that it is about")
+		v.Findings = appendDetail(v.Findings, "Note", "the check failed in its set-up, before the change that it is about")
 	}
-	v.Findings = addFact(v.Findings, "Names", names.Key()...)
+	v.Findings = appendDetail(v.Findings, "Names", names.Key()...)
 	return v
 }
 
@@ -285,8 +285,8 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 	})
 }
 
-// triggers returns the settings that a failure needs, except the one that its requirement is about.
-func triggers(id spec.ID, needs []string) []string {
+// triggeringSettings returns the settings that a failure needs, except the one that its requirement is about.
+func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
 	case spec.BehaviorOf(id) == "affinity-timeouts":
@@ -299,7 +299,7 @@ func triggers(id spec.ID, needs []string) []string {
 	return slices.DeleteFunc(slices.Clone(needs), func(need string) bool { return need == premise })
 }
 
-func addFact(facts []detail, label string, lines ...string) []detail {
+func appendDetail(facts []detail, label string, lines ...string) []detail {
 	if strings.Join(lines, "") == "" {
 		return facts
 	}
@@ -311,23 +311,23 @@ func addFact(facts []detail, label string, lines ...string) []detail {
 }
 
 var (
-	addedNodeName = regexp.MustCompile(runNamespace.String() + `-node-`)
-	padding       = regexp.MustCompile(`-x{40,}`)
+	addedNodeName      = regexp.MustCompile(runNamespacePattern.String() + `-node-`)
+	namePaddingPattern = regexp.MustCompile(`-x{40,}`)
 )
 
 // shortNames abbreviates the names of nodes that a check added, and of Services that are padded to the maximum length.
 func shortNames(text string) string {
-	return padding.ReplaceAllString(addedNodeName.ReplaceAllString(text, "added-node-"), "-xxx-")
+	return namePaddingPattern.ReplaceAllString(addedNodeName.ReplaceAllString(text, "added-node-"), "-xxx-")
 }
 
-func contextFacts(c *verdict.Context) (facts []detail) {
+func contextDetails(c *verdict.Context) (facts []detail) {
 	for _, text := range c.ServiceCIDRs {
 		if cidr, err := netip.ParsePrefix(text); err == nil {
 			if b := check.BandsOf(cidr); b.Offset > 0 {
 				text += fmt.Sprintf(": lower band %s-%s, upper band %s-%s", b.First, b.StaticLast, b.DynamicFirst, b.Last)
 			}
 		}
-		facts = addFact(facts, "CIDR", text)
+		facts = appendDetail(facts, "CIDR", text)
 	}
 	var first, last int
 	if n, _ := fmt.Sscanf(c.NodePorts, "%d-%d", &first, &last); n == 2 {
@@ -335,16 +335,16 @@ func contextFacts(c *verdict.Context) (facts []detail) {
 		if band := check.NodePortBand(first, last); band > 0 {
 			text += fmt.Sprintf(": lower band %d-%d, upper band %d-%d", first, first+band-1, first+band, last)
 		}
-		facts = addFact(facts, "Range", text)
+		facts = appendDetail(facts, "Range", text)
 	}
 	for _, s := range c.Services {
 		name := s.Name
 		if s.Deleted {
 			name += " (deleted)"
 		}
-		facts = addFact(facts, "Service", strings.Join(append([]string{name}, s.Settings...), "  "))
+		facts = appendDetail(facts, "Service", strings.Join(append([]string{name}, s.Settings...), "  "))
 		if !slices.Contains(s.Settings, "type: ExternalName") {
-			facts = addFact(facts, "Backends", backendLines(s.Backends)...)
+			facts = appendDetail(facts, "Backends", backendLines(s.Backends)...)
 		}
 	}
 	steps := slices.Clone(c.Steps)
@@ -353,7 +353,7 @@ func contextFacts(c *verdict.Context) (facts []detail) {
 			steps[i] = fmt.Sprintf("%d. %s", c.Earlier+i+1, steps[i])
 		}
 	}
-	return addFact(facts, "Action", steps...)
+	return appendDetail(facts, "Action", steps...)
 }
 
 // backendLines returns a line for the Pods that a Service selects, and a line for each object that lists endpoints.
@@ -393,18 +393,18 @@ func stepText(c *verdict.Case) string {
 	return c.Step
 }
 
-// caseFacts describes the failed cases of an assertion that is not about traffic.
-func caseFacts(failed []verdict.Case, met int) (facts []detail) {
+// caseDetails describes the failed cases of an assertion that is not about traffic.
+func caseDetails(failed []verdict.Case, met int) (facts []detail) {
 	for i, c := range failed[:min(len(failed), maxShownCases)] {
 		if i == 0 || c.Step != failed[i-1].Step {
-			facts = addFact(facts, "When", stepText(&c))
+			facts = appendDetail(facts, "When", stepText(&c))
 		}
-		facts = addFact(facts, "Checked", c.Subject)
-		facts = addFact(facts, "Expected", strings.Split(observationText(&c.Expected), "\n")...)
-		facts = addFact(facts, "Observed", strings.Split(observationText(&c.Observed), "\n")...)
+		facts = appendDetail(facts, "Checked", c.Subject)
+		facts = appendDetail(facts, "Expected", strings.Split(observationText(&c.Expected), "\n")...)
+		facts = appendDetail(facts, "Observed", strings.Split(observationText(&c.Observed), "\n")...)
 	}
 	if len(failed) > maxShownCases || met > 0 {
-		facts = addFact(facts, "In all", fmt.Sprintf("%d of %d cases are wrong", len(failed), len(failed)+met))
+		facts = appendDetail(facts, "In all", fmt.Sprintf("%d of %d cases are wrong", len(failed), len(failed)+met))
 	}
 	return facts
 }
@@ -451,7 +451,7 @@ func observationText(o *verdict.Observation) string {
 // sentence summarizes the failure in one sentence, without naming the requirement.
 func (v *failureView) sentence() string {
 	if len(v.failed) == 0 {
-		return v.untypedSentence()
+		return v.unstructuredSentence()
 	}
 	c := &v.failed[0]
 	text := fmt.Sprintf("expected %s, observed %s", observationText(&c.Expected), observationText(&c.Observed))
@@ -463,9 +463,9 @@ func (v *failureView) sentence() string {
 	return visible(strings.Join(strings.Fields(text), " "))
 }
 
-// shortSentence is sentence, but without the API server's message if that makes it too long for the summary.
+// shortSentence is like sentence, but omits the API server's message if the text would be too long for the summary.
 func (v *failureView) shortSentence() string {
-	if len(v.failed) == 0 || len(v.sentence()) <= summarySentence {
+	if len(v.failed) == 0 || len(v.sentence()) <= maxSummarySentenceLength {
 		return v.sentence()
 	}
 	c := &v.failed[0]
@@ -475,8 +475,8 @@ func (v *failureView) shortSentence() string {
 	return v.sentence()
 }
 
-// related returns the facts that name what else the failure affects.
-func (v *failureView) related(b bounds) (facts []detail) {
+// relatedDetails returns the "Also" section, which lists the other requirements and checks that the failure affects.
+func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 	if b.related == 0 {
 		var counts []string
 		if n := len(v.Also); n > 0 {
@@ -491,7 +491,7 @@ func (v *failureView) related(b bounds) (facts []detail) {
 		if len(counts) == 0 {
 			return nil
 		}
-		return addFact(nil, "Also", strings.Join(counts, ", ")+"; the reports name them")
+		return appendDetail(nil, "Also", strings.Join(counts, ", ")+"; the reports name them")
 	}
 	names := func(ids []spec.ID) string {
 		texts := make([]string, len(ids))
@@ -507,7 +507,7 @@ func (v *failureView) related(b bounds) (facts []detail) {
 	if len(v.Blocked) > 0 {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
-	if n := len(v.OtherChecks); n > 0 && b.related < fullBounds.related {
+	if n := len(v.OtherChecks); n > 0 && b.related < fullLimits.related {
 		also = append(also, "failed in "+counted(n, "more check"))
 	} else if n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))
@@ -515,11 +515,11 @@ func (v *failureView) related(b bounds) (facts []detail) {
 	if len(v.stopped) > 0 && len(v.Blocked) == 0 {
 		also = append(also, "this failure stopped a check, which leaves MUST requirements inconclusive: "+names(v.stopped))
 	}
-	return addFact(nil, "Also", also...)
+	return appendDetail(nil, "Also", also...)
 }
 
-// stoppedMusts explains why a run in which only a SHOULD failed can end as inconclusive.
-func (c *CheckVerdict) stoppedMusts() (musts []spec.ID) {
+// unreachedMusts returns the MUST requirements that the check left inconclusive, provided that it failed no MUST requirement.
+func (c *CheckVerdict) unreachedMusts() (musts []spec.ID) {
 	for _, id := range c.Requirements {
 		if r := spec.Default().Get(id); r != nil && r.Level == spec.Must && c.VerdictOn(id) == check.Unknown && !c.BreaksMust() && !slices.Contains(musts, id) {
 			musts = append(musts, id)

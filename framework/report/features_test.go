@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// violated returns a failed result whose failed cases use the given features.
-func violated(id spec.ID, kinds ...[]string) check.Result {
+// failedResultUsing returns a failed result whose failed cases use the given features.
+func failedResultUsing(id spec.ID, kinds ...[]string) check.Result {
 	r := check.Result{Check: string(id), Requirements: []spec.ID{id}, Verdict: check.NonConformant, Failure: &check.Failure{Message: "no", Uses: kinds}}
 	for _, kind := range kinds {
 		r.Uses = append(r.Uses, kind...)
@@ -19,20 +19,20 @@ func violated(id spec.ID, kinds ...[]string) check.Result {
 
 // A failure that used a feature is blocked by the requirement of that feature that failed for its own cause.
 func TestFeaturesExplainFailures(t *testing.T) {
-	external, policy := violated(spec.ProxyExternalIPReachable), spec.ProxyExternalLocalDrops
+	external, policy := failedResultUsing(spec.ProxyExternalIPReachable), spec.ProxyExternalLocalDrops
 	for name, test := range map[string]struct {
 		results []check.Result
 		want    []spec.ID // the requirements that block the second result
 	}{
-		"all unmet cases use it":      {[]check.Result{external, violated(policy, []string{spec.FeatureExternalIPs})}, []spec.ID{spec.ProxyExternalIPReachable}},
-		"one unmet case does not":     {[]check.Result{external, violated(policy, []string{spec.FeatureExternalIPs}, []string{})}, nil},
-		"no unmet case does":          {[]check.Result{external, violated(policy)}, nil},
-		"another feature is violated": {[]check.Result{external, violated(policy, []string{spec.FeatureLoadBalancer})}, nil},
+		"all unmet cases use it":      {[]check.Result{external, failedResultUsing(policy, []string{spec.FeatureExternalIPs})}, []spec.ID{spec.ProxyExternalIPReachable}},
+		"one unmet case does not":     {[]check.Result{external, failedResultUsing(policy, []string{spec.FeatureExternalIPs}, []string{})}, nil},
+		"no unmet case does":          {[]check.Result{external, failedResultUsing(policy)}, nil},
+		"another feature is violated": {[]check.Result{external, failedResultUsing(policy, []string{spec.FeatureLoadBalancer})}, nil},
 		"an unknown check that used it": {[]check.Result{external, {
 			Check: "x", Requirements: []spec.ID{policy}, Verdict: check.Unknown, Reason: "the arrangement was not accepted", Uses: []string{spec.FeatureExternalIPs},
 		}}, []spec.ID{spec.ProxyExternalIPReachable}},
 		"two features that each used the other": {[]check.Result{
-			violated(spec.ProxyExternalIPReachable, []string{spec.FeatureNodePort}), violated(spec.ProxyNodePortEveryNode, []string{spec.FeatureExternalIPs}),
+			failedResultUsing(spec.ProxyExternalIPReachable, []string{spec.FeatureNodePort}), failedResultUsing(spec.ProxyNodePortEveryNode, []string{spec.FeatureExternalIPs}),
 		}, nil},
 	} {
 		r := Build(Run{Planned: len(test.results)}, test.results)

@@ -12,7 +12,7 @@ import (
 func TestAnEarlierEntryForTheOrderCoversTheOffsetOnlyWhereResponsesOverlapped(t *testing.T) {
 	const file = "deviations: [{requirement: alloc-upper-band-first, observed: wrong-value, reason: r}]"
 	fill := func(observed, evidence string) check.Result {
-		r := seeing(spec.AllocBandOffsetFormula, "a", bug.Facts{Observed: observed})
+		r := resultWithFailedCases(spec.AllocBandOffsetFormula, "a", bug.Facts{Observed: observed})
 		r.Evidence = []check.Evidence{{Name: evidence}}
 		return r
 	}
@@ -29,9 +29,9 @@ func TestAnEarlierEntryForTheOrderCoversTheOffsetOnlyWhereResponsesOverlapped(t 
 }
 
 func TestAFormerNameCoversOnlyItsOwnFactsAndLevel(t *testing.T) {
-	moved := seeing(spec.APIClusterIPInUse, "a", bug.Facts{Observed: bug.Accepted})
+	moved := resultWithFailedCases(spec.APIClusterIPInUse, "a", bug.Facts{Observed: bug.Accepted})
 	moved.Outcomes[0].Observations[0].Formerly = []spec.ID{spec.APIClusterIPImmutable, spec.APIUpdateRefusedWhole}
-	modeled := seeing(spec.AllocUnique, "a", bug.Facts{Observed: bug.Accepted})
+	modeled := resultWithFailedCases(spec.AllocUnique, "a", bug.Facts{Observed: bug.Accepted})
 	modeled.Outcomes[0].Observations[0].Breaks = []spec.ID{spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse}
 	for _, c := range []struct {
 		entry  string

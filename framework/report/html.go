@@ -86,7 +86,7 @@ func pageFailures(views []failureView) (all []pageFailure) {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
 		}
-		all = append(all, pageFailure{v, v.related(fullBounds), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
+		all = append(all, pageFailure{v, v.relatedDetails(fullLimits), check.DisplayName(spec.CheckTitle(v.Check.Check), v.Check.ServiceCIDR)})
 	}
 	return all
 }
@@ -111,7 +111,7 @@ type requirementView struct {
 // maxShownBugs limits the public bugs that are listed for a requirement, to keep the page small.
 const maxShownBugs = 1
 
-// checkView is a check listed under a requirement. If Whole is false, its details are shown under the requirement Under instead.
+// checkView is a check as listed under one requirement. If Whole is false, its details appear under another requirement, whose ID is in Under.
 type checkView struct {
 	*CheckVerdict
 	Class    string
@@ -122,7 +122,7 @@ type checkView struct {
 	Under    spec.ID
 	Failures []pageFailure
 	Times    string
-	// Gap is why the check did not test the requirement that it is shown under.
+	// Gap explains why the check did not test the requirement that it is listed under.
 	Gap   *check.Gap
 	Bands []cidrPicture
 	// Timelines is filled in after the page is sorted. NotDrawn is set if a timeline was omitted to limit the page's size.
@@ -150,7 +150,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.limits(), Class: classes[r.Conclusion()], Facts: r.facts(), Histogram: r.histogram()}
+	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.scopeSentences(), Class: classes[r.Conclusion()], Facts: r.runFacts(), Histogram: r.histogram()}
 	o := r.Overview()
 	if r.Submitter != nil {
 		v.Name = o.Subject
@@ -209,11 +209,11 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	if !x.Whole {
 		return x
 	}
-	x.Times = timesOf(c.Convergence)
+	x.Times = formatConvergenceTimes(c.Convergence)
 	if c.Failure != nil {
 		x.Failures, x.Also = pageFailures(c.failureViews()), c.alsoUnknown(c.Requirements...)
 	}
-	x.Bands = picturesOf(c)
+	x.Bands = cidrPicturesOf(c)
 	return x
 }
 
@@ -223,7 +223,7 @@ func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 	return classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
-// primaryRequirement returns the requirement under which the check is shown in full: the first with the worst result. Unreached ones rank last.
+// primaryRequirement returns the first requirement with the check's worst result, preferring those it reached. The check's details appear there.
 func (c *CheckVerdict) primaryRequirement() spec.ID {
 	rank := func(id spec.ID) int {
 		on := c.VerdictOn(id)
@@ -235,8 +235,8 @@ func (c *CheckVerdict) primaryRequirement() spec.ID {
 	return slices.MaxFunc(c.Requirements, func(a, b spec.ID) int { return rank(a) - rank(b) })
 }
 
-// timesOf formats times to consistency on one line. Repeats of the same change are shown once, with their maximum.
-func timesOf(all []check.Convergence) string {
+// formatConvergenceTimes formats times to consistency on one line. Repeats of the same change are shown once, with their maximum.
+func formatConvergenceTimes(all []check.Convergence) string {
 	var texts []string
 	for _, g := range groupBy(all, func(c check.Convergence) string { return c.What }) {
 		text := g[0].What + ": " + shortTime(slices.MaxFunc(g, func(a, b check.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
@@ -248,7 +248,7 @@ func timesOf(all []check.Convergence) string {
 	return strings.Join(texts, "; ")
 }
 
-func (r *Report) facts() (all []fact) {
+func (r *Report) runFacts() (all []fact) {
 	add := func(name, value string) { // name is a translation key
 		if value != "" {
 			all = append(all, fact{name, words.In(spec.Languages[0], name), value})

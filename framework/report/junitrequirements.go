@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// RequirementsJUnit renders the report as JUnit XML with a test case for each testable requirement of its catalogue, grouped by
-// behavior, and one for the run. The cases are the same whatever the run selected or found. One is a failure or an error exactly if
-// the exit code is not 0.
+// RequirementsJUnit renders the report as JUnit XML with a test case for each testable requirement of its catalogue, grouped by behavior, and one for
+// the run. The set of cases does not depend on what the run selected or found. The file contains a failure or an error if and only if the exit code
+// is not 0.
 func (r *Report) RequirementsJUnit() ([]byte, error) {
 	return r.requirementsJUnit(func(id spec.ID, statement string) string { return strings.TrimSuffix(string(id)+": "+statement, ": ") })
 }
 
-// RequirementIDs is the format of RequirementsJUnit with only the ID as the name of a case, because TestRail limits its length.
-// TestGrid finds the file by its name, so it is written only on request.
+// RequirementIDs returns a format like RequirementsJUnit in which each test case is named by its ID only, because TestRail limits the length of
+// names. TestGrid would pick up the file because of its name, so the format is opt-in.
 func RequirementIDs() Face {
 	return Face{"requirement-ids", "junit_requirements.xml", func(r *Report) ([]byte, error) {
 		return r.requirementsJUnit(func(id spec.ID, _ string) string { return string(id) })
@@ -62,7 +62,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 	return r.junitFile(suites)
 }
 
-// requirementCase returns the outcome of a requirement. The zero verdict stands for one without a result.
+// requirementCase returns the JUnit test case of a requirement. v is the zero value if the requirement has no result.
 func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	switch v.Verdict {
 	case check.Conformant:
@@ -79,13 +79,13 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	checks = slices.DeleteFunc(checks, func(c *CheckVerdict) bool { return c.KnownDeviation != nil })
 	if len(checks) > 0 {
 		view := r.failureView(v.ID, checks)
-		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, fullBounds))
+		m.Message, m.Text = printable(view.sentence()), printable(view.text(Palette{}, fullLimits))
 	}
 	result := qualifiedResult(v.Verdict).String()
 	switch {
 	case v.KnownDeviation:
 		result = "known deviation"
-	case v.unjudged():
+	case v.untestedOrInapplicable():
 	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyInterrupted(v.ID):
 		result = "not tested"
 	case v.Level != spec.Must:

@@ -9,8 +9,8 @@ func (c *CheckVerdict) flakyFailures() []junitMessage {
 	return []junitMessage{{Message: oneLine(text), Type: "failed before a retry", Text: text}}
 }
 
-// ProwJUnit is the format of JUnit with a failed test case before each one that passed a retry. Prow's Spyglass shows only such a pair
-// as flaky (classifyTests in pkg/spyglass/lenses/junit). Other readers would count a failure, so it is written only on request.
+// ProwJUnit returns a JUnit format that adds a failed test case before each case that passed on a retry. Prow's Spyglass needs that pair to show a
+// flake (classifyTests in pkg/spyglass/lenses/junit). Other tools would count a failure, so the format is opt-in.
 func ProwJUnit() Face {
 	return Face{"prow", JUnitFile, func(r *Report) ([]byte, error) {
 		suites := r.junitSuites()

@@ -18,28 +18,28 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// lawRun is a random run with a few results of related requirements, in any state and with any reason.
-type lawRun struct {
+// randomizedRun is a random run for property tests. It has a few results for related requirements, with random states and reasons.
+type randomizedRun struct {
 	*rand.Rand
 	Run
 	results []check.Result
 }
 
-var lawStates = []check.Outcome{
+var sampleOutcomes = []check.Outcome{
 	{State: verdict.Violated}, {State: verdict.Violated, Reason: verdict.Crashed}, {State: verdict.Violated, Incidental: true},
 	{State: verdict.Inconclusive}, {State: verdict.Inconclusive, Reason: verdict.SetupFailed}, {State: verdict.Inconclusive, Reason: verdict.Interrupted},
 	{State: verdict.LeftOut}, {State: verdict.LeftOut, Reason: verdict.OtherServiceCIDR}, {State: verdict.NoCase}, {State: verdict.Bounded}, {State: verdict.Inapplicable},
 }
 
-var lawFacts = []bug.Facts{
+var sampleFailureFacts = []bug.Facts{
 	{Request: "create", Field: "spec.ports.port", Value: "0", Observed: bug.Accepted}, {Request: "update", Observed: bug.Status(500)},
 	{When: "protocol=UDP", From: "pod", To: "nodePort", Observed: bug.NoAnswer}, {From: "node", To: "clusterIP", Observed: bug.NoAnswer},
 }
 
-func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
+func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomizedRun)) {
 	all := slices.DeleteFunc(slices.Clone(spec.Default().Requirements), func(q spec.Requirement) bool { return q.Level == spec.Info })
 	for seed := range effort.Samples(uint64(300)) {
-		r := &lawRun{Rand: rand.New(rand.NewPCG(seed, 0))}
+		r := &randomizedRun{Rand: rand.New(rand.NewPCG(seed, 0))}
 		r.Candidate = candidate.Description{Implementation: "some", Version: "v1.37.1"}
 		r.RequireComplete, r.Interrupted = r.IntN(3) == 0, r.IntN(20) == 0
 		top := all[r.IntN(len(all))].ID
@@ -49,11 +49,11 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
 			for _, k := range r.Perm(len(ids))[:1+r.IntN(2)] {
 				o := check.Outcome{State: verdict.Held}
 				if r.IntN(3) == 0 {
-					o = lawStates[r.IntN(len(lawStates))]
+					o = sampleOutcomes[r.IntN(len(sampleOutcomes))]
 					o.Evidence = "some message"
 				}
 				if o.State == verdict.Violated {
-					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}, Facts: lawFacts[r.IntN(len(lawFacts))]}}
+					o.Observations = []verdict.Case{{Subject: "spec.ports[0].port", Observed: verdict.Observation{Text: fmt.Sprint(i)}, Facts: sampleFailureFacts[r.IntN(len(sampleFailureFacts))]}}
 				}
 				o.Requirement = ids[k]
 				if !slices.ContainsFunc(outcomes, func(x check.Outcome) bool { return x.Requirement == ids[k] }) {
@@ -70,8 +70,8 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *lawRun)) {
 	}
 }
 
-// violation returns the name of a check that has failed a MUST, or "".
-func (r *lawRun) violation() (name string) {
+// checkThatFailedMust returns the name of a check that has failed a MUST, or "".
+func (r *randomizedRun) checkThatFailedMust() (name string) {
 	for _, result := range r.results {
 		for _, o := range result.Outcomes {
 			if o.State == verdict.Violated && spec.Default().Get(o.Requirement).Level == spec.Must {
@@ -82,7 +82,7 @@ func (r *lawRun) violation() (name string) {
 	return name
 }
 
-func decisionsOf(r *Report) string {
+func verdictsAsJSON(r *Report) string {
 	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), blockedChecks(r)}
 	return string(asJSON(all))
 }
@@ -90,11 +90,11 @@ func decisionsOf(r *Report) string {
 func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 	// Earlier releases parsed some of these messages to decide a verdict.
 	texts := []string{"other words", check.Interrupted, candidate.SetupFailed + "x", check.ByAnotherRange, "feature X is not claimed", "a\n✗  b  c"}
-	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		if file, err := Build(r.Run, r.results[:len(r.results)/2]).Baseline(); err == nil {
-			r.Expectations = ownList(t, string(file))
+			r.Expectations = parseUserExpectations(t, string(file))
 		}
-		want := decisionsOf(Build(r.Run, r.results))
+		want := verdictsAsJSON(Build(r.Run, r.results))
 		baseline, _ := Build(r.Run, r.results).Baseline()
 		for i, result := range r.results {
 			for k := range result.Outcomes {
@@ -112,7 +112,7 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 				r.results[i].Failure.Message = texts[r.IntN(len(texts))]
 			}
 		}
-		if got := decisionsOf(Build(r.Run, r.results)); got != want {
+		if got := verdictsAsJSON(Build(r.Run, r.results)); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 		if got, _ := Build(r.Run, r.results).Baseline(); !bytes.Equal(got, baseline) {
@@ -122,7 +122,7 @@ func TestReplacingEveryMessageChangesNoVerdict(t *testing.T) {
 }
 
 func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
-	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		stored, _ := json.Marshal(Build(r.Run, r.results))
 		report, err := Decode(stored)
 		if err != nil {
@@ -143,9 +143,9 @@ func TestJUnitAndTheSummaryAgreeWithTheExitCode(t *testing.T) {
 }
 
 func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
-	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		for _, c := range Build(r.Run, r.results).Checks {
-			if c.Check == r.violation() && c.junit(c.Effect).Failure == nil {
+			if c.Check == r.checkThatFailedMust() && c.junit(c.Effect).Failure == nil {
 				t.Errorf("%s is %s, and no failure in JUnit", c.Check, c.Verdict)
 			}
 		}
@@ -153,9 +153,9 @@ func TestAFailedMustIsAJUnitFailureBesideAnyOther(t *testing.T) {
 }
 
 func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
-	forRandomRuns(t, func(t *testing.T, r *lawRun) {
+	forRandomRuns(t, func(t *testing.T, r *randomizedRun) {
 		r.Interrupted = false
-		if r.violation() == "" {
+		if r.checkThatFailedMust() == "" {
 			return
 		}
 		r.Parts, r.Selection = []Invocation{{Program: "p", Cluster: "c"}}, &Selection{}
@@ -184,7 +184,7 @@ func TestAViolationSurvivesResumeMergeAndAnotherBaseline(t *testing.T) {
 		}
 		for _, result := range r.results {
 			for _, o := range result.Outcomes {
-				if o.State == verdict.Violated && result.Check == r.violation() {
+				if o.State == verdict.Violated && result.Check == r.checkThatFailedMust() {
 					o.Observations[0].Facts.Observed = bug.WrongPort
 				}
 			}

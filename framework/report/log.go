@@ -24,21 +24,21 @@ type Log struct {
 	Brief    bool
 	failures int
 	failed   []spec.ID       // the requirements of the failures that were written
-	reported map[string]bool // the reasons that were already printed, by kindOf
+	reported map[string]bool // the reasons that were already printed, by normalizeReason
 	// lines counts the lines written, and last is the time of the latest. pending holds the failures that wait for the next line.
 	lines   int
 	last    time.Time
 	pending []string
 }
 
-// After its first lines, a brief log writes one a minute: one bug can fail many requirements.
+// A brief log prints unthrottledLines lines and then only one line per logInterval, because one bug can fail many requirements.
 const (
 	unthrottledLines = 3
 	logInterval      = time.Minute
 )
 
-// due reports whether the log may write now, and if so counts that many lines. The first failure never waits.
-func (l *Log) due(lines int) bool {
+// allowLines reports whether the rate limit allows printing now, and if so adds lines to the count. The first failure is never delayed.
+func (l *Log) allowLines(lines int) bool {
 	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > unthrottledLines && time.Since(l.last) < logInterval {
 		return false
 	}
@@ -48,14 +48,14 @@ func (l *Log) due(lines int) bool {
 
 // flush prints the pending failures, if the rate limit allows it.
 func (l *Log) flush(w io.Writer) {
-	if len(l.pending) > 0 && l.due(1) {
+	if len(l.pending) > 0 && l.allowLines(1) {
 		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pending, 2)))
 		l.pending = nil
 	}
 }
 
-// failuresInFull is the number of failures that are printed in full, unless the log is brief.
-const failuresInFull = 10
+// maxFullFailures is the number of failures that are printed in full, unless the log is brief.
+const maxFullFailures = 10
 
 // Write prints the result of a failed or inconclusive check. It skips requirements and reasons that it has already printed.
 func (l *Log) Write(w io.Writer, c *CheckVerdict) {
@@ -76,23 +76,23 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			}
 			l.failed = append(append(l.failed, id), v.Also...)
 			l.failures++
-			if l.Brief || l.failures > failuresInFull {
+			if l.Brief || l.failures > maxFullFailures {
 				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level)))
 				l.flush(w)
 			} else {
-				fmt.Fprint(w, v.text(p, briefBounds))
+				fmt.Fprint(w, v.text(p, briefLimits))
 			}
 		}
-	case c.Verdict == check.Unknown && !l.reported[kindOf(c.Reason)]:
+	case c.Verdict == check.Unknown && !l.reported[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
-		lines := slices.Concat(wrapped(word+"  ", "      ", c.Titled()), wrapped("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
-		if !l.due(len(lines)) { // the summary has the reason
+		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.Titled()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
+		if !l.allowLines(len(lines)) { // the summary has the reason
 			return
 		}
 		if l.reported == nil {
 			l.reported = map[string]bool{}
 		}
-		l.reported[kindOf(c.Reason)] = true
+		l.reported[normalizeReason(c.Reason)] = true
 		fmt.Fprintln(w, p.Yellow+word+p.Reset+strings.TrimPrefix(strings.Join(lines, "\n"), word))
 	}
 }
@@ -102,15 +102,15 @@ func (l *Log) Postpone(w io.Writer, name, reason string) {
 	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("inconclusive, will be retried at the end: "+reason)))
 }
 
-// kindOf normalizes the numbers in a reason, so that reasons that differ only in counts or Pod names compare equal.
-func kindOf(reason string) string { return digits.ReplaceAllString(reason, "0") }
+// normalizeReason normalizes the numbers in a reason, so that reasons that differ only in counts or Pod names compare equal.
+func normalizeReason(reason string) string { return digitsPattern.ReplaceAllString(reason, "0") }
 
-var digits = regexp.MustCompile(`[0-9]+`)
+var digitsPattern = regexp.MustCompile(`[0-9]+`)
 
 const maxListedReasons = 10
 
-// WriteReasons writes why checks are inconclusive, with the number of checks, the most frequent reason first. Those that a
-// failure blocks are listed with it.
+// WriteReasons prints why checks were inconclusive and how many had each reason, the most frequent first. It omits checks that are blocked by a
+// failure, because those are listed with that failure.
 func (r *Report) WriteReasons(w io.Writer, p Palette) {
 	var reasons []string
 	for _, c := range r.Checks {
@@ -118,7 +118,7 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 			reasons = append(reasons, cmp.Or(reason, c.Reason))
 		}
 	}
-	groups := largestFirst(groupBy(reasons, kindOf))
+	groups := largestFirst(groupBy(reasons, normalizeReason))
 	for i, g := range groups {
 		if i == maxListedReasons {
 			fmt.Fprintf(w, "%sinconclusive%s  for %s: see the reports\n", p.Yellow, p.Reset, counted(len(groups)-i, "more reason"))

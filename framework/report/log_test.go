@@ -21,10 +21,10 @@ func TestALogStaysShort(t *testing.T) {
 	write(check.Result{Check: "fine", Verdict: check.Conformant})
 	write(check.Result{Check: "later", Verdict: check.Blocked})
 	got := text.String()
-	if n := strings.Count(got, "(proxy/x.go:1)"); n != failuresInFull {
-		t.Errorf("%d failures were told in full, want %d", n, failuresInFull)
+	if n := strings.Count(got, "(proxy/x.go:1)"); n != maxFullFailures {
+		t.Errorf("%d failures were told in full, want %d", n, maxFullFailures)
 	}
-	for want, times := range map[string]int{"failed  red": 100 - failuresInFull, "inconclusive  lost 0": 1, "inconclusive  lost": 1, "inconclusive  other": 1, "fine": 0, "later": 0} {
+	for want, times := range map[string]int{"failed  red": 100 - maxFullFailures, "inconclusive  lost 0": 1, "inconclusive  lost": 1, "inconclusive  other": 1, "fine": 0, "later": 0} {
 		if n := strings.Count(got, want); n != times {
 			t.Errorf("%q stands %d times, want %d, in\n%s", want, n, times, got)
 		}

@@ -9,9 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// ChangesRequiringComplete is Changes, but a check that passed or failed in the old report and is no longer tested is a
-// regression, even if another check still covers its requirement. A check counts once per Service CIDR if both reports
-// name its CIDRs.
+// ChangesRequiringComplete is like Changes, but also reports a regression for each check that passed or failed in the old report and is no longer
+// tested, even if another check still covers its requirement. If both reports name the check's Service CIDRs, each CIDR is compared separately.
 func ChangesRequiringComplete(old, now *Report) (all []Change) {
 	type key struct{ check, cidr string }
 	const anyCIDR = "*"

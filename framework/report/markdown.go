@@ -19,7 +19,7 @@ func (r *Report) Markdown() ([]byte, error) {
 	o := r.Overview()
 	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.headline().String()), MarkdownText(r.Sentence()))
 	r.summaryMarkdown(&b)
-	// By this line, later runs recognize the file as one that they may replace.
+	// Later runs look for this line to recognize the file as generated and safe to overwrite.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
 	if cni := r.Candidate.Components["cni"]; cni != "" {
 		fmt.Fprintf(&b, " CNI plugin: %s.", MarkdownText(cni))
@@ -59,7 +59,7 @@ func (r *Report) summaryMarkdown(b *strings.Builder) {
 		if len(row.Items) == 1 {
 			separator = " "
 		}
-		for _, item := range atMost(2*summaryFailures, row.Items) {
+		for _, item := range truncateItems(2*maxSummaryFailures, row.Items) {
 			b.WriteString(separator + MarkdownText(item.String()))
 		}
 		b.WriteString("\n")
@@ -72,8 +72,8 @@ var preEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
 // failuresMarkdown writes the first failures as the terminal shows them.
 func (r *Report) failuresMarkdown(b *strings.Builder) {
 	views := r.failureViews()
-	for i, v := range views[:min(len(views), summaryFailures)] {
-		text := preEscapes.Replace(v.text(Palette{}, briefBounds))
+	for i, v := range views[:min(len(views), maxSummaryFailures)] {
+		text := preEscapes.Replace(v.text(Palette{}, briefLimits))
 		if b.Len()+len(text) > maxMarkdownSize*2/3 {
 			return
 		}

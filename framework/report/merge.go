@@ -28,7 +28,7 @@ func Merge(run Run, parts []Part) *Report {
 	run.Candidate.Tier = tier
 	var results []check.Result
 	tested := map[[2]string]bool{}      // checks that some part tested
-	withTraffic := map[[2]string]bool{} // checks of a part with a data plane, which has the real reason for not testing them
+	withTraffic := map[[2]string]bool{} // checks that a part with a data plane has; its reason for not testing them is preferred
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
 			name := [2]string{c.Suite, c.Check}
@@ -140,8 +140,8 @@ func Undecided(declarations []check.Declaration, reason string) *Report {
 	}, true, reason)
 }
 
-// UndecidedOn is Undecided for checks with the Service CIDRs that they would have run on, which are part of their JUnit names.
-// If the CIDR of the cluster is not known, a check that would have taken it gets one result without a CIDR.
+// UndecidedOn is like Undecided, but takes each check with the Service CIDR that it would have run on, which is part of its JUnit name. If knownCIDR
+// is false, a check that would have used the cluster's CIDR gets a single result without a CIDR.
 func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, reason string) *Report {
 	var results []check.Result
 	for d, cidr := range checks {

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func names(r *Report) map[string]check.Verdict {
+func verdictsByCheckName(r *Report) map[string]check.Verdict {
 	all := map[string]check.Verdict{}
 	for _, c := range r.Checks {
 		all[c.DisplayName()] = c.Verdict
@@ -39,7 +39,7 @@ func TestMergeNamesTheRangeOfEachClusterAndWeighsVerdicts(t *testing.T) {
 		string(b) + ": y [10.96.0.0/24]": check.Conformant, string(b) + ": y [10.96.0.0/20]": check.Unknown,
 		string(c) + ": z [10.96.0.0/24]": check.NotApplicable, string(c) + ": z [10.96.0.0/20]": check.Conformant,
 	}
-	got := names(r)
+	got := verdictsByCheckName(r)
 	if len(got) != len(r.Checks) || len(got) != len(want) {
 		t.Errorf("results %v, want %v", got, want)
 	}
@@ -78,7 +78,7 @@ func TestMergeGivesTheReasonOfTheClusterThatCarriesTraffic(t *testing.T) {
 func TestMergeOfOnePartChangesNoName(t *testing.T) {
 	one := Build(Run{Planned: 1}, []check.Result{result(spec.AllocUnique, "x", check.Conformant)})
 	r := Merge(Run{}, []Part{{"10.96.0.0/24", one}})
-	if got := names(r); got[string(spec.AllocUnique)+": x"] != check.Conformant {
+	if got := verdictsByCheckName(r); got[string(spec.AllocUnique)+": x"] != check.Conformant {
 		t.Errorf("results %v", got)
 	}
 }

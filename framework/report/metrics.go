@@ -46,7 +46,7 @@ func (r *Report) Metrics() ([]byte, error) {
 	}
 	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or inconclusive; absent if it was not tested or does not apply.")
 	for _, v := range r.Requirements {
-		if v.unjudged() {
+		if v.untestedOrInapplicable() {
 			continue
 		}
 		met := 0.0

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// settingsBehind returns the settings of the proxy that can explain every failed case of a failure.
-func (r *Report) settingsBehind(v *failureView) (explanations []string) {
+// explainingMisconfigurations returns the settings of the proxy that can explain every failed case of a failure.
+func (r *Report) explainingMisconfigurations(v *failureView) (explanations []string) {
 	for _, m := range r.Candidate.Misconfigurations {
 		otherClient := func(f bug.Facts) bool { return m.From != "" && f.From != m.From }
 		unexplained := func(c verdict.Case) bool { return otherClient(c.Facts) || slices.ContainsFunc(c.Similar, otherClient) }

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// The stored field decides, not the range that this binary supports, so a report reads the same in every release.
+// The warning depends on the NewerThanSupported field of the report, not on this binary, so every release renders a report the same way.
 func TestEveryFormatSaysThatAReleaseIsNewerThanSupported(t *testing.T) {
 	formats := append([]Face{
 		{Name: "json", Render: func(r *Report) ([]byte, error) { return json.Marshal(r) }},

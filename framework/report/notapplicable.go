@@ -12,8 +12,8 @@ type NotApplying struct {
 	IDs     []spec.ID
 }
 
-// NotApplicableOf counts the requirements of a profile that are not applicable, and that its verdict therefore does not
-// cover. It returns 0 for schema version 1, which did not distinguish them from untested requirements.
+// NotApplicableOf returns how many requirements of a profile are not applicable, and so are not covered by its verdict. It returns 0 for schema
+// version 1, which did not distinguish them from untested requirements.
 func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	for _, v := range r.notApplicable() {
 		if r.countsToward(profile, &v) {

@@ -23,7 +23,7 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 		result(spec.ProxyDNSClusterIP, "a", check.Conformant), notApplicableResult(spec.ProxyDNSHeadless, "b", why), notApplicableResult(spec.ProxyDNSHeadlessReverse, "c", why),
 		result(spec.AllocUnique, "d", check.Conformant), notApplicableResult(spec.AllocNodePortRandom, "e", "feature NodePort is not claimed"),
 	})
-	faces := facesOf(t, r)
+	faces := renderAllFormats(t, r)
 	for name, wants := range map[string][]string{
 		"text": {"2 passed, 3 not applicable"},
 		"md":   {"| ServiceDNS | passed | 1 | 0 | 0 | 0 | 0 | 2 |", "- ServiceDNS, 2 not applicable: " + why},

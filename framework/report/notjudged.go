@@ -29,7 +29,7 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 		delete(left, r.Checks[i].Check)
 	}
 	for _, d := range left {
-		dispensable := s.Quick && r.decidedWithout(&d[0])
+		dispensable := s.Quick && r.coveredByOtherChecks(&d[0])
 		if !dispensable && (len(s.ClaimedSuites) == 0 || slices.Contains(s.ClaimedSuites, d[0].Suite)) {
 			r.Missing = append(r.Missing, d[0].Requirements...)
 		}
@@ -40,8 +40,8 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 	})
 }
 
-// missing returns the requirements of the candidate's version that have a check without a result.
-func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
+// missingRequirements returns the requirements that apply to the candidate's version and have at least one check without a result.
+func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 	if r.Selection == nil {
 		return nil
 	}
@@ -59,16 +59,16 @@ func (r *Report) missing(catalogue *spec.Catalogue) []spec.ID {
 	})
 }
 
-// missingEvidence returns the missing requirements that limit a verdict. In a quick run, it omits those whose missing checks
-// only add depth, such as another worked example.
+// missingEvidence returns the missing requirements that keep a verdict from being a full pass. In a --quick run, it omits those whose missing checks
+// only add more examples.
 func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
-	return slices.DeleteFunc(r.missing(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
+	return slices.DeleteFunc(r.missingRequirements(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
 
-// withoutResults returns a verdict of "not tested" for each missing requirement that has no result at all.
-func (r *Report) withoutResults() (all []RequirementVerdict) {
+// verdictsWithoutResults returns a verdict of "not tested" for each missing requirement that has no result at all.
+func (r *Report) verdictsWithoutResults() (all []RequirementVerdict) {
 	listed := r.ByID()
-	for _, id := range r.missing(r.catalogue()) {
+	for _, id := range r.missingRequirements(r.catalogue()) {
 		if q := r.catalogue().Get(id); listed[id].ID == "" {
 			all = append(all, RequirementVerdict{ID: id, Level: q.Level, Profile: q.Profile, Verdict: check.NotJudged})
 		}
@@ -76,7 +76,7 @@ func (r *Report) withoutResults() (all []RequirementVerdict) {
 	return all
 }
 
-// Unjudged is an applicable requirement that was not tested. Why is the reason, and By is what a run needs to test it.
+// Unjudged is an applicable requirement that was not tested. Why is the reason, and By is what a run needs to test it, such as "--slow".
 type Unjudged struct {
 	ID  spec.ID
 	Why string
@@ -96,7 +96,7 @@ func (r *Report) NotJudged() (all []Unjudged) {
 			if c.endedAtKnownDeviation() {
 				u.Why, u.By = "its check stopped earlier at a known deviation: "+c.Check, ""
 			}
-			if c.OutOfScope != "" && !v.OutOfScope { // another check is the required one, but it may not have been selected
+			if c.OutOfScope != "" && !v.OutOfScope { // prefer the reason of a check that is in scope, if one was selected
 				if u.Why == "" && c.Verdict == check.NotJudged {
 					u.Why, u.By = c.Reason, c.JudgedBy
 				}
@@ -145,8 +145,8 @@ func needsSuffix(by string) string {
 	return " (needs " + remedy(by) + ")"
 }
 
-// remedy returns the display text for what a run needs to test a check. The values of these constants are part of the
-// released API, so they are reworded only for display.
+// remedy returns the display text for by, which is what a run needs to test a check. The values of the check.By constants are part of the released
+// API, so they are reworded here and not at their declaration.
 func remedy(by string) string {
 	switch by {
 	case check.ByImplementation:

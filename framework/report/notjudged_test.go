@@ -10,8 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// unjudged returns an applicable result that was not tested.
-func unjudged(id spec.ID, name string) check.Result {
+func notTestedResult(id spec.ID, name string) check.Result {
 	r := result(id, name, check.NotJudged)
 	r.JudgedBy = "--slow"
 	return r
@@ -29,11 +28,11 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 		code      int
 	}{
 		"a MUST": {
-			[]check.Result{result(met, "a", check.Conformant), unjudged(other, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
+			[]check.Result{result(met, "a", check.Conformant), notTestedResult(other, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1, NotJudged: 1},
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"one check of a MUST": {
-			[]check.Result{result(met, "a", check.Conformant), unjudged(met, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1},
+			[]check.Result{result(met, "a", check.Conformant), notTestedResult(met, "b")}, &Selection{}, InPart, InPart, Counts{Conformant: 1},
 			"conformant in part, 1 of 1 requirements tested", ExitConformant,
 		},
 		"a MUST that was not asked for": {
@@ -41,11 +40,11 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 			"conformant in part, 1 of 2 requirements tested", ExitConformant,
 		},
 		"all": {
-			[]check.Result{unjudged(met, "a")}, &Selection{}, check.NotJudged, check.NotJudged, Counts{NotJudged: 1},
+			[]check.Result{notTestedResult(met, "a")}, &Selection{}, check.NotJudged, check.NotJudged, Counts{NotJudged: 1},
 			"nothing was tested: no applicable check can run in this environment", ExitUnknown,
 		},
 		"beside what is not met": {
-			[]check.Result{result(met, "a", check.NonConformant), unjudged(other, "b")}, &Selection{}, check.NonConformant, check.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
+			[]check.Result{result(met, "a", check.NonConformant), notTestedResult(other, "b")}, &Selection{}, check.NonConformant, check.NonConformant, Counts{NonConformant: 1, NotJudged: 1},
 			"non-conformant", ExitNonConformant,
 		},
 	} {
@@ -64,8 +63,8 @@ func TestWhatWasNotJudgedIsTold(t *testing.T) {
 	}
 }
 
-// facesOf renders a report in every output format, by name. "text" is the summary at the end of a run.
-func facesOf(t *testing.T, r *Report) map[string]string {
+// renderAllFormats returns the report in every output format, by name. "text" is the summary at the end of a run.
+func renderAllFormats(t *testing.T, r *Report) map[string]string {
 	t.Helper()
 	var text strings.Builder
 	r.WriteSummary(&text, Palette{})
@@ -81,8 +80,8 @@ func facesOf(t *testing.T, r *Report) map[string]string {
 }
 
 func TestEveryFaceTellsWhatWouldDecide(t *testing.T) {
-	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), unjudged(spec.AllocExhaustedRefused, "b")})
-	faces := facesOf(t, r)
+	r := Build(Run{Candidate: candidate.Description{Version: "v1.37.1"}, Started: time.Now(), Planned: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant), notTestedResult(spec.AllocExhaustedRefused, "b")})
+	faces := renderAllFormats(t, r)
 	for name, want := range map[string]string{
 		"text": "not tested         needs --slow: alloc-exhausted-refused", "md": "## Not tested: 1", "junit": "not tested: because (needs --slow)",
 		"yaml": "notJudgedRequirements:\n    - alloc-exhausted-refused", "html": "<code>--slow</code>",

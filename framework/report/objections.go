@@ -13,10 +13,10 @@ func (r *Report) RequiringComplete() *Report {
 	return strict.recomputed()
 }
 
-// ObjectionLines returns a line for each of Objections that explains why the run does not pass.
+// ObjectionLines returns one line for each element of r.Objections. Each explains why the run does not pass although no MUST requirement failed.
 func (r *Report) ObjectionLines() (lines []string) {
 	for _, o := range r.Objections {
-		ids := namesOf(o.Requirements)
+		ids := formatIDList(o.Requirements)
 		line := "--require-complete: selected MUST requirements were not tested: " + ids
 		if o.Reason == verdict.SetupFailed {
 			line = "the run's set-up failed, so it could not test " + ids

@@ -31,13 +31,13 @@ func (c *CheckVerdict) toLegacy() legacy.Check {
 	return old
 }
 
-// migrate changes the input of verdict.Decide to what an old report meant by it.
+// migrate adjusts the arguments of verdict.Decide, so that an old report keeps the meaning that it had when it was written.
 func (r *Report) migrate(records []verdict.Record, claim *verdict.Claim, policy *verdict.Policy, catalogue *spec.Catalogue) {
 	r.format().MigratePolicy(policy)
 	if !r.format().NoFacts {
 		return
 	}
-	claim.Missing = r.missing(catalogue) // even in a quick run
+	claim.Missing = r.missingRequirements(catalogue) // even in a quick run
 	for i := range records {
 		r.format().Migrate(&records[i], r.Checks[i].toLegacy())
 	}
@@ -60,7 +60,7 @@ func (r *Report) recomputed() *Report {
 	return fresh
 }
 
-// followsEarliestRules reports whether the verdicts follow from the results under the rule of legacy.LastUnreachedUnknown.
+// followsEarliestRules reports whether the stored verdicts are correct if unreached requirements count as unknown; see legacy.LastUnreachedUnknown.
 func (r *Report) followsEarliestRules() bool {
 	if !r.format().NoSymptoms || catalogues.Version(r.Catalogue) > legacy.LastUnreachedUnknown {
 		return false
@@ -75,7 +75,7 @@ func (r *Report) concludeLegacy(unreachedUnknown bool) {
 	for i := range checks {
 		checks[i] = r.Checks[i].toLegacy()
 	}
-	claim.Missing = r.missing(r.catalogue())
+	claim.Missing = r.missingRequirements(r.catalogue())
 	v := r.format().Decide(checks, claim, r.catalogue(), unreachedUnknown)
 	for i, c := range checks {
 		r.Checks[i].BlockedBy = c.BlockedBy
@@ -132,8 +132,8 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// OnlyPathsLost reports whether a requirement is blocked in the check only by other, optional features. In a report of revision 2,
-// the check is then no evidence on the requirement, and does not weaken the results of other checks.
+// OnlyPathsLost reports whether the check is blocked on requirement id only by failures of other, optional features. In a report of revision 2, such
+// a check is ignored for that requirement, so it does not lower the verdict that other checks give.
 func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	return legacy.OnlyPathsLost(catalogue, id, c.BlockedBy[id])
 }
@@ -172,8 +172,8 @@ func (r *Report) notApplicable() []RequirementVerdict {
 	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable || r.format().NoUntested })
 }
 
-// untypedSentence describes a failure without structured cases, as in older reports. Traffic failures still have their cases as text.
-func (v *failureView) untypedSentence() string {
+// unstructuredSentence describes a failure without structured cases, as in older reports. Traffic failures still have their cases as text.
+func (v *failureView) unstructuredSentence() string {
 	text := v.message
 	if f := v.Check.Failure; f.Message == v.message {
 		for _, c := range f.Cases {
@@ -183,16 +183,16 @@ func (v *failureView) untypedSentence() string {
 			}
 		}
 	}
-	return visible(cut(strings.Join(strings.Fields(text), " "), 2*failureWidth))
+	return visible(truncateText(strings.Join(strings.Fields(text), " "), 2*failureWidth))
 }
 
 // legacyExemption is Exemption for a report below revision 4.
 func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	switch x := r.beyondOneCluster(c, d); {
+	switch x := r.singleClusterExemption(c, d); {
 	case r.format().NoScope:
 		return ""
 	case r.format().NoSymptoms && x != "" && x != AfterKnownDeviation:
-		return cmp.Or(r.lackedCapability(d), r.otherRange(c, d))
+		return cmp.Or(r.capabilityExemption(d), r.rangeExemption(c, d))
 	default:
 		return x
 	}
@@ -207,7 +207,7 @@ func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err e
 		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
 	}
 	failures := slices.DeleteFunc(r.outcomesIn(verdict.Violated, verdict.Inconclusive), func(f failure) bool {
-		if known := f.known(); known != nil {
+		if known := f.knownDeviation(); known != nil {
 			return !known.Own
 		}
 		return f.State == verdict.Inconclusive && len(f.check.BlockedBy) == 0 && (f.check.Failure == nil || !f.check.Failure.Diagnosed)
@@ -227,7 +227,7 @@ func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err e
 
 func legacyFailures(failures []failure) (all []legacy.Failure) {
 	for _, f := range failures {
-		all = append(all, legacy.Failure{Outcome: f.Outcome, Result: &f.check.Result, ToGroup: casesOf([]failure{f})})
+		all = append(all, legacy.Failure{Outcome: f.Outcome, Result: &f.check.Result, ToGroup: toBugFailures([]failure{f})})
 	}
 	return all
 }
@@ -238,8 +238,8 @@ func (x *Expectation) toLegacy() legacy.Entry {
 
 func (x *Expectation) textBased() bool { return x.toLegacy().TextBased() }
 
-// legacy reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
-func (x *Expectation) legacy() bool {
+// hasLegacyFormat reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
+func (x *Expectation) hasLegacyFormat() bool {
 	return x.textBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
 }
 
@@ -249,13 +249,13 @@ func (x Expectation) migrated(b bug.Bug, check string) Expectation {
 	return x
 }
 
-// impliedEntries returns entries for the checks that show the bugs of a user's old entries, but that those could not name.
+// impliedEntries returns extra entries for checks that hit the bug of a user's old-format entry but are not named by that entry.
 func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 	var matches []legacy.Match[Expectation]
 	for _, x := range run.Expectations.Deviations {
-		if x.Own && x.legacy() && !x.Inconclusive && !x.expired(run.Started) && x.excludes(&m.Candidate) == "" {
+		if x.Own && x.hasLegacyFormat() && !x.Inconclusive && !x.expired(run.Started) && x.excludes(&m.Candidate) == "" {
 			ran := slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool { return x.appliesTo(c.Check, &m.Candidate) })
-			matches = append(matches, legacy.Match[Expectation]{Entry: x.toLegacy(), Origin: x, Covered: legacyFailures(m.coveredBy(&x)), Ran: ran})
+			matches = append(matches, legacy.Match[Expectation]{Entry: x.toLegacy(), Origin: x, Covered: legacyFailures(m.outcomesCoveredBy(&x)), Ran: ran})
 		}
 	}
 	legacy.Extend(matches, legacyFailures(m.failures()), m.held, func(origin Expectation, b bug.Bug, check string) {
@@ -268,7 +268,7 @@ func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 
 // Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.
 func (l *Live) Provisional(c *CheckVerdict) bool {
-	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.legacy() }) && legacy.MayExtendTo(&c.Result)
+	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.hasLegacyFormat() }) && legacy.MayExtendTo(&c.Result)
 }
 
 // renamedEntries returns an entry for each failed case that a user's entry describes under a former requirement name.
@@ -302,7 +302,7 @@ func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	})
 }
 
-// asCopyOf gives the entry the pattern of a built-in entry, if it was copied from an earlier release's version of that entry.
+// asCopyOf returns x with the pattern of published, if x was copied from an earlier release's version of that built-in entry.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
 		return x

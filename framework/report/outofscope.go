@@ -10,23 +10,23 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Exemption says why a check is out of scope: one ordinary cluster cannot run it, or it only adds depth. Leaving it untested
-// does not make a verdict "in part". A check that does run always counts.
+// Exemption says why a check is out of scope: one ordinary cluster cannot run it, or it only retests a requirement more thoroughly. Leaving such a
+// check untested does not lower a verdict to "conformant in part". If the check does run, its result always counts.
 type Exemption string
 
 // The exemptions.
 const (
 	OtherServiceCIDR    Exemption = "service-cidr"    // the check is about a Service CIDR that the cluster does not have
-	OtherNodePortRange  Exemption = "node-port-range" // or about another node port range
+	OtherNodePortRange  Exemption = "node-port-range" // the check is about a node port range that the cluster does not have
 	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
 	ThirdNode           Exemption = "three-nodes"
-	RoutedClient        Exemption = "routed-client"    // an external client with routes through the nodes
+	RoutedClient        Exemption = "routed-client"    // the check needs an external client with routes through the nodes
 	ComponentControl    Exemption = "control"          // the check needs control of API servers, controllers, nodes, Pod status or the proxy
-	AfterKnownDeviation Exemption = "known-deviation"  // it stopped where it also stops on Kubernetes
+	AfterKnownDeviation Exemption = "known-deviation"  // the check stopped at a known deviation that Kubernetes has too
 	SCTPTraffic         Exemption = "sctp"             // it sends SCTP traffic, and the claim does not name SCTP
 	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that the claim only implies
 	Restricted          Exemption = "restricted"       // the cluster forbids or overwrites what it needs, see candidate.Restriction
-	MoreDepth           Exemption = "depth"            // it is slow, and other checks have decided what it deepens; never in a certificate
+	MoreDepth           Exemption = "depth"            // the check is slow and only retests what other checks cover; not allowed in a certificate
 )
 
 // exemptionByCapability maps each capability that a cluster may lack to the exemption of the checks that need it.
@@ -41,13 +41,13 @@ var exemptionByCapability = map[spec.Capability]Exemption{
 	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl, spec.RawSockets: ComponentControl,
 }
 
-// Exemption returns why what a result left untested is out of scope, or "". It follows from the catalogue's definition
-// of the check, the candidate, the claim and the other results.
+// Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The answer depends on the check's
+// definition d, the candidate, the claim and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if r.format().NoReasons {
 		return r.legacyExemption(c, d)
 	}
-	if x := r.beyondOneCluster(c, d); x != "" {
+	if x := r.singleClusterExemption(c, d); x != "" {
 		return x
 	}
 	switch description := &r.Candidate; {
@@ -56,18 +56,18 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	case c.Verdict != check.NotJudged:
 	case slices.Contains(d.Needs, spec.SCTP) && description.Has(spec.DataPlane) && !description.Has(spec.SCTP) && !r.Selection.names(spec.FeatureSCTP):
 		return SCTPTraffic
-	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.decidedWithout(d):
+	case r.hasReason(c, verdict.NeedsSlow) && (r.Selection == nil || !r.Selection.Slow) && r.coveredByOtherChecks(d):
 		return MoreDepth
 	}
-	if r.waives(c) {
+	if r.skipsOnlyOptionalFeatures(c) {
 		return OptionalFeature
 	}
 	return ""
 }
 
-// waives reports whether the check's untested requirements belong to an optional feature that need not be tested, or would
-// provision a load balancer although none is claimed. For a check that did not run, only its first requirement counts.
-func (r *Report) waives(c *CheckVerdict) bool {
+// skipsOnlyOptionalFeatures reports whether each requirement that c left untested belongs to an optional feature that the claim merely implies, or
+// would provision an unclaimed load balancer. If c did not run, only its first requirement counts.
+func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false
 	}
@@ -83,9 +83,9 @@ func (r *Report) waives(c *CheckVerdict) bool {
 	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged && !waived(id) })
 }
 
-// decidedWithout reports whether other checks have decided every requirement that a check deepens. "Held in part" does not
-// count. Requirements outside the claim are ignored, but at least one must be inside it.
-func (r *Report) decidedWithout(d *catalogues.Check) bool {
+// coveredByOtherChecks reports whether every claimed requirement in d.Deepens has passed in full or failed in some check, which makes d unnecessary. It
+// returns false if none of those requirements is claimed.
+func (r *Report) coveredByOtherChecks(d *catalogues.Check) bool {
 	open := slices.Clone(d.Deepens)
 	if r.Selection != nil {
 		claim := verdict.Claim{Profiles: r.Selection.Profiles, Features: r.Selection.Features}
@@ -101,8 +101,8 @@ func (r *Report) decidedWithout(d *catalogues.Check) bool {
 	return len(open) > 0 && !slices.ContainsFunc(open, undecided)
 }
 
-// beyondOneCluster returns why one ordinary cluster cannot test the requirements that a result left untested, or "".
-func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemption {
+// singleClusterExemption returns why one ordinary cluster cannot test the requirements that a result left untested, or "".
+func (r *Report) singleClusterExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch {
 	case !c.leftUntested():
 		return ""
@@ -111,19 +111,19 @@ func (r *Report) beyondOneCluster(c *CheckVerdict, d *catalogues.Check) Exemptio
 	case c.Verdict != check.NotJudged:
 		return ""
 	}
-	return cmp.Or(r.lackedCapability(d), r.otherControlPlane(c, d), r.otherRange(c, d))
+	return cmp.Or(r.capabilityExemption(d), r.controlPlaneExemption(c, d), r.rangeExemption(c, d))
 }
 
-func (r *Report) lackedCapability(d *catalogues.Check) Exemption {
+func (r *Report) capabilityExemption(d *catalogues.Check) Exemption {
 	if i := slices.IndexFunc(d.Needs, r.mayLack); i >= 0 {
 		return exemptionByCapability[d.Needs[i]]
 	}
 	return ""
 }
 
-// otherControlPlane exempts a check that needs another control plane. The result's own reason is trusted only if it asks for another
-// Service CIDR, and the check passed on one or depends on added ServiceCIDRs, which no cluster has to allocate from.
-func (r *Report) otherControlPlane(c *CheckVerdict, d *catalogues.Check) Exemption {
+// controlPlaneExemption returns the exemption of a check that needs a different control plane, or "". A result that asks for another Service CIDR is
+// exempt only if the check passed on some CIDR, or needs added ServiceCIDRs, which a cluster is not required to allocate from.
+func (r *Report) controlPlaneExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	// The API servers that checks start beside a cluster have no nodes.
 	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
 		return ComponentControl
@@ -135,8 +135,8 @@ func (r *Report) otherControlPlane(c *CheckVerdict, d *catalogues.Check) Exempti
 	return ""
 }
 
-// otherRange exempts a check that is about a Service CIDR or a node port range that the cluster does not have.
-func (r *Report) otherRange(c *CheckVerdict, d *catalogues.Check) Exemption {
+// rangeExemption exempts a check that is about a Service CIDR or a node port range that the cluster does not have.
+func (r *Report) rangeExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if !r.mayLack(spec.ChosenServiceCIDR) {
 		return ""
 	}
@@ -145,7 +145,7 @@ func (r *Report) otherRange(c *CheckVerdict, d *catalogues.Check) Exemption {
 		nodePorts = shared.NodePorts
 	}
 	switch {
-	case d.FixedCIDRs && slices.Contains(d.ServiceCIDRs, c.ServiceCIDR) && !slices.Contains(r.ownCIDRs(), c.ServiceCIDR):
+	case d.FixedCIDRs && slices.Contains(d.ServiceCIDRs, c.ServiceCIDR) && !slices.Contains(r.clusterServiceCIDRs(), c.ServiceCIDR):
 		return OtherServiceCIDR
 	case d.NodePorts != "" && d.NodePorts != nodePorts:
 		return OtherNodePortRange
@@ -153,7 +153,7 @@ func (r *Report) otherRange(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// mayLack reports whether the candidate lacks a capability and need not have it.
+// mayLack reports whether the candidate lacks the capability need and is allowed to lack it.
 func (r *Report) mayLack(need spec.Capability) bool {
 	description := &r.Candidate
 	if exemptionByCapability[need] == "" || description.Has(need) || description.SetupErrors[need] != "" {
@@ -169,8 +169,8 @@ func (r *Report) mayLack(need spec.Capability) bool {
 	}
 }
 
-// ownCIDRs returns the Service CIDRs of the clusters of the run. Those of a dual-stack cluster are joined by a comma.
-func (r *Report) ownCIDRs() (all []string) {
+// clusterServiceCIDRs returns the Service CIDRs of the clusters of the run. Those of a dual-stack cluster are joined by a comma.
+func (r *Report) clusterServiceCIDRs() (all []string) {
 	if r.Selection != nil {
 		all = slices.Clone(r.Selection.ServiceCIDRs)
 	}
@@ -180,7 +180,6 @@ func (r *Report) ownCIDRs() (all []string) {
 	return all
 }
 
-// leftUntested reports whether the check left one of its requirements untested.
 func (c *CheckVerdict) leftUntested() bool {
 	return slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged })
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-const ownCIDR = "10.96.0.0/16"
+const clusterServiceCIDR = "10.96.0.0/16"
 
 // plainCluster is a disposable single-stack cluster with two workers.
 func plainCluster(more ...spec.Capability) candidate.Description {
 	return candidate.Description{
-		Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Shared: &candidate.SharedRanges{ServiceCIDRs: ownCIDR, NodePorts: "30000-32767"},
+		Implementation: "kubernetes", Version: "v1.37.1", Tier: "cluster", Shared: &candidate.SharedRanges{ServiceCIDRs: clusterServiceCIDR, NodePorts: "30000-32767"},
 		Capabilities: append([]spec.Capability{spec.SingleStack, spec.ExhaustibleRange, spec.DataPlane}, more...),
 	}
 }
 
 func TestWhatIsOutOfScope(t *testing.T) {
 	needs := func(all ...spec.Capability) catalogues.Check { return catalogues.Check{Needs: all} }
-	fixed := catalogues.Check{ServiceCIDRs: []string{ownCIDR, "10.96.0.0/27"}, FixedCIDRs: true}
+	fixed := catalogues.Check{ServiceCIDRs: []string{clusterServiceCIDR, "10.96.0.0/27"}, FixedCIDRs: true}
 	for name, c := range map[string]struct {
 		check      catalogues.Check
 		cidr       string
@@ -46,7 +46,7 @@ func TestWhatIsOutOfScope(t *testing.T) {
 		"dual-stack, claimed by name":   {check: needs(spec.DualStack), claimed: []spec.Profile{spec.FeatureDualStack}},
 		"another CIDR":                  {check: fixed, cidr: "10.96.0.0/27", want: OtherServiceCIDR},
 		"another CIDR in the lab":       {check: fixed, cidr: "10.96.0.0/27", has: []spec.Capability{spec.ChosenServiceCIDR}},
-		"its own CIDR":                  {check: fixed, cidr: ownCIDR},
+		"its own CIDR":                  {check: fixed, cidr: clusterServiceCIDR},
 		"a made-up CIDR":                {check: fixed, cidr: "192.0.2.0/24"},
 		"a check that runs on any CIDR": {check: catalogues.Check{ServiceCIDRs: fixed.ServiceCIDRs}, cidr: "10.96.0.0/27"},
 		"other node ports":              {check: catalogues.Check{NodePorts: "30000-30063"}, want: OtherNodePortRange},
@@ -54,11 +54,11 @@ func TestWhatIsOutOfScope(t *testing.T) {
 	} {
 		r := &Report{Revision: 2, Candidate: plainCluster(c.has...), Selection: &Selection{Profiles: c.claimed}}
 		r.Candidate.Lacks = c.lacks
-		v := &CheckVerdict{Result: on(c.cidr, unjudged(spec.AllocUnique, "a"))}
+		v := &CheckVerdict{Result: withServiceCIDR(c.cidr, notTestedResult(spec.AllocUnique, "a"))}
 		if got := r.Exemption(v, &c.check); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
-		if got := r.Exemption(&CheckVerdict{Result: on(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
+		if got := r.Exemption(&CheckVerdict{Result: withServiceCIDR(c.cidr, result(spec.AllocUnique, "a", check.NonConformant))}, &c.check); got != "" {
 			t.Errorf("%s: a failure is exempt: %s", name, got)
 		}
 		r.Revision = 1
@@ -105,13 +105,13 @@ func TestSCTPTrafficIsOwedOnlyIfItIsClaimedByName(t *testing.T) {
 	for want, claimed := range map[Exemption][]spec.Profile{SCTPTraffic: nil, "": {spec.FeatureSCTP}} {
 		r := &Report{Revision: 4, Candidate: plainCluster(), Selection: &Selection{Profiles: claimed}}
 		r.Candidate.Lacks = []spec.Capability{spec.SCTP}
-		if got := r.Exemption(&CheckVerdict{Result: unjudged(spec.ProxySCTPForwarded, "a")}, &catalogues.Check{Needs: []spec.Capability{spec.SCTP}}); got != want {
+		if got := r.Exemption(&CheckVerdict{Result: notTestedResult(spec.ProxySCTPForwarded, "a")}, &catalogues.Check{Needs: []spec.Capability{spec.SCTP}}); got != want {
 			t.Errorf("claiming %v: %q, want %q", claimed, got, want)
 		}
 	}
 }
 
-func mustOf(p spec.Profile) spec.ID {
+func firstMustOfProfile(p spec.Profile) spec.ID {
 	all := spec.Default().Requirements
 	return all[slices.IndexFunc(all, func(q spec.Requirement) bool { return q.Profile == p && q.Level == spec.Must })].ID
 }
@@ -133,9 +133,9 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 		}
 	}
 	for _, p := range spec.ProfileDistribution.Parts() {
-		passed = append(passed, result(mustOf(p), "a", check.Conformant))
+		passed = append(passed, result(firstMustOfProfile(p), "a", check.Conformant))
 	}
-	exempt := unjudged(spec.AllocRecordSurvivesRestart, "restart")
+	exempt := notTestedResult(spec.AllocRecordSurvivesRestart, "restart")
 	failed := exempt
 	failed.Verdict, failed.Reason, failed.Failure = check.NonConformant, "", &check.Failure{Message: "m"}
 	for name, c := range map[string]struct {
@@ -143,7 +143,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 		want    check.Verdict
 	}{
 		"all that one cluster can show":     {append(slices.Clone(passed), exempt), check.Conformant},
-		"another check could have shown it": {append(slices.Clone(passed), exempt, unjudged(exempt.Requirements[0], "b")), InPart},
+		"another check could have shown it": {append(slices.Clone(passed), exempt, notTestedResult(exempt.Requirements[0], "b")), InPart},
 		"the exempt check ran and failed":   {append(slices.Clone(passed), failed), check.NonConformant},
 		"a part is missing":                 {passed[:len(passed)-1], InPart},
 		"a behavior is undecided":           {passed[1:], InPart},
@@ -158,7 +158,7 @@ func TestOneClusterCompletesDistribution(t *testing.T) {
 		if got := profileVerdict(r, spec.ProfileDistribution); got != c.want || r.Verdict != c.want || len(r.Problems()) > 0 {
 			t.Errorf("%s: distribution is %s and the run %s, want %s; %v", name, got, r.Verdict, c.want, r.Problems())
 		}
-		if want := "all suites: distribution; IPv4 on Service CIDR " + ownCIDR; r.Overview().Scope != want {
+		if want := "all suites: distribution; IPv4 on Service CIDR " + clusterServiceCIDR; r.Overview().Scope != want {
 			t.Errorf("%s: the scope is %q, want %q", name, r.Overview().Scope, want)
 		}
 	}

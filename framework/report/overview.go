@@ -45,10 +45,10 @@ func (r *Report) Overview() Overview {
 	o.Subject, _ = subject(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.scope()
-	if networks := r.networks(); networks != "" && !r.format().NoScope {
+	if networks := r.describeNetworks(); networks != "" && !r.format().NoScope {
 		o.Scope += "; " + networks
 	}
-	for _, v := range slices.Concat(r.Requirements, r.withoutResults()) {
+	for _, v := range slices.Concat(r.Requirements, r.verdictsWithoutResults()) {
 		if v.Level == spec.Must {
 			o.Musts.add(v.Verdict, v.KnownDeviation)
 		}
@@ -81,15 +81,15 @@ func isReference(c *candidate.Description) bool {
 	return c.Tier == referenceName || c.Implementation == referenceName
 }
 
-// otherProxy describes a proxy that neither the run nor the implementation file has identified.
-const otherProxy = "a service proxy not identified as kube-proxy"
+// unidentifiedProxyName describes a proxy that neither the run nor the implementation file has identified.
+const unidentifiedProxyName = "a service proxy not identified as kube-proxy"
 
 func unidentifiedProxy(c *candidate.Description) bool {
 	return c.Has(spec.DataPlane) && c.DataPlane.Name == "" && !isReference(c)
 }
 
-// subject returns the submitted project, or else the components, and the rest of the title. The reference never takes
-// the name of a submitted project.
+// subject returns the two parts of a report's title: the name of the submitted project (or, without one, of the tested components), and the
+// environment that it ran in. The reference implementation is never shown under a submitted project's name.
 func subject(c *candidate.Description, s *Submitter) (name, environment string) {
 	if s != nil && isReference(c) {
 		return strings.TrimSpace(referenceName + " " + c.Version), ""
@@ -104,7 +104,7 @@ func subject(c *candidate.Description, s *Submitter) (name, environment string) 
 	}
 	if s == nil {
 		if unidentifiedProxy(c) {
-			proxy = " with " + otherProxy
+			proxy = " with " + unidentifiedProxyName
 		}
 		return cmp.Or(controlPlane, "unidentified implementation") + proxy + mode, ""
 	}
@@ -128,10 +128,10 @@ func subject(c *candidate.Description, s *Submitter) (name, environment string) 
 	return name, environment + proxy + mode
 }
 
-// shortScopeNames is how many profiles a short scope names.
-const shortScopeNames = 3
+// maxShortScopeProfiles is how many profiles a short scope names.
+const maxShortScopeProfiles = 3
 
-// scope describes the claim by the profiles that have results: a claimed profile of which nothing applied is left out.
+// scope describes the claimed suites and profiles, omitting profiles without results. core reports whether the whole core profile is included.
 func (r *Report) scope() (full, short string, core bool) {
 	s := cmp.Or(r.Selection, &Selection{})
 	suites := "all suites: "
@@ -152,7 +152,7 @@ func (r *Report) scope() (full, short string, core bool) {
 			return suites + "all profiles", suites + "all profiles", true
 		}
 		suites += "all profiles except "
-		return suites + strings.Join(untested, ", "), suites + shortList(untested, shortScopeNames), !slices.Contains(untested, string(spec.ProfileCore))
+		return suites + strings.Join(untested, ", "), suites + shortList(untested, maxShortScopeProfiles), !slices.Contains(untested, string(spec.ProfileCore))
 	}
 	partial, catalogue := map[spec.Profile]bool{}, r.catalogue()
 	for _, v := range r.Requirements {
@@ -180,7 +180,7 @@ func (r *Report) scope() (full, short string, core bool) {
 	if !core {
 		suites += "only "
 	}
-	return suites + strings.Join(names, ", "), suites + shortList(names, shortScopeNames), core
+	return suites + strings.Join(names, ", "), suites + shortList(names, maxShortScopeProfiles), core
 }
 
 // TestedServiceCIDRs returns the Service CIDRs on which a check passed or failed, as far as the report names them. Those
@@ -195,7 +195,7 @@ func (r *Report) TestedServiceCIDRs() (all []string) {
 		}
 	}
 	if r.Summary.Checks.Decided() > 0 {
-		add(strings.Join(r.ownCIDRs(), ","))
+		add(strings.Join(r.clusterServiceCIDRs(), ","))
 	}
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.tested() {
@@ -205,11 +205,11 @@ func (r *Report) TestedServiceCIDRs() (all []string) {
 	return all
 }
 
-// scopeCIDRs is how many Service CIDRs the scope names.
-const scopeCIDRs = 4
+// maxScopeCIDRs is how many Service CIDRs the scope names.
+const maxScopeCIDRs = 4
 
-// networks names the Service CIDRs and IP families that were tested. It returns "" if the report does not record them.
-func (r *Report) networks() string {
+// describeNetworks names the Service CIDRs and IP families that were tested. It returns "" if the report does not record them.
+func (r *Report) describeNetworks() string {
 	cidrs := r.TestedServiceCIDRs()
 	families := familiesOf(cidrs)
 	if r.Candidate.Has(spec.DualStack) && slices.ContainsFunc(r.Profiles, func(p ProfileVerdict) bool {
@@ -219,7 +219,7 @@ func (r *Report) networks() string {
 	}
 	text := strings.Join(families, " and ")
 	if len(cidrs) > 0 {
-		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, scopeCIDRs)
+		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, maxScopeCIDRs)
 	}
 	// Extra API servers can have a family that the cluster lacks.
 	if own := r.trafficFamilies(); len(families) > 1 && len(own) == 1 {
@@ -267,14 +267,14 @@ func (o *Overview) caveats() (all []words.Phrase) {
 func (r *Report) Sentence() string {
 	o := r.Overview()
 	texts := []string{words.Say("verdict-of", o.Subject, r.headline(), r.grounds()).String()}
-	for _, p := range append(o.caveats(), r.limits()...) {
+	for _, p := range append(o.caveats(), r.scopeSentences()...) {
 		texts = append(texts, p.String())
 	}
 	return strings.Join(texts, " ")
 }
 
-// limits returns the sentences that state the scope of the verdict.
-func (r *Report) limits() (all []words.Phrase) {
+// scopeSentences returns the sentences that state the scope of the verdict.
+func (r *Report) scopeSentences() (all []words.Phrase) {
 	if r.format().NoUntested {
 		all = append(all, words.Say("old-schema"))
 	}

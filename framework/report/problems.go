@@ -46,7 +46,7 @@ func (r *Report) Problems() (problems []error) {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		key := [3]string{c.Suite, c.Check, c.ServiceCIDR}
-		if err := c.malformed(catalogue, r.SuiteVersion); err != nil {
+		if err := c.validateResult(catalogue, r.SuiteVersion); err != nil {
 			bad("check %q %v", visible(c.DisplayName()), err)
 		} else if seen[key] {
 			bad("check %q appears twice", visible(c.DisplayName()))
@@ -57,7 +57,7 @@ func (r *Report) Problems() (problems []error) {
 		return problems
 	}
 	if version == 0 {
-		return r.invalidNames(catalogue)
+		return r.validateIDsAndVerdicts(catalogue)
 	}
 	problems = r.differences(r.recomputed())
 	if len(problems) > 0 && r.followsEarliestRules() {
@@ -66,8 +66,8 @@ func (r *Report) Problems() (problems []error) {
 	return problems
 }
 
-// malformed returns what is wrong with a result, as the rest of a sentence that starts with its name.
-func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string) error {
+// validateResult returns an error if the check's result is invalid. The error text is worded to follow the check's name.
+func (c *CheckVerdict) validateResult(catalogue *spec.Catalogue, suiteVersion string) error {
 	for _, id := range c.Requirements {
 		if catalogue.Get(id) == nil {
 			return fmt.Errorf("tests the unknown requirement %q: use conformance %s or later", id, suiteVersion)
@@ -101,8 +101,8 @@ func (c *CheckVerdict) malformed(catalogue *spec.Catalogue, suiteVersion string)
 	return nil
 }
 
-// invalidNames validates the IDs, levels and verdicts of a report that cannot be recomputed, because output formats print them unescaped.
-func (r *Report) invalidNames(catalogue *spec.Catalogue) []error {
+// validateIDsAndVerdicts validates the IDs, levels and verdicts of a report that cannot be recomputed, because output formats print them unescaped.
+func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.ClaimableProfiles()
 	seen := map[spec.ID]bool{}
 	for _, v := range r.Requirements {

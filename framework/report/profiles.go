@@ -28,8 +28,8 @@ func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
 	return p.Covers(&spec.Requirement{Profile: v.Profile}) || p.Parts() != nil && p.Covers(r.catalogue().Get(v.ID))
 }
 
-// essentialCapability maps a profile to the capability that it is about. Without it, only edge cases can be tested, such as what
-// kube-proxy does on a node without IPVS.
+// essentialCapability maps a profile to the capability that it is about. Without that capability, only edge cases of the profile can be tested, such
+// as what kube-proxy does on a node without IPVS.
 var essentialCapability = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
 
 // ProfileStandings returns Profiles for display: a profile is not tested, rather than conformant, if the candidate lacks its

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// localPolicyIgnored is the result of a proxy that ignores internalTrafficPolicy, with pods named as on a cluster.
-func localPolicyIgnored(nodes ...string) check.Result {
+// ignoredLocalPolicyResult is the result of a proxy that ignores internalTrafficPolicy, with pods named as on a cluster.
+func ignoredLocalPolicyResult(nodes ...string) check.Result {
 	id := spec.ProxyInternalLocalNodeEndpoints
 	service := verdict.Service{Name: "app", Settings: []string{"10.96.0.40:80/TCP", "internalTrafficPolicy: Local"}}
 	var answers []verdict.Tally
@@ -40,7 +40,7 @@ func TestFailuresWithTheNodeNamesOfRealClusters(t *testing.T) {
 		"eks":  {"ip-10-0-1-23.us-west-2.compute.internal", "ip-10-0-1-234.us-west-2.compute.internal"},
 		"gke":  {"gke-staging-default-pool-3f2a1b9c-x7k2", "gke-staging-default-pool-3f2a1b9c-9qwd"},
 	} {
-		r := Build(Run{}, []check.Result{localPolicyIgnored(nodes...)})
+		r := Build(Run{}, []check.Result{ignoredLocalPolicyResult(nodes...)})
 		stored := string(asJSON(r))
 		var out strings.Builder
 		r.WriteFailures(&out, Palette{}, nil)
@@ -67,7 +67,7 @@ func TestAReportSaysWhichProxyItTestedAndHowToTestItAgain(t *testing.T) {
 				Capabilities: []spec.Capability{spec.DataPlane}, Shared: &candidate.SharedRanges{ServiceCIDRs: "10.96.0.0/16"},
 			},
 			Selection: &Selection{RerunFlags: []string{"--tier", "kind", "--kind-setup", "helm install"}},
-		}, []check.Result{onExtraServer, localPolicyIgnored("a", "b")})
+		}, []check.Result{onExtraServer, ignoredLocalPolicyResult("a", "b")})
 		text, _ := r.Markdown()
 		for _, want := range []string{"# kubernetes v1.37.1 " + title, "traffic over IPv4 only", "conformance run --tier kind --kind-setup 'helm install' --focus "} {
 			if !strings.Contains(string(text), want) {

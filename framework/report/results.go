@@ -30,13 +30,12 @@ func (r *Report) Results() []RequirementVerdict {
 	return all
 }
 
-// ResultsByID is Results by requirement.
+// ResultsByID returns Results, indexed by requirement ID.
 func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
 	return (&Report{Requirements: r.Results()}).ByID()
 }
 
-// idsWith returns the requirements that have the stored verdict v.
-func (r *Report) idsWith(v check.Verdict) (ids []spec.ID) {
+func (r *Report) idsWithVerdict(v check.Verdict) (ids []spec.ID) {
 	for _, q := range r.Requirements {
 		if q.Verdict == v {
 			ids = append(ids, q.ID)
@@ -62,10 +61,10 @@ func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
 	return c.found().VerdictOn(id)
 }
 
-// ResultCounts counts Results, with the claimed requirements that the run did not select or start as not tested.
+// ResultCounts counts Results by verdict. Claimed requirements that the run did not select or start are counted as not tested.
 func (r *Report) ResultCounts() Counts {
 	n := r.countResults(func(RequirementVerdict) bool { return true })
-	n.NotJudged += len(r.withoutResults())
+	n.NotJudged += len(r.verdictsWithoutResults())
 	return n
 }
 
@@ -82,7 +81,7 @@ func (r *Report) mustCounts() Counts {
 	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
 }
 
-// ProfileResults is ProfileStandings with the counts of Results.
+// ProfileResults is like ProfileStandings, but counts blocked requirements as failed or inconclusive, as Results does.
 func (r *Report) ProfileResults() []ProfileVerdict {
 	all := r.ProfileStandings()
 	for i := range all {
@@ -104,8 +103,8 @@ func qualifiedResult(v check.Verdict) words.Phrase {
 	return words.Result(v)
 }
 
-// Conclusion is the verdict of the run in agreement with its exit code. It differs from Standing if nothing was tested, or
-// if no check failed and the run still exits with an error.
+// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from Standing if nothing was tested, or if no check
+// failed and the run still exits with an error.
 func (r *Report) Conclusion() check.Verdict {
 	switch code := r.ExitCode(); {
 	case code != ExitConformant && code != ExitNonConformant:
@@ -128,7 +127,7 @@ func (r *Report) headline() words.Phrase {
 	return words.Named(string(r.Conclusion()))
 }
 
-// grounds returns a short justification of the conclusion.
+// grounds returns a short phrase that explains the run's verdict, such as how many MUST requirements failed.
 func (r *Report) grounds() words.Phrase {
 	n := r.mustCounts()
 	tested := n.Decided() + n.Unknown

@@ -12,13 +12,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// everyResult has a requirement with each stored verdict, and one of each kind that a failure blocks.
-func everyResult(t *testing.T) *Report {
+// reportWithEveryVerdict has a requirement with each stored verdict, and one of each kind that a failure blocks.
+func reportWithEveryVerdict(t *testing.T) *Report {
 	t.Helper()
 	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []check.Result{
 		result(spec.AllocDynamicAssigned, "a", check.NonConformant), result(spec.AllocUnique, "b", check.NonConformant), result(spec.AllocUpperBandFirst, "c", check.Unknown),
 		result(spec.APITypeValues, "d", check.Conformant), result(spec.APIPortNamesUnique, "e", check.Unknown), result(spec.APIStatusConditionFields, "f", check.NonConformant),
-		unjudged(spec.ProxyAffinityTimeout, "g"), notApplicableResult(spec.ProxyDNSHeadless, "h", "because"),
+		notTestedResult(spec.ProxyAffinityTimeout, "g"), notApplicableResult(spec.ProxyDNSHeadless, "h", "because"),
 	})
 	for i := range r.Checks { // set the blocking directly, to be independent of the catalogue
 		if c := &r.Checks[i]; c.Requirements[0] == spec.AllocUnique || c.Requirements[0] == spec.AllocUpperBandFirst {
@@ -34,11 +34,11 @@ func everyResult(t *testing.T) *Report {
 }
 
 func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
-	r := everyResult(t)
+	r := reportWithEveryVerdict(t)
 	if got := r.ResultsByID(); got[spec.AllocUnique].Verdict != check.NonConformant || got[spec.AllocUpperBandFirst].Verdict != check.Unknown {
 		t.Errorf("results %+v", got)
 	}
-	text := facesOf(t, r)["text"]
+	text := renderAllFormats(t, r)["text"]
 	for _, want := range []string{"(1 more failed with it)", "2 requirements, probably because of alloc-dynamic-assigned", "1 passed, 2 failed, 2 inconclusive, 1 known deviation, 1 not tested, 1 not applicable"} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("the summary does not say %q:\n%s", want, text)
@@ -47,7 +47,7 @@ func TestABlockedRequirementIsShownAsFailedOrInconclusive(t *testing.T) {
 }
 
 func TestAKnownDeviationIsNotListedAsPartOfAnotherFailure(t *testing.T) {
-	r := everyResult(t)
+	r := reportWithEveryVerdict(t)
 	r.Checks = append(r.Checks, CheckVerdict{Result: result(spec.AllocUpperBandFirst, "known", check.NonConformant), KnownDeviation: &Expectation{}})
 	if also := r.failureViews()[0].Also; len(also) != 1 || also[0] != spec.AllocUnique {
 		t.Errorf("also failed: %v, want only %s", also, spec.AllocUnique)
@@ -55,8 +55,8 @@ func TestAKnownDeviationIsNotListedAsPartOfAnotherFailure(t *testing.T) {
 }
 
 func TestPeopleSeeOnlySixResultWords(t *testing.T) {
-	r := everyResult(t)
-	faces := facesOf(t, r)
+	r := reportWithEveryVerdict(t)
+	faces := renderAllFormats(t, r)
 	var log strings.Builder
 	for i := range r.Checks {
 		(&Log{ShowKnownDeviations: true}).Write(&log, &r.Checks[i])
@@ -93,16 +93,16 @@ func TestTheOneVerdictLineAgreesWithTheExitCode(t *testing.T) {
 	own := Expectations{Deviations: []Expectation{{Requirement: spec.AllocUnique, Reason: "why", Own: true}}}
 	for want, r := range map[string]*Report{
 		"conformant, every":                        Build(Run{}, []check.Result{pass}),
-		"conformant in part, no MUST":              Build(Run{}, []check.Result{pass, unjudged(spec.APITypeValues, "b")}),
+		"conformant in part, no MUST":              Build(Run{}, []check.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
 		"non-conformant, 1 of 2":                   Build(Run{}, []check.Result{fail, lost}),
 		"non-conformant as expected, ":             Build(Run{Expectations: own}, []check.Result{fail}),
 		"failed, 1 known deviation did not":        Build(Run{Expectations: own}, []check.Result{pass}),
 		"inconclusive, 1 of 2":                     Build(Run{}, []check.Result{pass, lost}),
 		"inconclusive, the run was interrupted":    Build(Run{Interrupted: true}, []check.Result{pass}),
-		"inconclusive, a MUST requirement was not": Build(Run{RequireComplete: true}, []check.Result{pass, unjudged(spec.APITypeValues, "b")}),
-		"inconclusive, no MUST":                    Build(Run{}, []check.Result{unjudged(spec.APITypeValues, "b")}),
+		"inconclusive, a MUST requirement was not": Build(Run{RequireComplete: true}, []check.Result{pass, notTestedResult(spec.APITypeValues, "b")}),
+		"inconclusive, no MUST":                    Build(Run{}, []check.Result{notTestedResult(spec.APITypeValues, "b")}),
 	} {
-		text := facesOf(t, r)["text"]
+		text := renderAllFormats(t, r)["text"]
 		first, rest, _ := strings.Cut(text, "\n")
 		if !strings.HasPrefix(first, "verdict: "+want) || !strings.HasSuffix(first, fmt.Sprintf("(exit code %d)", r.ExitCode())) || strings.Contains(rest, "conformant") {
 			t.Errorf("want %q and exit code %d:\n%s", want, r.ExitCode(), text)
@@ -116,7 +116,7 @@ func TestTheOneVerdictLineAgreesWithTheExitCode(t *testing.T) {
 }
 
 func TestTheSummaryCountsOutages(t *testing.T) {
-	faces := facesOf(t, Build(Run{Outages: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)}))
+	faces := renderAllFormats(t, Build(Run{Outages: 2}, []check.Result{result(spec.AllocUnique, "a", check.Conformant)}))
 	for _, name := range []string{"text", "md", "html"} {
 		if !strings.Contains(faces[name], "2 API server outages") {
 			t.Errorf("%s does not count the outages", name)
@@ -127,7 +127,7 @@ func TestTheSummaryCountsOutages(t *testing.T) {
 func TestAnOldTrafficFailureKeepsWhatWasExpectedAndObserved(t *testing.T) {
 	old := result(spec.ProxyAffinityTimeout, "a", check.NonConformant)
 	old.Failure.Cases = []check.CaseSeen{{Met: true}, {Clients: "pod a", To: []string{"10.96.0.7:80"}, Expected: "refused", Observed: "dropped"}}
-	if text := facesOf(t, Build(Run{}, []check.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
+	if text := renderAllFormats(t, Build(Run{}, []check.Result{old}))["text"]; !strings.Contains(text, "pod a to 10.96.0.7:80: expected refused, observed dropped") {
 		t.Error(text)
 	}
 }
@@ -145,7 +145,7 @@ func TestTheTitleStatesTheVersionOnce(t *testing.T) {
 }
 
 func TestRepeatedTimesAreFolded(t *testing.T) {
-	got := timesOf([]check.Convergence{{What: "a", Seconds: 1}, {What: "b", Seconds: 2}, {What: "a", Seconds: 3}})
+	got := formatConvergenceTimes([]check.Convergence{{What: "a", Seconds: 1}, {What: "b", Seconds: 2}, {What: "a", Seconds: 3}})
 	if got != "a: 3.00 s at most, 2 times; b: 2.00 s" {
 		t.Error(got)
 	}
@@ -159,7 +159,7 @@ func TestOnlyAFailedCheckHasWrongDots(t *testing.T) {
 	}{{check.NonConformant, []int{3, 4, 20, 5}, 2}, {check.NonConformant, []int{20, 3}, 0}, {check.Conformant, []int{3, 20}, 0}} {
 		r := result(spec.AllocUpperBandFirst, "a", c.verdict)
 		r.Evidence = []check.Evidence{{Addresses: &check.Addresses{ServiceCIDR: "10.96.0.0/24", Offsets: c.offsets}}}
-		if p := picturesOf(&CheckVerdict{Result: r})[0]; strings.Count(p.Lower.Wrong, "M") != c.wrong || p.Upper.Wrong != "" {
+		if p := cidrPicturesOf(&CheckVerdict{Result: r})[0]; strings.Count(p.Lower.Wrong, "M") != c.wrong || p.Upper.Wrong != "" {
 			t.Errorf("%s, %v: wrong dots %q", c.verdict, c.offsets, p.Lower.Wrong)
 		}
 	}

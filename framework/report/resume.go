@@ -22,7 +22,7 @@ type Invocation struct {
 	Cluster string `json:"cluster"`
 }
 
-// countResults returns a copy of parts in which the last invocation has all results that the earlier ones do not account for.
+// countResults returns a copy of parts whose Results add up to results. Only the count of the last invocation is changed.
 func countResults(parts []Invocation, results int) []Invocation {
 	parts = slices.Clone(parts)
 	for i := range parts {

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file decides whether one run tried the cases that failed in another run. Only then can a comparison show that a bug is fixed
-// or new. Reruns, merges, diffs and the notes about known deviations all use these rules.
+// This file determines whether one run tested the cases that failed in another run. Only then can a comparison show that a bug is fixed or new.
+// Reruns, merges, diffs and the notes about known deviations all use these rules.
 
 // dependsOnSeed reports whether the cases of a failure depend on the seed and the sample size. In the proxy suite, only generated checks
 // choose their cases at random.
@@ -34,7 +34,7 @@ func (f failure) foundByChance() bool { return f.Incidental && f.aboutAllocatedV
 // SampledFailures returns the requirements with a failure that a later pass of the same check may not clear, because the check only samples.
 func (r *Report) SampledFailures() (ids []spec.ID) {
 	for _, f := range r.failures() {
-		if f.known() == nil && (f.foundByChance() || f.Varies && f.check.Suite == string(spec.Allocation)) {
+		if f.knownDeviation() == nil && (f.foundByChance() || f.Varies && f.check.Suite == string(spec.Allocation)) {
 			ids = append(ids, f.Requirement)
 		}
 	}
@@ -52,12 +52,12 @@ func (c *CheckVerdict) rerunFocus() []string {
 	return patterns
 }
 
-const notRepeated = "the check did not run, or ended before that case"
+const notRepeatedReason = "the check did not run, or ended before that case"
 
-// whyNotTried explains why the result c did not retest the failure f, which the experiment found produced. It returns "" if c retested it.
+// whyNotTried explains why result c did not repeat the cases of failure f, or returns "" if it did. found describes the run that found f.
 func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) string {
 	if c == nil || !c.tested() {
-		return notRepeated
+		return notRepeatedReason
 	}
 	outcomes, state := c.found().Recorded(), verdict.Held // a generated check has no outcome for a requirement that it never saw broken
 	if i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == f.Requirement }); i >= 0 {
@@ -69,7 +69,7 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) stri
 	own.Seed, found.Seed = cmp.Or(c.Seed, own.Seed), cmp.Or(f.check.Seed, found.Seed)
 	switch {
 	case state != verdict.Held && state != verdict.Bounded && state != verdict.Violated:
-		return notRepeated
+		return notRepeatedReason
 	case f.dependsOnSeed() && own.Seed != found.Seed:
 		return fmt.Sprintf("the cases that failed need --seed %d", found.Seed)
 	case f.dependsOnSeed() && !own.generatesCasesOf(found):
@@ -82,12 +82,14 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) stri
 
 // heldInFull reports whether a requirement passed on more evidence than a small sample, and has no failure but known deviations.
 func (m *matcher) heldInFull(id spec.ID, cidr string) bool {
-	return !slices.ContainsFunc(m.outcomes, func(f failure) bool { return f.Requirement == id && f.State == verdict.Violated && f.known() == nil }) &&
-		slices.ContainsFunc(m.heldOn()[id], func(other string) bool { return cidr == "" || other == "" || other == cidr })
+	return !slices.ContainsFunc(m.outcomes, func(f failure) bool {
+		return f.Requirement == id && f.State == verdict.Violated && f.knownDeviation() == nil
+	}) &&
+		slices.ContainsFunc(m.passedOnCIDRs()[id], func(other string) bool { return cidr == "" || other == "" || other == cidr })
 }
 
-// counterpart returns this run's result of the check that had the failure f in the other run, or nil.
-func (m *matcher) counterpart(f failure, other *matcher) *CheckVerdict {
+// resultOfSameCheck returns this run's result for the check that produced f in the other run, or nil.
+func (m *matcher) resultOfSameCheck(f failure, other *matcher) *CheckVerdict {
 	name := catalogues.StableName(other.Catalogue, f.check.Check)
 	results := m.byName()[name]
 	if i := slices.IndexFunc(results, func(c *CheckVerdict) bool { return c.ServiceCIDR == f.check.ServiceCIDR }); i >= 0 {
@@ -102,7 +104,7 @@ func (m *matcher) counterpart(f failure, other *matcher) *CheckVerdict {
 
 // whyNotCleared explains why this run does not show that a failure of the other run is gone. It returns "" if its cases ran again and passed.
 func (m *matcher) whyNotCleared(f failure, other *matcher) string {
-	c := m.counterpart(f, other)
+	c := m.resultOfSameCheck(f, other)
 	switch {
 	case c == nil && m.clearedByOwnChecks(f, other):
 		return ""
@@ -128,10 +130,10 @@ func (m *matcher) clearedByOwnChecks(f failure, other *matcher) bool {
 func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) (regressed, untried []spec.ID) {
 	earlier := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !tried(f) })
 	bugs := slices.DeleteFunc(r.bugsOf(failures), func(b bug.Bug) bool {
-		return !slices.ContainsFunc(earlier, func(f failure) bool { return f.shows(b) })
+		return !slices.ContainsFunc(earlier, func(f failure) bool { return f.showsBug(b) })
 	})
 	for _, f := range failures {
-		if failsIn(earlier, f.Requirement) || slices.ContainsFunc(bugs, f.shows) {
+		if failsIn(earlier, f.Requirement) || slices.ContainsFunc(bugs, f.showsBug) {
 			regressed = append(regressed, f.Requirement)
 		} else {
 			untried = append(untried, f.Requirement)
@@ -144,7 +146,7 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 // file records that run, and otherwise the cases of every check that can fail the requirement.
 func (m *matcher) retested(x *Expectation) bool {
 	concerned := func(name string) bool { return x.appliesTo(name, &m.Candidate) }
-	if slices.ContainsFunc(m.cutShort()[x.Requirement], concerned) {
+	if slices.ContainsFunc(m.unfinishedChecks()[x.Requirement], concerned) {
 		return false
 	}
 	if x.Own && m.baseline != nil {
@@ -159,23 +161,23 @@ func (m *matcher) retested(x *Expectation) bool {
 	if !s.Partial() && m.NotRun == 0 {
 		return true
 	}
-	return (x.Check != "" || !slices.Contains(s.Unasked, x.Requirement)) && !slices.ContainsFunc(m.leftOut(), func(d check.Declaration) bool {
+	return (x.Check != "" || !slices.Contains(s.Unasked, x.Requirement)) && !slices.ContainsFunc(m.missingChecks(), func(d check.Declaration) bool {
 		return slices.ContainsFunc(d.CanFail(), x.bug().Names) && concerned(d.Name)
 	})
 }
 
-// unused reports whether the run shows that the bug of an entry is gone. One bug can have several entries, and the entry that a
-// generated check needs depends on the other entries in the file. So no entry is unused while a failure remains that may be the same bug.
-func (m *matcher) unused(x *Expectation) bool {
-	if !m.held[x.Requirement] || len(m.heldOn()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
-		len(m.coveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retested(x) {
+// bugIsFixed reports whether the run shows that the bug of entry x is fixed. It returns false while any failure remains that may be the same bug, because
+// one bug can have several entries, and which of them a generated check matches depends on the rest of the file.
+func (m *matcher) bugIsFixed(x *Expectation) bool {
+	if !m.held[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
+		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retested(x) {
 		return false
 	}
 	for i, f := range m.outcomes {
 		if f.State != verdict.Violated || !x.appliesTo(f.check.Check, &m.Candidate) {
 			continue
 		}
-		named := slices.ContainsFunc(m.names[i], x.bug().Names)
+		named := slices.ContainsFunc(m.brokenIDs[i], x.bug().Names)
 		sameResult := slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.From != "" && x.Observed.Has(c.Observed) })
 		if named && sameResult || (named || sameResult && f.Incidental) && m.evidence().Passing(x.Pattern) == 0 {
 			return false

@@ -14,8 +14,8 @@ import (
 
 const upperBand = spec.AllocUpperBandFirst
 
-// allocating returns the result of an allocation check of a requirement, with a further outcome for the bands unless state is empty.
-func allocating(id spec.ID, state verdict.State) check.Result {
+// allocationResult returns the result of an allocation check for id. If state is not empty, the result has an outcome with that state for upperBand.
+func allocationResult(id spec.ID, state verdict.State) check.Result {
 	var outcomes []check.Outcome
 	if id != upperBand {
 		outcomes = append(outcomes, check.Outcome{Requirement: id, State: verdict.Held})
@@ -28,8 +28,8 @@ func allocating(id spec.ID, state verdict.State) check.Result {
 	return check.Result{Suite: "allocation", Check: string(id) + ": a", Failure: &check.Failure{Message: "why"}}.WithOutcomes(outcomes)
 }
 
-func drawing(id spec.ID, cases ...bug.Facts) check.Result {
-	r := seeing(id, "generated", cases...)
+func generatedCheckResult(id spec.ID, cases ...bug.Facts) check.Result {
+	r := resultWithFailedCases(id, "generated", cases...)
 	if len(cases) > 0 {
 		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
 	}
@@ -38,9 +38,9 @@ func drawing(id spec.ID, cases ...bug.Facts) check.Result {
 
 func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 	type results = []check.Result
-	chance, lucky := allocating(spec.AllocDuplicateRefused, verdict.Violated), allocating(spec.AllocDuplicateRefused, "")
-	failedSample, sample := allocating(spec.AllocDynamicRandom, verdict.Violated), allocating(spec.AllocDynamicRandom, verdict.Bounded)
-	fill, drawn := allocating(upperBand, verdict.Held), results{drawing(localDrops, fallsBack)}
+	chance, lucky := allocationResult(spec.AllocDuplicateRefused, verdict.Violated), allocationResult(spec.AllocDuplicateRefused, "")
+	failedSample, sample := allocationResult(spec.AllocDynamicRandom, verdict.Violated), allocationResult(spec.AllocDynamicRandom, verdict.Bounded)
+	fill, drawn := allocationResult(upperBand, verdict.Held), results{generatedCheckResult(localDrops, remoteAnswerOverUDP)}
 	for name, c := range map[string]struct {
 		first, second results
 		change        func(first, second *Run)
@@ -52,12 +52,12 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 		"a sample that showed it too": {results{chance, failedSample}, results{sample, fill}, nil, true},
 		"a fill that never showed it": {results{chance, fill}, results{fill}, nil, false},
 		"a fill alone":                {results{chance, failedSample}, results{fill}, nil, false},
-		"the same scenarios":          {drawn, results{drawing(localDrops)}, nil, true},
-		"other scenarios":             {drawn, results{drawing(localDrops)}, func(_, b *Run) { b.Seed++ }, false},
-		"fewer scenarios":             {drawn, results{drawing(localDrops)}, func(a, _ *Run) { a.Selection.Slow = true }, false},
-		"more scenarios":              {drawn, results{drawing(localDrops)}, func(_, b *Run) { b.Selection.Slow = true }, true},
+		"the same scenarios":          {drawn, results{generatedCheckResult(localDrops)}, nil, true},
+		"other scenarios":             {drawn, results{generatedCheckResult(localDrops)}, func(_, b *Run) { b.Seed++ }, false},
+		"fewer scenarios":             {drawn, results{generatedCheckResult(localDrops)}, func(a, _ *Run) { a.Selection.Slow = true }, false},
+		"more scenarios":              {drawn, results{generatedCheckResult(localDrops)}, func(_, b *Run) { b.Selection.Slow = true }, true},
 	} {
-		a, b := runAt(1), runAt(2)
+		a, b := runStartedAt(1), runStartedAt(2)
 		if c.change != nil {
 			c.change(&a, &b)
 		}
@@ -75,19 +75,19 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 
 func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 	const isNew, isUntried = "1 new bug, 0 fixed bugs, 0 requirements no longer tested", "0 new bugs, 0 fixed bugs, 0 requirements no longer tested, 1 failure"
-	old := Build(runAt(1), []check.Result{seeing(localDrops, "a"), drawing(localDrops)})
+	old := Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDrops, "a"), generatedCheckResult(localDrops)})
 	for name, c := range map[string]struct {
 		results []check.Result
 		seed    int64
 		want    string
 	}{
-		"a check that passed": {[]check.Result{seeing(localDrops, "a", fallsBack)}, 2, isNew},
-		"another check":       {[]check.Result{seeing(localDrops, "b", fallsBack)}, 1, isUntried},
-		"both":                {[]check.Result{seeing(localDrops, "a", fallsBack), seeing(spec.ProxyEveryWay, "b", fallsBack)}, 1, isNew},
-		"the same scenarios":  {[]check.Result{drawing(localDrops, fallsBack)}, 1, isNew},
-		"other scenarios":     {[]check.Result{drawing(localDrops, fallsBack)}, 2, isUntried},
+		"a check that passed": {[]check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}, 2, isNew},
+		"another check":       {[]check.Result{resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP)}, 1, isUntried},
+		"both":                {[]check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP)}, 1, isNew},
+		"the same scenarios":  {[]check.Result{generatedCheckResult(localDrops, remoteAnswerOverUDP)}, 1, isNew},
+		"other scenarios":     {[]check.Result{generatedCheckResult(localDrops, remoteAnswerOverUDP)}, 2, isUntried},
 	} {
-		run := runAt(2)
+		run := runStartedAt(2)
 		run.Seed = c.seed
 		if changes := Changes(old, Build(run, c.results)); !Regressed(changes) || !strings.HasPrefix(countBugs(changes), c.want) {
 			t.Errorf("%s: the diff has %s", name, countBugs(changes))
@@ -104,9 +104,9 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 }
 
 func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
-	passed, silent := passing(localDrops, "a", fallsBack), overTCP
+	passed, silent := resultWithPassedCases(localDrops, "a", remoteAnswerOverUDP), remoteAnswerOverTCP
 	silent.Observed = bug.NoAnswer
-	stopped := seeing(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDrops, State: verdict.Inconclusive, Evidence: "why"}})
+	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDrops, State: verdict.Inconclusive, Evidence: "why"}})
 	for name, c := range map[string]struct {
 		run       string
 		selection Selection
@@ -122,16 +122,16 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		"no record, a full run":    {"null", Selection{}, nil, true},
 		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDrops}}, nil, false},
 		"an inconclusive check":    {"{seed: 1}", Selection{}, []check.Result{stopped}, false},
-		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{drawing(localDrops, overTCP)}, false},
-		"another bug":              {"{seed: 1}", Selection{}, []check.Result{drawing(localDrops, silent)}, true},
+		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDrops, remoteAnswerOverTCP)}, false},
+		"another bug":              {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDrops, silent)}, true},
 	} {
-		file := knownFallback + "run: " + c.run + "\n"
-		run := Run{Seed: 1, Selection: &c.selection, Expectations: ownList(t, file)}
+		file := remoteAnswerYAML + "run: " + c.run + "\n"
+		run := Run{Seed: 1, Selection: &c.selection, Expectations: parseUserExpectations(t, file)}
 		if e := run.Expectations.Run; e != nil {
 			run.Selection.Baseline = &BaselineRun{Experiment: *e}
 		}
 		r := Build(run, append(c.other, passed))
-		_, notes := updated(t, r, file)
+		_, notes := mustUpdateBaseline(t, r, file)
 		if len(r.UnusedExpectations) > 0 != c.unused || strings.Contains(fmt.Sprint(r.ExpectationNotes), "remove it") != c.unused ||
 			strings.Contains(notes, "no longer fails") != c.unused {
 			t.Errorf("%s: the run notes %q, and the update %q", name, r.ExpectationNotes, notes)
@@ -140,7 +140,7 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 }
 
 func TestABaselineRecordsItsWidestRun(t *testing.T) {
-	known, other := seeing(localDrops, "a", fallsBack), seeing(spec.ProxyUDPForwarded, "c", noAnswer)
+	known, other := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)
 	quick, proxy := Selection{Quick: true}, Selection{Quick: true, Suites: []string{"proxy"}}
 	for name, c := range map[string]struct {
 		file         string
@@ -150,19 +150,19 @@ func TestABaselineRecordsItsWidestRun(t *testing.T) {
 		intermittent bool
 	}{
 		"a new file":            {"", proxy, []check.Result{known}, "run: {seed: 1, quick: true, suite: proxy, ", false},
-		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + knownFallback, quick, []check.Result{other}, "# ours\nrun: {seed: 1, quick: true, ", false},
-		"a narrower run":        {"run:\n  seed: 1\n" + knownFallback, quick, []check.Result{other}, "run:\n  seed: 1\ndev", false},
-		"another seed":          {"run: {seed: 2}\n" + knownFallback, Selection{}, []check.Result{other}, "run: {seed: 2}\n", true},
-		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + knownFallback, proxy, []check.Result{other}, "suite: [apischema, proxy]", false},
-		"all entries are shown": {knownFallback, quick, []check.Result{known}, "run: {seed: 1, quick: true, ", false},
-		"an entry is not shown": {knownFallback, quick, []check.Result{other}, "", false},
+		"a wider run":           {"run: {seed: 1, smoke: true} # ours\n" + remoteAnswerYAML, quick, []check.Result{other}, "# ours\nrun: {seed: 1, quick: true, ", false},
+		"a narrower run":        {"run:\n  seed: 1\n" + remoteAnswerYAML, quick, []check.Result{other}, "run:\n  seed: 1\ndev", false},
+		"another seed":          {"run: {seed: 2}\n" + remoteAnswerYAML, Selection{}, []check.Result{other}, "run: {seed: 2}\n", true},
+		"another suite":         {"run: {seed: 1, quick: true, suite: apischema}\n" + remoteAnswerYAML, proxy, []check.Result{other}, "suite: [apischema, proxy]", false},
+		"all entries are shown": {remoteAnswerYAML, quick, []check.Result{known}, "run: {seed: 1, quick: true, ", false},
+		"an entry is not shown": {remoteAnswerYAML, quick, []check.Result{other}, "", false},
 	} {
 		r := Build(Run{Seed: 1, Selection: &c.selection}, c.results)
-		text, _ := updated(t, r, c.file)
+		text, _ := mustUpdateBaseline(t, r, c.file)
 		if !strings.Contains(text, c.want) || strings.Contains(text, "run:") != (c.want != "") || strings.Contains(text, "intermittent: true") != c.intermittent {
 			t.Errorf("%s:\n%s", name, text)
 		}
-		if again, _ := updated(t, r, text); again != text {
+		if again, _ := mustUpdateBaseline(t, r, text); again != text {
 			t.Errorf("%s: a second update gives\n%s", name, again)
 		}
 	}
@@ -173,14 +173,14 @@ func TestAMalformedRunIsRefused(t *testing.T) {
 		"{seed: x}": "seed", "{quik: true}": `unknown field "quik"`, "{smoke: true, slow: true}": "only one of",
 		"{focus: " + strings.Repeat("a", maxPatternLength+1) + "}": "patterns",
 	} {
-		if _, err := parseExpectations("f", []byte(knownFallback+"run: "+run)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseExpectations("f", []byte(remoteAnswerYAML+"run: "+run)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: %v", run, err)
 		}
 	}
 }
 
 func TestARetryIsFlakyInJUnit(t *testing.T) {
-	r, err := MergeRuns(Build(runAt(1), []check.Result{seeing(localDrops, "a", fallsBack)}), Build(runAt(2), []check.Result{seeing(localDrops, "a")}))
+	r, err := MergeRuns(Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}), Build(runStartedAt(2), []check.Result{resultWithFailedCases(localDrops, "a")}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -198,11 +198,11 @@ func TestARetryIsFlakyInJUnit(t *testing.T) {
 }
 
 func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
-	stopped := seeing(localDrops, "a", fallsBack)
+	stopped := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)
 	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
-	results, job := []check.Result{stopped, seeing(spec.ProxyHairpin, "b")}, runAt(2)
-	job.Expectations = ownList(t, knownFallback)
-	changes := Changes(Build(runAt(1), results), Build(job, results))
+	results, job := []check.Result{stopped, resultWithFailedCases(spec.ProxyHairpin, "b")}, runStartedAt(2)
+	job.Expectations = parseUserExpectations(t, remoteAnswerYAML)
+	changes := Changes(Build(runStartedAt(1), results), Build(job, results))
 	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Requirement == spec.ProxyHairpin }); i < 0 || changes[i].Kind != New {
 		t.Errorf("%+v", changes)
 	}

@@ -65,11 +65,11 @@ func checkMergeable(earlier, later *Report) error {
 		same = append(same, "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations")
 	}
 	settings := func(r *Report) map[string]json.RawMessage {
-		all := ShardReport{Report: r}.common()
+		all := ShardReport{Report: r}.sharedFields()
 		maps.DeleteFunc(all, func(name string, _ json.RawMessage) bool { return !slices.Contains(same, name) })
 		return all
 	}
-	if name, x, y := differing(settings(earlier), settings(later)); name != "" {
+	if name, x, y := firstDifference(settings(earlier), settings(later)); name != "" {
 		return fmt.Errorf("%s is %s in the first and %s in the second", name, x, y)
 	}
 	return earlier.Selection.sameExpectations(later.Selection)
@@ -124,7 +124,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
 		why := "the later run did not decide it on the same Service CIDR"
 		if i < 0 {
-			r.Checks = append(r.Checks, m.withoutCleared(old, first))
+			r.Checks = append(r.Checks, m.withoutClearedFailures(old, first))
 		} else {
 			why = m.whyNotReplaced(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier))
 			if why == "" {
@@ -140,8 +140,8 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 	sortChecks(r.Checks)
 }
 
-// whyNotReplaced explains why the later result c does not replace the earlier result old. It returns "" if c replaces old. A merge decides
-// an exit code, so clearing a failure requires the same seed, even if its cases do not seem to depend on the seed.
+// whyNotReplaced explains why the later result c does not replace the earlier result old, or returns "" if it does. The merged report determines an
+// exit code, so a failure is cleared only by a run with the same seed, even if its cases do not seem to depend on the seed.
 func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
@@ -159,9 +159,9 @@ func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun b
 	return ""
 }
 
-// withoutCleared returns the earlier result of a check that this run did not repeat. The result loses its failures if the check ran
-// to its end, all its failures were incidental, and the checks of those requirements have since passed.
-func (m *matcher) withoutCleared(old CheckVerdict, first *matcher) CheckVerdict {
+// withoutClearedFailures returns old, the earlier result of a check that this run did not repeat. It removes old's failures if the check ran to its
+// end, found them all while testing other requirements, and the checks dedicated to the failed requirements have since passed.
+func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
 	}

@@ -35,7 +35,7 @@ func TestMergeRuns(t *testing.T) {
 		"the same run":        {pass, pass, func(a, b *Run) { b.Started = a.Started }, refused, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, b := runAt(1), runAt(2)
+			a, b := runStartedAt(1), runStartedAt(2)
 			if c.change != nil {
 				c.change(&a, &b)
 			}
@@ -47,14 +47,14 @@ func TestMergeRuns(t *testing.T) {
 			if r == nil {
 				return
 			}
-			if text := facesOf(t, r)["text"]; r.ExitCode() != c.code || r.Verdict == pass || len(r.Checks) != 2 || len(r.Problems()) > 0 || !strings.Contains(text, c.says) {
+			if text := renderAllFormats(t, r)["text"]; r.ExitCode() != c.code || r.Verdict == pass || len(r.Checks) != 2 || len(r.Problems()) > 0 || !strings.Contains(text, c.says) {
 				t.Errorf("%d checks, problems %v, summary:\n%s", len(r.Checks), r.Problems(), text)
 			}
 		})
 	}
 }
 
-func runAt(second int64) Run {
+func runStartedAt(second int64) Run {
 	return Run{Candidate: plainCluster(), Started: time.Unix(second, 0), Seed: 1, Selection: &Selection{}}
 }
 
@@ -66,7 +66,7 @@ func TestMergeRunsMatchesServiceCIDRs(t *testing.T) {
 	}
 	failed, passed := on("10.96.0.0/24", check.NonConformant), on("10.96.0.0/20", check.Conformant)
 	for code, runs := range [][2][]check.Result{{{failed}, {on("", check.Conformant)}}, {{failed, passed}, {passed}}} {
-		r, err := MergeRuns(Build(runAt(1), runs[0]), Build(runAt(2), runs[1]))
+		r, err := MergeRuns(Build(runStartedAt(1), runs[0]), Build(runStartedAt(2), runs[1]))
 		if err != nil || r.ExitCode() != code || len(r.Checks) != len(runs[0]) {
 			t.Errorf("want exit code %d, got %+v, %v", code, r, err)
 		}

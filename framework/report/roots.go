@@ -32,7 +32,8 @@ func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 	return on
 }
 
-// For returns the result with the failure message and the known deviation of one requirement, if the check failed several.
+// For returns the result narrowed to the failure message and known deviation of requirement id. It returns c itself unless several requirements
+// failed.
 func (c *CheckVerdict) For(id spec.ID) *CheckVerdict {
 	i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated })
 	if i < 0 || c.Failure == nil || len(c.Failure.Violated) < 2 {
@@ -76,7 +77,7 @@ func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	})
 }
 
-// found returns the check's own result, as it was before other results could block it.
+// found returns the result as the check itself reported it, with the verdict "blocked" changed back to non-conformant or unknown.
 func (c *CheckVerdict) found() *check.Result {
 	r := c.Result
 	switch {
@@ -91,7 +92,7 @@ func (c *CheckVerdict) found() *check.Result {
 
 var levelWeight = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
 
-// findRoots fills in what blocks each requirement, and Roots. The verdicts of requirements must be known.
+// findRoots sets r.Roots and the BlockedBy field of each requirement. The verdicts of the requirements must already be set.
 func (r *Report) findRoots() {
 	by := map[spec.ID][]spec.ID{}
 	for _, x := range r.Checks {

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// catalogue returns a catalogue with the given levels and dependencies. IDs that end in g belong to feature G, and the others to F.
-func catalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn string) *spec.Catalogue {
+// newTestCatalogue returns a catalogue with the given levels and dependencies. IDs that end in g belong to feature G, and the others to F.
+func newTestCatalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn string) *spec.Catalogue {
 	t.Helper()
 	text := "area: allocation\ndocuments:\n- {id: page, title: A page, url: 'https://example.com/', basis: document, asOf: v1.37}\nrequirements:\n"
 	text += "- {id: alloc-of-g, statement: It holds., level: MAY, sources: [page#part], feature: G}\n"
@@ -38,12 +38,12 @@ func catalogue(t *testing.T, levels map[spec.ID]spec.Level, buildsOn string) *sp
 	return c
 }
 
-func on(cidr string, r check.Result) check.Result {
+func withServiceCIDR(cidr string, r check.Result) check.Result {
 	r.ServiceCIDR = cidr
 	return r
 }
 
-func verdicts(r *Report) map[spec.ID]check.Verdict {
+func verdictsByRequirement(r *Report) map[spec.ID]check.Verdict {
 	got := map[spec.ID]check.Verdict{}
 	for _, v := range r.Requirements {
 		got[v.ID] = v.Verdict
@@ -51,7 +51,7 @@ func verdicts(r *Report) map[spec.ID]check.Verdict {
 	return got
 }
 
-const chain = "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-c], upon: [alloc-b]}\n"
+const dependencyChainYAML = "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-c], upon: [alloc-b]}\n"
 
 func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
@@ -87,18 +87,18 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 		"a SHOULD blocks a SHOULD": {levels: map[spec.ID]spec.Level{"alloc-a": spec.Should, "alloc-b": spec.Should, "alloc-c": spec.Must},
 			results: []check.Result{result("alloc-a", "x", red), result("alloc-b", "x", red), result("alloc-c", "x", green)},
 			want:    map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked, "alloc-c": green}, exit: 0},
-		"what is met elsewhere blocks only there": {results: []check.Result{on("10.0.0.0/24", result("alloc-a", "x", red)), on("10.0.0.0/20", result("alloc-a", "x", green)),
-			on("10.0.0.0/20", result("alloc-b", "x", red))},
+		"what is met elsewhere blocks only there": {results: []check.Result{withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", result("alloc-a", "x", green)),
+			withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", red))},
 			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": red}, exit: 1},
-		"what was not decided on the range blocks there": {results: []check.Result{on("10.0.0.0/24", result("alloc-a", "x", red)), on("10.0.0.0/20", result("alloc-b", "x", red))},
+		"what was not decided on the range blocks there": {results: []check.Result{withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", red)), withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", red))},
 			want: map[spec.ID]check.Verdict{"alloc-a": red, "alloc-b": check.Blocked}, exit: 1},
 	} {
 		levels := musts
 		if c.levels != nil {
 			levels = c.levels
 		}
-		r := build(catalogue(t, levels, chain), Run{Expectations: c.expectations}, c.results)
-		if got := verdicts(r); fmt.Sprint(got) != fmt.Sprint(c.want) {
+		r := build(newTestCatalogue(t, levels, dependencyChainYAML), Run{Expectations: c.expectations}, c.results)
+		if got := verdictsByRequirement(r); fmt.Sprint(got) != fmt.Sprint(c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 		if r.ExitCode() != c.exit {
@@ -108,13 +108,13 @@ func TestWhatBuildsOnAnUnmetRequirementIsBlocked(t *testing.T) {
 }
 
 func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
-	c := catalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, chain)
+	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, dependencyChainYAML)
 	accepted := result("alloc-c", "x", check.NonConformant).WithOutcomes([]check.Outcome{
 		{Requirement: "alloc-c", State: verdict.Violated, Observations: []verdict.Case{{Facts: bug.Facts{Observed: bug.Accepted}}}},
 	})
 	for between, want := range map[check.Verdict]check.Verdict{check.Conformant: check.NonConformant, check.NonConformant: check.Blocked} {
 		r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-b", "x", between), accepted})
-		if got := verdicts(r)["alloc-c"]; got != want {
+		if got := verdictsByRequirement(r)["alloc-c"]; got != want {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
 		}
 		r.Revision = 5
@@ -125,11 +125,11 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 }
 
 func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
-	c := catalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n")
+	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}, "- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n")
 	both := result("alloc-b", "x", check.NonConformant)
 	both.Requirements = []spec.ID{"alloc-b", "alloc-c"}
 	r := build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
-	if got := verdicts(r); got["alloc-b"] != check.Blocked || got["alloc-c"] != check.NonConformant {
+	if got := verdictsByRequirement(r); got["alloc-b"] != check.Blocked || got["alloc-c"] != check.NonConformant {
 		t.Errorf("verdicts %v", got)
 	}
 	x := &r.Checks[slices.IndexFunc(r.Checks, func(x CheckVerdict) bool { return len(x.Requirements) == 2 })]
@@ -139,7 +139,7 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	// A requirement that the check did not reach, because its first assertion failed, is blocked by the same root.
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-c"}
 	r = build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
-	if got := verdicts(r); got["alloc-c"] != check.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
+	if got := verdictsByRequirement(r); got["alloc-c"] != check.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
 		t.Errorf("verdicts %v, roots %v", got, r.Roots)
 	}
 }
@@ -159,7 +159,7 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 		"2 requirements failed, blocking 1 more: alloc-b (blocks 1), alloc-d": red("alloc-c", "alloc-d", "alloc-b"),
 		"2 requirements failed: alloc-a, alloc-d":                             red("alloc-a", "alloc-d"),
 	} {
-		r := build(catalogue(t, levels, chain), Run{}, results)
+		r := build(newTestCatalogue(t, levels, dependencyChainYAML), Run{}, results)
 		if got := r.RootsLine(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -173,7 +173,7 @@ func TestTheVerdictNamesTheRoots(t *testing.T) {
 
 func TestABlockedFailureIsAFailureInJUnitAndSaysWhy(t *testing.T) {
 	musts := map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-c": spec.Must}
-	r := build(catalogue(t, musts, chain), Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-c", "x", check.NonConformant)})
+	r := build(newTestCatalogue(t, musts, dependencyChainYAML), Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), result("alloc-c", "x", check.NonConformant)})
 	xml, err := r.JUnit()
 	if err != nil || !strings.Contains(string(xml), "probably because of alloc-a") || !strings.Contains(string(xml), `failures="2" errors="0" skipped="0"`) {
 		t.Errorf("%v\n%s", err, xml)
@@ -239,11 +239,11 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 		if rng.IntN(2) == 0 {
 			run.Expectations.Deviations = []Expectation{{Requirement: ids[rng.IntN(8)], Reason: "it does"}}
 		}
-		plain, blocked := build(catalogue(t, levels, ""), run, results), build(catalogue(t, levels, buildsOn), run, results)
+		plain, blocked := build(newTestCatalogue(t, levels, ""), run, results), build(newTestCatalogue(t, levels, buildsOn), run, results)
 		if plain.ExitCode() != blocked.ExitCode() || plain.Verdict != blocked.Verdict {
 			t.Fatalf("seed %d: %s becomes %s:\n%s%+v", seed, plain.Verdict, blocked.Verdict, buildsOn, results)
 		}
-		got := verdicts(blocked)
+		got := verdictsByRequirement(blocked)
 		for _, x := range blocked.Checks {
 			for id, by := range x.BlockedBy {
 				for _, root := range by {
@@ -265,14 +265,14 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 // A check fails alloc-b before it reaches alloc-a, which alloc-b builds on and which is blocked elsewhere. Finding the root
 // must not loop between the two.
 func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
-	c := catalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-x": spec.Must},
+	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-x": spec.Must},
 		"- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-a], upon: [alloc-x]}\n")
-	both := on("10.0.0.0/20", result("alloc-b", "x", check.NonConformant))
+	both := withServiceCIDR("10.0.0.0/20", result("alloc-b", "x", check.NonConformant))
 	both.Requirements = []spec.ID{"alloc-b", "alloc-a"}
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-a"}
 	r := build(c, Run{}, []check.Result{
-		on("10.0.0.0/24", result("alloc-x", "x", check.NonConformant)), on("10.0.0.0/20", result("alloc-x", "x", check.Conformant)),
-		on("10.0.0.0/24", result("alloc-a", "x", check.NonConformant)), both,
+		withServiceCIDR("10.0.0.0/24", result("alloc-x", "x", check.NonConformant)), withServiceCIDR("10.0.0.0/20", result("alloc-x", "x", check.Conformant)),
+		withServiceCIDR("10.0.0.0/24", result("alloc-a", "x", check.NonConformant)), both,
 	})
 	if line := r.RootsLine(); line != "2 requirements failed, blocking 1 more: alloc-x (blocks 1), alloc-b" {
 		t.Errorf("%s\n%+v", line, r.Checks)

@@ -62,7 +62,7 @@ func TestReportFollowsItsSchema(t *testing.T) {
 func validateAgainst(t *testing.T, rawSchema, data []byte) []error {
 	t.Helper()
 	var schema openapispec.Schema
-	if err := json.Unmarshal(inlined(t, rawSchema), &schema); err != nil {
+	if err := json.Unmarshal(inlineSchemaRefs(t, rawSchema), &schema); err != nil {
 		t.Fatal(err)
 	}
 	var value any
@@ -72,8 +72,8 @@ func validateAgainst(t *testing.T, rawSchema, data []byte) []error {
 	return validate.NewSchemaValidator(&schema, nil, "", strfmt.Default).Validate(value).Errors
 }
 
-// inlined resolves every $ref in a schema, because the validator does not.
-func inlined(t *testing.T, raw []byte) []byte {
+// inlineSchemaRefs resolves every $ref in a schema, because the validator does not.
+func inlineSchemaRefs(t *testing.T, raw []byte) []byte {
 	t.Helper()
 	var document map[string]any
 	if err := json.Unmarshal(raw, &document); err != nil {

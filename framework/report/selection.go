@@ -26,7 +26,7 @@ type Selection struct {
 	Quick bool `json:"quick,omitempty"`
 	// Smoke is set if the run stopped after the first pass of the quick checks.
 	Smoke bool `json:"smoke,omitempty"`
-	// ExploreSeconds is how long the run searched at random, in place of the checks of the catalogue.
+	// ExploreSeconds is how long the run tested random histories (--explore) instead of running the catalogue's checks.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
 	// Shard is set if this is one shard of a run. MergeShards combines the shards.
 	Shard *Shard `json:"shard,omitempty"`
@@ -64,7 +64,7 @@ type Shard struct {
 	Plan string `json:"plan,omitempty"`
 }
 
-// Partial reports whether the selection omits something that the candidate claims, or no single run tested it all.
+// Partial reports whether the selection omits something that the candidate claims, or the report is merged from several runs.
 func (s *Selection) Partial() bool {
 	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
 }
@@ -121,7 +121,7 @@ func (r *Report) ownExcuses() int {
 	return len(ids)
 }
 
-// list names the list of known deviations.
+// list returns the display name of the list of known deviations that the run used.
 func (r *Report) list() string {
 	if r.Selection == nil {
 		return "a custom list"
@@ -129,7 +129,7 @@ func (r *Report) list() string {
 	return r.Selection.Expectations
 }
 
-// judged states how many requirements were decided, out of how many.
+// judged returns a phrase that says how many requirements were tested, out of how many if the report records the total.
 func (r *Report) judged() string {
 	n := r.Summary.Requirements
 	switch {

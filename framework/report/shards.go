@@ -45,7 +45,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		first = shards[i].Report
 	}
 	selection := *first.Selection
-	selection.Shard, selection.Arguments = nil, withoutShard(selection.Arguments)
+	selection.Shard, selection.Arguments = nil, withoutShardFlags(selection.Arguments)
 	run := Run{
 		SuiteVersion: first.SuiteVersion, Candidate: first.Candidate, Started: first.Started, Seed: first.Seed, Selection: &selection, Submitter: first.Submitter,
 		Expectations: Expectations{Deviations: first.Expectations, Format: first.ExpectationsFormat, BuiltIn: first.BuiltInExpectations, FailOnUnexpectedPass: first.FailOnUnexpectedPass},
@@ -120,7 +120,7 @@ func (s ShardReport) checkSameRun(o ShardReport) error {
 	if err := o.Selection.sameExpectations(s.Selection); err != nil {
 		return fmt.Errorf("%s and %s are from different runs: %w", o.Path, s.Path, err)
 	}
-	first, second := o.common(), s.common()
+	first, second := o.sharedFields(), s.sharedFields()
 	if a.Plan != "" { // the shards had different clusters, and some may not have seen the proxy
 		differs := func(name string, _ json.RawMessage) bool {
 			switch name {
@@ -134,14 +134,14 @@ func (s ShardReport) checkSameRun(o ShardReport) error {
 		maps.DeleteFunc(first, differs)
 		maps.DeleteFunc(second, differs)
 	}
-	if what, x, y := differing(first, second); what != "" {
+	if what, x, y := firstDifference(first, second); what != "" {
 		return fmt.Errorf("%s and %s are from different runs: %s is %s in the first and %s in the second", o.Path, s.Path, what, x, y)
 	}
 	return nil
 }
 
-// common returns the fields that all shards of a run must share, as JSON. It omits those that vary by machine and affect no verdict.
-func (s ShardReport) common() map[string]json.RawMessage {
+// sharedFields returns the fields that all shards of a run must share, as JSON. It omits those that vary by machine and affect no verdict.
+func (s ShardReport) sharedFields() map[string]json.RawMessage {
 	c := s.Candidate
 	c.Nobody, c.Surroundings, c.BackendPorts = nil, nil, spec.PortRange{}
 	if c.Admission != nil { // a rejection message may name an object, which differs between shards
@@ -157,7 +157,7 @@ func (s ShardReport) common() map[string]json.RawMessage {
 	}
 	selection := *s.Selection
 	selection.Shard, selection.Arguments, selection.RerunFlags, selection.JUnitProperties = nil, nil, nil, nil
-	selection.Expectations, selection.ExpectationsDigest = "", "" // see sameExpectations
+	selection.Expectations, selection.ExpectationsDigest = "", "" // compared separately, by sameExpectations
 	all := map[string]json.RawMessage{}
 	add := func(prefix string, of any) {
 		fields := map[string]json.RawMessage{}
@@ -172,8 +172,8 @@ func (s ShardReport) common() map[string]json.RawMessage {
 	return all
 }
 
-// differing returns the first name whose values differ in the two maps, and both values. It returns empty strings if there is none.
-func differing(a, b map[string]json.RawMessage) (name, x, y string) {
+// firstDifference returns the first name whose values differ in the two maps, and both values. It returns empty strings if there is none.
+func firstDifference(a, b map[string]json.RawMessage) (name, x, y string) {
 	for _, name := range union(slices.Collect(maps.Keys(a)), slices.Collect(maps.Keys(b))) {
 		if x, y := a[name], b[name]; !bytes.Equal(x, y) {
 			return name, diffExcerpt(x, y), diffExcerpt(y, x)
@@ -233,7 +233,7 @@ func checkComplete(shards []ShardReport) error {
 	return nil
 }
 
-func withoutShard(arguments []string) (rest []string) {
+func withoutShardFlags(arguments []string) (rest []string) {
 	for i := 0; i < len(arguments); i++ {
 		name, _, joined := strings.Cut(arguments[i], "=")
 		switch name {

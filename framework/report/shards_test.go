@@ -20,7 +20,7 @@ import (
 )
 
 // shardsOf returns the reports of n shards of a run, as if read from files. in assigns each result to a shard.
-func shardsOf(t require, run Run, results []check.Result, n int, in func(check.Result) int) (shards []ShardReport) {
+func shardsOf(t fatalReporter, run Run, results []check.Result, n int, in func(check.Result) int) (shards []ShardReport) {
 	for i := range n {
 		mine := slices.DeleteFunc(slices.Clone(results), func(r check.Result) bool { return in(r) != i })
 		part := run
@@ -42,8 +42,8 @@ func shardsOf(t require, run Run, results []check.Result, n int, in func(check.R
 	return shards
 }
 
-// require has the methods of testing.T and rapid.T that these helpers need.
-type require interface {
+// fatalReporter has the methods of testing.T and rapid.T that these helpers need.
+type fatalReporter interface {
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
 }
@@ -144,7 +144,7 @@ func TestMergedShardsAreTheReportOfOneRun(t *testing.T) {
 // different shards.
 func TestShardsOfARunOnSeveralClusters(t *testing.T) {
 	must := requirement(t, spec.Must)
-	fixed := func(v check.Verdict) check.Result { return on("10.97.0.0/28", result(must, "fixed", v)) }
+	fixed := func(v check.Verdict) check.Result { return withServiceCIDR("10.97.0.0/28", result(must, "fixed", v)) }
 	clusters := map[string][]check.Result{
 		"10.96.0.0/24": {fixed(check.NotApplicable), result(must, "a", check.Conformant), result(must, "b", check.NonConformant)},
 		"10.97.0.0/28": {fixed(check.Conformant), result(must, "a", check.Conformant), result(must, "b", check.Conformant)},
@@ -285,7 +285,7 @@ func TestArgumentsOfTheWholeRun(t *testing.T) {
 		"run --report-dir x --focus a":                   "run --focus a",
 		"run --shard":                                    "run",
 	} {
-		if got := strings.Join(withoutShard(strings.Fields(given)), " "); got != want {
+		if got := strings.Join(withoutShardFlags(strings.Fields(given)), " "); got != want {
 			t.Errorf("%s: %s, want %s", given, got, want)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failsOwnBehavior reports whether a requirement fails its behavior. It does not if its failures are probably side effects of a bug in
-// another behavior, in which case its own behavior is inconclusive. This affects neither the exit code nor a profile.
+// failsOwnBehavior reports whether q makes its behavior fail. It returns false if q's failures are probably side effects of a bug in another
+// behavior; q's behavior is then inconclusive. This affects neither the exit code nor a profile.
 func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
 	case !q.Broken:
@@ -32,12 +32,12 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 	})
 }
 
-// failsOnlyIndirectly reports whether no failure of a requirement is evidence against its behavior, while a failure in
-// another behavior is evidence against that one.
+// failsOnlyIndirectly reports whether the failures of id are probably side effects: none of them is direct evidence against id's behavior, and
+// another behavior has a failure that is direct evidence against it.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
 		switch behavior := spec.BehaviorOf(f.Requirement); {
-		case behavior == "" || f.SetUp || f.known() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(behavior, c) }):
+		case behavior == "" || f.SetUp || f.knownDeviation() != nil || !slices.ContainsFunc(f.Facts(false), func(c bug.Facts) bool { return isEvidenceAgainst(behavior, c) }):
 		case f.Requirement == id:
 			return false
 		case behavior != spec.BehaviorOf(id) && bug.Level(f.Requirement) == bug.Level(id):
@@ -65,7 +65,7 @@ func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 // provesOffsetWrong reports whether a check saw the bands of a Service CIDR used in the right order, but with the wrong boundary.
 func (r *Report) provesOffsetWrong() bool {
 	return slices.ContainsFunc(r.failures(), func(f failure) bool {
-		return f.Requirement == spec.AllocBandOffsetFormula && f.known() == nil &&
+		return f.Requirement == spec.AllocBandOffsetFormula && f.knownDeviation() == nil &&
 			!slices.ContainsFunc(f.check.Outcomes, func(o check.Outcome) bool {
 				return o.Requirement == spec.AllocUpperBandFirst && o.State == verdict.Violated && o.Evidence == f.Evidence
 			})

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// failureUnder returns a failed result that a built-in entry covers.
-func failureUnder(x *Expectation) check.Result {
+// failureCoveredBy returns a failed result that a built-in entry covers.
+func failureCoveredBy(x *Expectation) check.Result {
 	r := result(x.Requirement, "a", check.NonConformant)
 	if x.Check != "" {
 		r.Check = strings.NewReplacer("*", "x", "?", "x").Replace(x.Check)
@@ -46,7 +46,7 @@ func TestCertificatesExcuseTheSameFailuresForEverybody(t *testing.T) {
 	all, _ := PublishedExpectations(&upstream)
 	seen := map[bool]int{}
 	for i := range all.Deviations {
-		r := failureUnder(&all.Deviations[i])
+		r := failureCoveredBy(&all.Deviations[i])
 		seen[byDefault(r)]++
 		for name, excuses := range alike {
 			if excuses(r) != byDefault(r) {

@@ -28,11 +28,11 @@ type summaryItem struct {
 
 // Limits on the summary. The report files have the rest.
 const (
-	summaryItems    = 5   // items in most rows
-	summaryFailures = 10  // items in the row of failures
-	summaryIDs      = 3   // requirement IDs in one item
-	summarySentence = 240 // length of the sentence about one failure
-	summaryText     = 600
+	maxSummaryItems          = 5   // items in most rows
+	maxSummaryFailures       = 10  // items in the row of failures
+	maxSummaryIDs            = 3   // requirement IDs in one item
+	maxSummarySentenceLength = 240 // length of the sentence about one failure
+	maxSummaryTextLength     = 600
 )
 
 // String is the item in English.
@@ -40,14 +40,14 @@ func (i summaryItem) String() string {
 	if len(i.IDs) == 0 {
 		return visible(i.Text.String())
 	}
-	return visible(i.Text.String() + ": " + namesOf(i.IDs))
+	return visible(i.Text.String() + ": " + formatIDList(i.IDs))
 }
 
-func namesOf(ids []spec.ID) string { return shortList(ids, summaryIDs) }
+func formatIDList(ids []spec.ID) string { return shortList(ids, maxSummaryIDs) }
 
 // verbatim wraps text from a report in a phrase that is not translated.
 func verbatim(text string) words.Phrase {
-	return words.Phrase{Args: []any{visible(cut(strings.Join(strings.Fields(text), " "), summaryText))}}
+	return words.Phrase{Args: []any{visible(truncateText(strings.Join(strings.Fields(text), " "), maxSummaryTextLength))}}
 }
 
 func itemsOf(texts ...words.Phrase) (items []summaryItem) {
@@ -57,8 +57,8 @@ func itemsOf(texts ...words.Phrase) (items []summaryItem) {
 	return items
 }
 
-// atMost replaces the items after the first n with their count, unless only one would be replaced.
-func atMost(n int, items []summaryItem) []summaryItem {
+// truncateItems replaces the items after the first n with their count, unless only one would be replaced.
+func truncateItems(n int, items []summaryItem) []summaryItem {
 	if len(items) <= n+1 {
 		return items
 	}
@@ -78,7 +78,7 @@ func (r *Report) summary() []summaryRow {
 	return slices.DeleteFunc([]summaryRow{
 		{"failed", "bad", r.failedItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
-		{"retried", "unknown", atMost(summaryItems, r.retryItems())},
+		{"retried", "unknown", truncateItems(maxSummaryItems, r.retryItems())},
 		{"known-deviation", "known", r.knownDeviationItems()},
 		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
@@ -94,7 +94,7 @@ func (r *Report) failedItems() (items []summaryItem) {
 	reported := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.shortSentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > summarySentence { // the failure itself has the details
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // the failure itself has the details
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
@@ -111,14 +111,14 @@ func (r *Report) failedItems() (items []summaryItem) {
 			items = append(items, summaryItem{Text: withLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
-	items = atMost(summaryFailures, items)
+	items = truncateItems(maxSummaryFailures, items)
 	for _, x := range r.UnexpectedPasses {
 		items = append(items, summaryItem{Text: words.Say("did-not-occur", x.Requirement, verbatim(x.Reason))})
 	}
 	return items
 }
 
-// withLevel names a failed requirement, and says so if it does not decide the verdict.
+// withLevel returns the ID of a failed requirement with its level. Below MUST, it adds that the failure does not fail the run.
 func withLevel(id spec.ID) words.Phrase {
 	q := spec.Default().Get(id)
 	switch {
@@ -130,14 +130,14 @@ func withLevel(id spec.ID) words.Phrase {
 	return words.Say("aside", id, words.Say("optional-level", q.Level))
 }
 
-// blockedItems groups the requirements that a failure leaves inconclusive by that failure.
+// blockedItems returns one summary item for each failure that left other requirements inconclusive, with their number.
 func (r *Report) blockedItems() (items []summaryItem) {
 	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != check.Unknown || len(v.BlockedBy) == 0 })
-	cause := func(v RequirementVerdict) string { return namesOf(v.BlockedBy) }
+	cause := func(v RequirementVerdict) string { return formatIDList(v.BlockedBy) }
 	for _, g := range largestFirst(groupBy(blocked, cause)) {
 		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g)), words.Say("because-of", cause(g[0])))})
 	}
-	return atMost(summaryItems, items)
+	return truncateItems(maxSummaryItems, items)
 }
 
 // inconclusiveItems describes what went wrong with the run, and then groups the undecided requirements by reason.
@@ -150,17 +150,17 @@ func (r *Report) inconclusiveItems() []summaryItem {
 		}
 		ended = append(ended, summaryItem{Text: text})
 	}
-	ended = atMost(summaryItems, ended)
+	ended = truncateItems(maxSummaryItems, ended)
 	for _, line := range r.ObjectionLines() {
 		ended = append(ended, summaryItem{Text: verbatim(line)})
 	}
 	if n := r.CutOff(); n > 0 {
 		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
-	for _, ids := range largestFirst(groupBy(r.idsWith(check.Unknown), func(id spec.ID) string { return kindOf(r.whyInconclusive(id)) })) {
-		undecided = append(undecided, summaryItem{Text: words.Say("labelled", namesOf(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
+	for _, ids := range largestFirst(groupBy(r.idsWithVerdict(check.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
+		undecided = append(undecided, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
 	}
-	return slices.Concat(ended, atMost(summaryItems, undecided), r.blockedItems())
+	return slices.Concat(ended, truncateItems(maxSummaryItems, undecided), r.blockedItems())
 }
 
 func (r *Report) whyInconclusive(id spec.ID) string {
@@ -181,10 +181,10 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 		return nil
 	}
 	why := func(id spec.ID) string { return cmp.Or(r.whyNotApplicable(id), "not claimed") }
-	for _, ids := range largestFirst(groupBy(r.idsWith(check.NotApplicable), why)) {
-		items = append(items, summaryItem{Text: words.Say("labelled", namesOf(ids), verbatim(why(ids[0])))})
+	for _, ids := range largestFirst(groupBy(r.idsWithVerdict(check.NotApplicable), why)) {
+		items = append(items, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(why(ids[0])))})
 	}
-	return atMost(summaryItems, items)
+	return truncateItems(maxSummaryItems, items)
 }
 
 func (r *Report) countItems() []summaryItem {
@@ -202,7 +202,7 @@ func (r *Report) countItems() []summaryItem {
 			all = append(all, words.Say("n-with-result", x.n, words.Say(x.result)))
 		}
 	}
-	return itemsOf(listOf(all))
+	return itemsOf(joinPhrases(all))
 }
 
 // profileItems gives the results of the profiles that fail or are claimed by name.
@@ -218,13 +218,13 @@ func (r *Report) profileItems() (items []summaryItem) {
 			}
 		}
 		if names != nil {
-			items = append(items, summaryItem{Text: words.Say("labelled", qualifiedResult(v), listOf(names))})
+			items = append(items, summaryItem{Text: words.Say("labelled", qualifiedResult(v), joinPhrases(names))})
 		}
 	}
 	return items
 }
 
-// profileWithLimits names a profile. For an optional one that passed, it adds what the pass leaves open.
+// profileWithLimits returns a profile's name. For an optional profile that passed, it appends a remark on what was not tested.
 func (r *Report) profileWithLimits(p *ProfileVerdict) words.Phrase {
 	name, tested := verbatim(string(p.Profile)), p.Requirements.Conformant+p.Requirements.NonConformant
 	switch {
@@ -264,7 +264,7 @@ func (r *Report) runItems() []summaryItem {
 			all = append(all, x.text)
 		}
 	}
-	return itemsOf(listOf(all))
+	return itemsOf(joinPhrases(all))
 }
 
 // deviationKindKeys are the translation keys of the kinds of known deviation. A requirement with several kinds counts under the first.
@@ -313,7 +313,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 		}
 	}
 	if len(all) > 1 {
-		all = []words.Phrase{words.Say("labelled", words.Say("n-with-musts", len(kinds), musts), listOf(all))}
+		all = []words.Phrase{words.Say("labelled", words.Say("n-with-musts", len(kinds), musts), joinPhrases(all))}
 	}
 	items = itemsOf(all...)
 	if len(runOnly) > 0 {
@@ -322,12 +322,12 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 	return items
 }
 
-// listOf joins phrases into a list. all must not be empty.
-func listOf(all []words.Phrase) words.Phrase {
+// joinPhrases joins phrases into a list. all must not be empty.
+func joinPhrases(all []words.Phrase) words.Phrase {
 	if len(all) == 1 {
 		return all[0]
 	}
-	return words.Say("list", all[0], listOf(all[1:]))
+	return words.Say("list", all[0], joinPhrases(all[1:]))
 }
 
 // groupBy groups the items by key, in the order in which the keys first appear.

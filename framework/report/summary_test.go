@@ -20,7 +20,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	}}
 	results := []check.Result{
 		result(spec.AllocUnique, "a", check.Conformant), result(spec.AllocUpperBandFirst, "a", check.Conformant),
-		unjudged(spec.AllocBandOffsetFormula, "a"), unjudged(spec.AllocRecordSurvivesRestart, "a"),
+		notTestedResult(spec.AllocBandOffsetFormula, "a"), notTestedResult(spec.AllocRecordSurvivesRestart, "a"),
 	}
 	outside := check.Omission{Path: "external clients", Reason: "there are none", TestedBy: "--outside"}
 	results[0].Omitted, results[1].Omitted = []check.Omission{outside}, []check.Omission{{Path: "hosts", Reason: "they are forbidden"}, outside}
@@ -32,7 +32,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 	r := Build(Run{Candidate: what, Expectations: known}, results)
 	restart := &r.Checks[slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Requirements[0] == spec.AllocRecordSurvivesRestart })]
 	restart.OutOfScope = r.Exemption(restart, &catalogues.Check{Needs: []spec.Capability{spec.RestartControlPlane}})
-	faces := facesOf(t, r.recomputed())
+	faces := renderAllFormats(t, r.recomputed())
 	const want = `verdict: conformant in part, no MUST requirement failed, but not everything was tested (exit code 0)
   band offsets       not tested
   upper band first   passed in part (1 MUST requirement is not fully tested)
@@ -65,7 +65,7 @@ func TestAHealthyClusterReadsAsAPass(t *testing.T) {
 
 func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 	should := spec.APIStatusConditionFields
-	text := facesOf(t, Build(Run{}, []check.Result{result(spec.AllocDuplicateRefused, "a", check.NonConformant), result(should, "b", check.NonConformant)}))["text"]
+	text := renderAllFormats(t, Build(Run{}, []check.Result{result(spec.AllocDuplicateRefused, "a", check.NonConformant), result(should, "b", check.NonConformant)}))["text"]
 	for _, want := range []string{
 		"verdict: non-conformant, 1 of 1 tested MUST requirement failed (exit code 1)\n", "conflicts          failed: alloc-duplicate-refused\n",
 		"alloc-duplicate-refused (MUST): ", string(should) + " (SHOULD, which does not fail the run): ", "failed: core",
@@ -78,7 +78,7 @@ func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 
 func TestEveryExemptionHasItsWords(t *testing.T) {
 	for need, exemption := range exemptionByCapability {
-		if !slices.ContainsFunc(exemptionWords, func(x exemptionWord) bool { return x.exemption == exemption && words.Has(x.key) }) {
+		if !slices.ContainsFunc(exemptionLabels, func(x exemptionLabel) bool { return x.exemption == exemption && words.Has(x.key) }) {
 			t.Errorf("%s: the summary would not count %s", need, exemption)
 		}
 	}
@@ -126,7 +126,7 @@ func TestEachServiceCIDRIsPictured(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if faces := facesOf(t, r); strings.Count(faces["html"], `class="lower"`) != 2+4 || !strings.Contains(faces["md"], "|#......+|") {
+	if faces := renderAllFormats(t, r); strings.Count(faces["html"], `class="lower"`) != 2+4 || !strings.Contains(faces["md"], "|#......+|") {
 		t.Errorf("the reports do not show the pictures:\n%s", faces["md"])
 	}
 }
@@ -134,7 +134,7 @@ func TestEachServiceCIDRIsPictured(t *testing.T) {
 func TestTriggersOmitThePremise(t *testing.T) {
 	needs := []string{"sessionAffinity: ClientIP", "internalTrafficPolicy: Local"}
 	for id, want := range map[spec.ID][]string{spec.ProxyAffinityTimeout: needs[1:], spec.ProxyInternalLocalDrops: needs[:1], spec.ProxyExternalLocalDrops: needs} {
-		if got := triggers(id, needs); !slices.Equal(got, want) {
+		if got := triggeringSettings(id, needs); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", id, got, want)
 		}
 	}
@@ -144,7 +144,7 @@ func TestALongObservationStaysOutOfTheSummary(t *testing.T) {
 	failed := result(spec.AllocUnique, "a", check.NonConformant)
 	outcomes := failed.Recorded()
 	outcomes[0].Observations = []verdict.Case{{Observed: verdict.Observation{Text: strings.Repeat("kubectl ", 70)}}}
-	faces := facesOf(t, Build(runAt(1), []check.Result{failed.WithOutcomes(outcomes)}))
+	faces := renderAllFormats(t, Build(runStartedAt(1), []check.Result{failed.WithOutcomes(outcomes)}))
 	top, _, _ := strings.Cut(faces["html"], `id="h-scope"`)
 	if strings.Contains(faces["text"], "kubectl") || !strings.Contains(top, "kubectl kubectl") {
 		t.Errorf("want the observation only among the failures, which precede the scope; the summary is:\n%s", faces["text"])

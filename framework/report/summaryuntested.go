@@ -16,18 +16,18 @@ import (
 // maxNamedUntested is the largest group of untested requirements that is listed by ID. Larger groups are only counted.
 const maxNamedUntested = 2
 
-// untested groups what was not tested by its remedy, which is what a run needs to test it, or by its reason if there is no remedy.
-type untested struct {
+// untestedGroup is a group of untested requirements and traffic paths that share a remedy (what a run needs to test them) or else a reason.
+type untestedGroup struct {
 	remedy, reason string
-	// whole were not tested at all, and inPart are MUSTs that passed on incomplete evidence.
+	// whole lists the requirements that were not tested at all, and inPart the MUST requirements that passed but were tested only in part.
 	whole, inPart []spec.ID
 	// paths counts, for each traffic path, the checks that omitted it.
 	paths map[string]int
 }
 
-// untestedItems groups what is in scope and was not tested by what the user can do about it.
+// untestedItems returns the summary items for untested requirements that are in scope, grouped by what the user must do to test them.
 func (r *Report) untestedItems() (items []summaryItem) {
-	if n := len(r.withoutResults()); n > 0 {
+	if n := len(r.verdictsWithoutResults()); n > 0 {
 		why := words.Say("not-selected")
 		if r.Interrupted || r.NotRun > 0 {
 			why = words.Say("not-started")
@@ -35,7 +35,7 @@ func (r *Report) untestedItems() (items []summaryItem) {
 		items = itemsOf(words.Say("labelled", why, words.Count("n-requirements", n)))
 	}
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
-	for _, u := range r.untested() {
+	for _, u := range r.untestedGroups() {
 		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
 			continue // listing it would suggest that the certificate needs it
 		}
@@ -47,24 +47,24 @@ func (r *Report) untestedItems() (items []summaryItem) {
 		if len(u.whole) > maxNamedUntested {
 			parts = append(parts, words.Count("n-requirements", len(u.whole)))
 		} else if len(u.whole) > 0 {
-			parts = append(parts, verbatim(namesOf(u.whole)))
+			parts = append(parts, verbatim(formatIDList(u.whole)))
 		}
 		if len(u.inPart) > maxNamedUntested {
 			parts = append(parts, words.Say("part-of", words.Count("n-musts", len(u.inPart))))
 		} else if len(u.inPart) > 0 {
-			parts = append(parts, words.Say("part-of", namesOf(u.inPart)))
+			parts = append(parts, words.Say("part-of", formatIDList(u.inPart)))
 		}
 		for _, path := range slices.Sorted(maps.Keys(u.paths)) {
 			part := words.Count("in-checks", u.paths[path])
 			part.Args = append(part.Args, verbatim(path))
 			parts = append(parts, part)
 		}
-		items = append(items, summaryItem{Text: words.Say("labelled", heading, listOf(parts))})
+		items = append(items, summaryItem{Text: words.Say("labelled", heading, joinPhrases(parts))})
 	}
-	return atMost(summaryItems, items)
+	return truncateItems(maxSummaryItems, items)
 }
 
-// restrictedItems names what the cluster does not let checks do.
+// restrictedItems returns a summary item that lists what the cluster's admission control forbids, or nil.
 func (r *Report) restrictedItems() []summaryItem {
 	a := cmp.Or(r.Candidate.Admission, &candidate.Admission{})
 	all := slices.Sorted(maps.Keys(a.Refused))
@@ -77,15 +77,15 @@ func (r *Report) restrictedItems() []summaryItem {
 	return itemsOf(words.Say("labelled", words.Say("not-allowed"), verbatim(strings.Join(all, "; "))))
 }
 
-// untested returns the groups with a remedy first, and then those with the most requirements.
-func (r *Report) untested() (all []*untested) {
-	group := func(remedy, reason string) *untested {
+// untestedGroups groups everything that was not tested. Groups with a remedy come first, and larger groups before smaller ones.
+func (r *Report) untestedGroups() (all []*untestedGroup) {
+	group := func(remedy, reason string) *untestedGroup {
 		if remedy != "" {
 			reason = ""
 		}
-		i := slices.IndexFunc(all, func(u *untested) bool { return u.remedy == remedy && u.reason == reason })
+		i := slices.IndexFunc(all, func(u *untestedGroup) bool { return u.remedy == remedy && u.reason == reason })
 		if i < 0 {
-			i, all = len(all), append(all, &untested{remedy: remedy, reason: reason, paths: map[string]int{}})
+			i, all = len(all), append(all, &untestedGroup{remedy: remedy, reason: reason, paths: map[string]int{}})
 		}
 		return all[i]
 	}
@@ -95,25 +95,25 @@ func (r *Report) untested() (all []*untested) {
 			u.whole = append(u.whole, x.ID)
 		}
 	}
-	for _, o := range r.partialOutcomes() {
+	for _, o := range r.partlyTestedOutcomes() {
 		u := group(o.TestedBy, o.Evidence)
 		u.inPart = append(u.inPart, o.Requirement)
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].tested() && o.TestedBy != check.ByUnrestricted { // see restrictedItems
+			if r.Checks[i].tested() && o.TestedBy != check.ByUnrestricted { // restrictedItems lists those
 				group(o.TestedBy, o.Reason).paths[o.Path]++
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *untested) int {
+	slices.SortStableFunc(all, func(a, b *untestedGroup) int {
 		return cmp.Or(min(1, len(b.remedy))-min(1, len(a.remedy)), len(b.whole)+len(b.inPart)-len(a.whole)-len(a.inPart))
 	})
 	return all
 }
 
-// partialOutcomes returns, for each MUST that passed on incomplete evidence, an outcome that says what is missing.
-func (r *Report) partialOutcomes() (all []check.Outcome) {
+// partlyTestedOutcomes returns, for each MUST that passed on incomplete evidence, an outcome that says what is missing.
+func (r *Report) partlyTestedOutcomes() (all []check.Outcome) {
 	left, exact := r.ByID(), map[spec.ID]bool{}
 	for _, o := range r.outcomesIn(verdict.Held) {
 		exact[o.Requirement] = true
@@ -128,19 +128,19 @@ func (r *Report) partialOutcomes() (all []check.Outcome) {
 	return all
 }
 
-type exemptionWord struct {
+type exemptionLabel struct {
 	exemption Exemption
 	key       string
 }
 
-// exemptionWords are in the order in which the summary lists them.
-var exemptionWords = []exemptionWord{
+// exemptionLabels are in the order in which the summary lists them.
+var exemptionLabels = []exemptionLabel{
 	{OtherServiceCIDR, "for-service-cidr"}, {OtherNodePortRange, "for-node-port-range"}, {OtherIPFamilies, "for-ip-families"},
 	{ThirdNode, "for-three-nodes"}, {RoutedClient, "for-routed-client"}, {ComponentControl, "for-control"}, {AfterKnownDeviation, "for-known-deviation"},
 	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"}, {OptionalFeature, "for-optional-feature"}, {Restricted, "for-restricted"},
 }
 
-// outOfScopeItems counts each requirement that is out of scope under the exemption of its first such check.
+// outOfScopeItems returns a summary item that counts the out-of-scope requirements, each under the exemption of its first exempt check.
 func (r *Report) outOfScopeItems() []summaryItem {
 	counts, left := map[Exemption]int{}, r.ByID()
 	for i := range r.Checks {
@@ -153,7 +153,7 @@ func (r *Report) outOfScopeItems() []summaryItem {
 		}
 	}
 	var all []words.Phrase
-	for _, x := range exemptionWords {
+	for _, x := range exemptionLabels {
 		if n := counts[x.exemption]; n > 0 {
 			all = append(all, words.Say(x.key, n))
 		}
@@ -161,5 +161,5 @@ func (r *Report) outOfScopeItems() []summaryItem {
 	if len(all) == 0 {
 		return nil
 	}
-	return []summaryItem{{Text: words.Say("labelled", words.Say("not-owed"), listOf(all))}}
+	return []summaryItem{{Text: words.Say("labelled", words.Say("not-owed"), joinPhrases(all))}}
 }

@@ -54,7 +54,7 @@ type legendEntry struct{ Letter, Name, Class string }
 // Dimensions of a timeline, in pixels unless noted.
 const (
 	laneHeight       = 38
-	laneText         = 13
+	laneTextHeight   = 13
 	columnGap        = 0.8  // percent, of which half is on each side
 	minBoxWidth      = 3.2  // percent
 	backendColours   = 6    // the number of backend colors in the style sheet
@@ -71,17 +71,17 @@ func timelineOf(t *check.Timeline) *timelinePicture {
 	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), Height: laneHeight * len(t.Lanes)}
 	width := 100 / float64(len(marks))
 	for i, m := range marks {
-		p.Columns = append(p.Columns, timeColumn{X: percent(float64(i) * width), Number: i + 1, At: formatSeconds(m.At), What: m.What})
+		p.Columns = append(p.Columns, timeColumn{X: roundToHundredths(float64(i) * width), Number: i + 1, At: formatSeconds(m.At), What: m.What})
 	}
 	legend := legendOf(t.Lanes)
 	p.Legend = slices.SortedFunc(maps.Values(legend), func(a, b legendEntry) int {
 		return cmp.Or(cmp.Compare(len(a.Letter), len(b.Letter)), cmp.Compare(a.Letter, b.Letter))
 	})
-	begin, end := spans(t.Lanes, len(marks))
+	begin, end := columnTimeSpans(t.Lanes, len(marks))
 	places := map[string]bool{}
 	for i, l := range t.Lanes {
 		places[l.To] = true
-		lane := timeLane{Client: l.Client, To: l.To, Y: i*laneHeight + laneText, BoxY: i*laneHeight + laneText + 4, Cells: make([]string, len(marks))}
+		lane := timeLane{Client: l.Client, To: l.To, Y: i*laneHeight + laneTextHeight, BoxY: i*laneHeight + laneTextHeight + 4, Cells: make([]string, len(marks))}
 		for k := range marks {
 			var in []check.Segment
 			for _, s := range l.Segments {
@@ -89,8 +89,8 @@ func timelineOf(t *check.Timeline) *timelinePicture {
 					in = append(in, s)
 				}
 			}
-			lane.Boxes = append(lane.Boxes, boxes(in, legend, float64(k)*width+columnGap/2, width-columnGap, begin[k], end[k])...)
-			lane.Cells[k] = cellOf(in)
+			lane.Boxes = append(lane.Boxes, layOutBoxes(in, legend, float64(k)*width+columnGap/2, width-columnGap, begin[k], end[k])...)
+			lane.Cells[k] = segmentsText(in)
 		}
 		p.Lanes = append(p.Lanes, lane)
 	}
@@ -120,7 +120,7 @@ type probeResult struct {
 func probeResultsOf(s *check.Segment) (all []probeResult, probes map[probeResult]int) {
 	probes = map[probeResult]int{}
 	for i, counts := range []map[string]int{s.Answered, s.Otherwise} {
-		for _, name := range slices.SortedFunc(maps.Keys(counts), byName) {
+		for _, name := range slices.SortedFunc(maps.Keys(counts), compareNamesNumerically) {
 			k := probeResult{answered: i == 0, name: name}
 			all, probes[k] = append(all, k), counts[name]
 		}
@@ -128,12 +128,12 @@ func probeResultsOf(s *check.Segment) (all []probeResult, probes map[probeResult
 	return all, probes
 }
 
-// byName compares names so that app-10 comes after app-9.
-func byName(a, b string) int {
+// compareNamesNumerically compares names so that app-10 comes after app-9.
+func compareNamesNumerically(a, b string) int {
 	return cmp.Or(cmp.Compare(strings.TrimRight(a, "0123456789"), strings.TrimRight(b, "0123456789")), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 }
 
-// legendOf gives each backend a letter and a class, and everything else a cross.
+// legendOf assigns each backend a letter and a CSS class. Failed probes are marked with a cross.
 func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
 	seen := map[probeResult]bool{}
 	for _, l := range lanes {
@@ -145,7 +145,7 @@ func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
 		}
 	}
 	legend, backends := map[probeResult]legendEntry{}, 0
-	for _, k := range slices.SortedFunc(maps.Keys(seen), func(a, b probeResult) int { return byName(a.name, b.name) }) {
+	for _, k := range slices.SortedFunc(maps.Keys(seen), func(a, b probeResult) int { return compareNamesNumerically(a.name, b.name) }) {
 		if !k.answered {
 			legend[k] = legendEntry{Letter: "✕ " + k.name, Class: "none"}
 			continue
@@ -160,8 +160,8 @@ func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
 	return legend
 }
 
-// spans returns the times of the first and last probe in each column.
-func spans(lanes []check.Lane, columns int) (begin, end []float64) {
+// columnTimeSpans returns the times of the first and last probe in each column.
+func columnTimeSpans(lanes []check.Lane, columns int) (begin, end []float64) {
 	begin, end = make([]float64, columns), make([]float64, columns)
 	seen := make([]bool, columns)
 	for _, l := range lanes {
@@ -176,8 +176,8 @@ func spans(lanes []check.Lane, columns int) (begin, end []float64) {
 	return begin, end
 }
 
-// boxes places a lane's segments in a column, to scale but with a minimum width. If no time passed, they get equal widths.
-func boxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timeBox) {
+// layOutBoxes places a lane's segments in a column, to scale but with a minimum width. If no time passed, they get equal widths.
+func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timeBox) {
 	n := len(segments)
 	if n == 0 {
 		return nil
@@ -193,13 +193,13 @@ func boxes(segments []check.Segment, legend map[probeResult]legendEntry, x, widt
 			to = min(max(to, from+least), x+width-least*float64(n-i-1)) // keep the minimum width
 		}
 		at = to
-		box := timeBox{X: percent(from), Width: percent(to - from)}
+		box := timeBox{X: roundToHundredths(from), Width: roundToHundredths(to - from)}
 		kinds, probes := probeResultsOf(s)
 		y := 0.0
 		var labels []string
 		for _, k := range kinds {
 			share := 100 * float64(probes[k]) / float64(s.Shots())
-			box.Bands = append(box.Bands, band{legend[k].Class, percent(y), percent(share)})
+			box.Bands = append(box.Bands, band{legend[k].Class, roundToHundredths(y), roundToHundredths(share)})
 			y += share
 			labels = append(labels, legend[k].Letter)
 		}
@@ -212,8 +212,8 @@ func boxes(segments []check.Segment, legend map[probeResult]legendEntry, x, widt
 	return all
 }
 
-// cellOf describes the results of segments as text, with their times unless there is only one instant.
-func cellOf(segments []check.Segment) string {
+// segmentsText describes the results of segments as text, with their times unless there is only one instant.
+func segmentsText(segments []check.Segment) string {
 	var texts []string
 	for i := range segments {
 		s := &segments[i]
@@ -242,7 +242,7 @@ func formatSeconds(seconds float64) string {
 	return (time.Duration(min(seconds, 1e8)) * time.Second).String()
 }
 
-func percent(x float64) float64 { return float64(int(x*100+0.5)) / 100 }
+func roundToHundredths(x float64) float64 { return float64(int(x*100+0.5)) / 100 }
 
 // drawTimelines draws the checks' timelines in page order, and skips those that would exceed the page's limit on segments.
 func drawTimelines(requirements []requirementView) {

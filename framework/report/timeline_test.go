@@ -29,8 +29,8 @@ func largestTimeline() *check.Timeline {
 	return t
 }
 
-// policyChange returns a timeline with two clients, in which a Service's policy becomes Local and traffic is briefly unanswered.
-func policyChange() *check.Timeline {
+// policyChangeTimeline returns a timeline with two clients, in which a Service's policy becomes Local and traffic is briefly unanswered.
+func policyChangeTimeline() *check.Timeline {
 	return &check.Timeline{
 		Marks: []check.Mark{{At: 0, What: "the Service is created"}, {At: 2, What: "internalTrafficPolicy becomes Local"}},
 		Lanes: []check.Lane{
@@ -46,7 +46,7 @@ func policyChange() *check.Timeline {
 }
 
 func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
-	p := timelineOf(policyChange())
+	p := timelineOf(policyChangeTimeline())
 	if p.To != "10.96.0.7:80/TCP" || p.Lanes[0].To != "" || len(p.Columns) != 2 {
 		t.Errorf("%+v", p)
 	}
@@ -66,7 +66,7 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 	}
 	// The second column spans two seconds, so half a second takes a quarter of it. A millisecond still gets the minimum width.
 	wide := 50 - columnGap
-	if first := boxes[1]; first.X != 50.4 || first.Width != percent(wide/4) {
+	if first := boxes[1]; first.X != 50.4 || first.Width != roundToHundredths(wide/4) {
 		t.Errorf("half of a second of two: %+v", first)
 	}
 	if lost := boxes[2]; lost.Width != minBoxWidth || lost.X < boxes[1].X+boxes[1].Width-0.02 || boxes[3].X < lost.X+lost.Width-0.02 {
@@ -82,7 +82,7 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 
 // Whatever a timeline holds, no box leaves its column, covers another one, or is too narrow to be seen.
 func TestBoxesStayInTheirColumn(t *testing.T) {
-	for _, timeline := range []*check.Timeline{policyChange(), largestTimeline(), crowded(0), crowded(1e-9), crowded(1e9)} {
+	for _, timeline := range []*check.Timeline{policyChangeTimeline(), largestTimeline(), crowdedTimeline(0), crowdedTimeline(1e-9), crowdedTimeline(1e9)} {
 		p := timelineOf(timeline)
 		width := 100 / float64(len(p.Columns))
 		for i, l := range p.Lanes {
@@ -101,8 +101,8 @@ func TestBoxesStayInTheirColumn(t *testing.T) {
 	}
 }
 
-// crowded returns a timeline with forty segments in one of two columns. The last segment starts late.
-func crowded(apart float64) *check.Timeline {
+// crowdedTimeline returns a timeline with forty segments in one of two columns. The last segment starts late.
+func crowdedTimeline(apart float64) *check.Timeline {
 	t := &check.Timeline{Marks: []check.Mark{{What: "a"}, {What: "b"}}, Lanes: []check.Lane{{Client: "c", To: "t"}}}
 	for i := range 40 {
 		s := check.Segment{After: 1, From: apart * float64(i*i), Answered: map[string]int{fmt.Sprint("app-", i): 1}}
@@ -114,7 +114,7 @@ func crowded(apart float64) *check.Timeline {
 
 func TestTheTimelineOnThePageIsWellFormedAndSaysTheSameInWords(t *testing.T) {
 	passed := result(requirement(t, spec.Must), "a", check.Conformant)
-	passed.Evidence = []check.Evidence{{Name: "who answered whom", Value: "v", Timeline: policyChange()}}
+	passed.Evidence = []check.Evidence{{Name: "who answered whom", Value: "v", Timeline: policyChangeTimeline()}}
 	page, err := Build(Run{Planned: 1}, []check.Result{passed}).HTML()
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestTheTimelineOnThePageIsWellFormedAndSaysTheSameInWords(t *testing.T) {
 
 func TestATimelineThatIsNotSoundContradictsItsReport(t *testing.T) {
 	passed := result(requirement(t, spec.Must), "a", check.Conformant)
-	timeline := policyChange()
+	timeline := policyChangeTimeline()
 	timeline.Lanes[0].Segments[1].After = 7
 	passed.Evidence = []check.Evidence{{Timeline: timeline}}
 	if problems := Build(Run{Planned: 1}, []check.Result{passed}).Problems(); len(problems) != 1 || !strings.Contains(problems[0].Error(), "follows mark 8 of 2") {

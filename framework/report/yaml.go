@@ -42,9 +42,9 @@ type testedEnvironment struct {
 }
 
 type profileEntry struct {
-	Name     string        `json:"name"`
-	Core     profileResult `json:"core"`
-	Extended *extended     `json:"extended,omitempty"`
+	Name     string          `json:"name"`
+	Core     profileResult   `json:"core"`
+	Extended *extendedResult `json:"extended,omitempty"`
 }
 
 type profileResult struct {
@@ -56,7 +56,7 @@ type profileResult struct {
 	OutOfScope []spec.ID  `json:"outOfScopeRequirements,omitempty"`
 }
 
-type extended struct {
+type extendedResult struct {
 	profileResult
 	Supported         []string `json:"supportedFeatures,omitempty"`
 	Unsupported       []string `json:"unsupportedFeatures,omitempty"`
@@ -66,7 +66,7 @@ type extended struct {
 }
 
 // addFeature lists an optional feature by its verdict, which is empty if it is not claimed or does not apply.
-func (e *extended) addFeature(name spec.Profile, v check.Verdict) {
+func (e *extendedResult) addFeature(name spec.Profile, v check.Verdict) {
 	list := &e.Unsupported
 	switch v {
 	case check.Conformant, InPart:
@@ -100,7 +100,7 @@ func (s *profileResult) add(v *RequirementVerdict) {
 		s.OutOfScope = append(s.OutOfScope, v.ID)
 	case v.Level == spec.Must && v.Verdict == check.NotJudged:
 		s.NotJudged = append(s.NotJudged, v.ID)
-	case v.Level != spec.Must || v.unjudged() || v.KnownDeviation:
+	case v.Level != spec.Must || v.untestedOrInapplicable() || v.KnownDeviation:
 		s.Statistics.Skipped++
 	case v.Verdict == check.Conformant:
 		s.Statistics.Passed++
@@ -112,7 +112,7 @@ func (s *profileResult) add(v *RequirementVerdict) {
 	}
 }
 
-// conclude sets Result to success, failure, or partial if something is undecided.
+// conclude sets Result to "failure" if a MUST failed, "partial" if one is inconclusive or untested or if none passed, and otherwise "success".
 func (s *profileResult) conclude() {
 	switch {
 	case s.Statistics.Failed > 0:
@@ -146,11 +146,11 @@ func (r *Report) YAML() ([]byte, error) {
 			out.Declarations[string(name)] = value
 		}
 	}
-	features, verdicts := &extended{}, map[spec.Profile]check.Verdict{}
+	features, verdicts := &extendedResult{}, map[spec.Profile]check.Verdict{}
 	claim := r.claim(catalogue)
 	for i := range r.Requirements {
 		v := &r.Requirements[i]
-		if q := catalogue.Get(v.ID); q != nil && claim.Implies(q) { // it counts toward the wider profile alone
+		if q := catalogue.Get(v.ID); q != nil && claim.Implies(q) { // the requirement counts only toward the wider profile that implies it
 			continue
 		}
 		if spec.IsOptional(string(v.Profile)) {
@@ -164,7 +164,7 @@ func (r *Report) YAML() ([]byte, error) {
 		}
 		out.Profiles[at].Core.add(v)
 	}
-	for _, v := range r.withoutResults() {
+	for _, v := range r.verdictsWithoutResults() {
 		at := slices.IndexFunc(out.Profiles, func(p profileEntry) bool { return p.Name == string(v.Profile) })
 		switch {
 		case spec.IsOptional(string(v.Profile)):
