@@ -63,7 +63,7 @@ func Seal(dir string, m Manifest, key *Key) (archive string, err error) {
 			return "", err
 		}
 	}
-	files, err := openFolder(dir)
+	files, err := readDirectory(dir)
 	if err != nil {
 		return "", err
 	}
@@ -96,9 +96,9 @@ func Sum(dir string) error {
 	if err := owned.Forget(dir); err != nil {
 		return fmt.Errorf("write digests: %w", err)
 	}
-	files, err := openFolder(dir)
+	files, err := readDirectory(dir)
 	if err == nil {
-		err = wholefile.Write(filepath.Join(dir, SumsFile), files.sums(), 0o644)
+		err = wholefile.Write(filepath.Join(dir, SumsFile), files.checksumFileContent(), 0o644)
 	}
 	if err != nil {
 		return fmt.Errorf("write digests: %w", err)
@@ -106,7 +106,7 @@ func Sum(dir string) error {
 	return nil
 }
 
-// Is reports whether a folder is a bundle.
+// Is reports whether dir is a bundle directory.
 func Is(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, SumsFile))
 	_, noManifest := os.Stat(filepath.Join(dir, ManifestFile)) // other tools write a SHA256SUMS too
@@ -131,15 +131,15 @@ type Suite struct {
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed returns the claimed requirements that have a check. It is optional, because Verify takes them from the catalogue.
+	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify takes them from the catalogue.
 	Claimed func(c Claim) map[spec.ID]bool
-	// Checks returns the names of the checks that a run with the selection has results for. Verify calls it to declare the checks.
+	// Checks returns the names of the checks that a run with the given selection has results for. Verify only tests whether it is nil.
 	Checks func(*report.Selection) []string
 }
 
 // Unseal turns an unchanged bundle into a report directory again.
 func Unseal(dir string) error {
-	files, err := openFolder(dir)
+	files, err := readDirectory(dir)
 	if err == nil {
 		_, err = files.Report()
 	}

@@ -40,7 +40,7 @@ func Open(name string) (Files, error) {
 		return nil, fmt.Errorf("read bundle: %w", err)
 	}
 	if info.IsDir() {
-		return openFolder(name)
+		return readDirectory(name)
 	}
 	f, err := os.Open(name)
 	if err != nil {
@@ -54,7 +54,7 @@ func Open(name string) (Files, error) {
 	return files, nil
 }
 
-func openFolder(dir string) (Files, error) {
+func readDirectory(dir string) (Files, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, fmt.Errorf("read bundle %s: %w", dir, err)
@@ -85,7 +85,7 @@ func openFolder(dir string) (Files, error) {
 	return files, nil
 }
 
-// readArchive reads a .tar.gz whose files are all in one folder.
+// readArchive reads a .tar.gz whose files are all in one top-level directory.
 func readArchive(r io.Reader) (Files, error) {
 	unzipped, err := gzip.NewReader(r)
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 
 func formatOf(r *report.Report) legacy.Format { return legacy.Of(r.SchemaVersion, r.Revision) }
 
-// reasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
+// legacyReasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
 // is frozen: later reports have a reason code.
-var reasons = []reason{
+var legacyReasons = []reason{
 	newReason(skippedCheck.otherVersion, "applies to Kubernetes %s, not to %s"),
 	newReason(skippedCheck.featureUnclaimedText, "feature %s is not claimed"),
 	newReason(skippedCheck.profileUnclaimedText, "profile %s is not claimed"),
@@ -47,12 +47,12 @@ var reasons = []reason{
 		"kube-apiserver takes at most two Service CIDRs, not %d"),
 	newReason(skippedCheck.noBands, "the Service CIDR %s is too small to be split into bands",
 		"the range %s has no bands"),
-	newReason(observedBy("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
+	newReason(acceptForCheckPrefix("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
 		"the node-port range %d-%d has no bands"),
-	newReason(observedBy("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
+	newReason(acceptForCheckPrefix("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
 		"numbers are stated of %s, and the check of these fills it"),
 	newReason(skippedCheck.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
-	newReason(observedBy("proxy-loadbalancer-node-"),
+	newReason(acceptForCheckPrefix("proxy-loadbalancer-node-"),
 		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
 		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
 }
@@ -72,15 +72,15 @@ func newReason(holds func(skippedCheck) bool, formats ...string) reason {
 	})}
 }
 
-// maxReason limits the length of the untrusted text that the patterns are matched against.
-const maxReason = 16 << 10
+// maxReasonLength limits the length of the untrusted text that the patterns are matched against.
+const maxReasonLength = 16 << 10
 
-// justifiedByText is justified for a result that has no reason code.
-func (a *audit) justifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
-	if len(c.Reason) > maxReason {
+// justifiedByText is like justified, for an old result that has a reason text but no reason code.
+func (a *resultVerifier) justifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
+	if len(c.Reason) > maxReasonLength {
 		return false
 	}
-	for _, r := range reasons {
+	for _, r := range legacyReasons {
 		for _, pattern := range r.patterns() {
 			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
 				return r.holds(skippedCheck{a, c, d, m[1:]})
@@ -115,9 +115,9 @@ func (s skippedCheck) declaredOtherwiseText() bool {
 	return s.declaredOtherwise()
 }
 
-// legacyUniversal reports whether Kubernetes in its default configuration is known to fail the check, below revision 3. The
-// result names only one deviation, but each failure that it diagnosed needs one.
-func (a *audit) legacyUniversal(c *report.CheckVerdict) bool {
+// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check, in a report below revision 3. Such a
+// result names only one known deviation, but each requirement that it diagnosed as failed must have one.
+func (a *resultVerifier) kubernetesFailsByDefault(c *report.CheckVerdict) bool {
 	if formatOf(a.Report).NoScope || c.KnownDeviation == nil {
 		return false
 	}

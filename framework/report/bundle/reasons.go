@@ -13,24 +13,24 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// skippedCheck is a "not applicable" result under audit. values holds the arguments parsed from its reason.
+// skippedCheck is a "not applicable" result that is being verified. values holds the arguments parsed from its reason text.
 type skippedCheck struct {
-	*audit
+	*resultVerifier
 	result *report.CheckVerdict
 	check  *catalogues.Check
 	values []string
 }
 
-// justified reports whether the reason of a result that is not applicable is true of this check and this claim.
-func (a *audit) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
+// justified reports whether the reason that c gives for being not applicable is true, given the check's definition d and the claim.
+func (a *resultVerifier) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if code := c.Recorded()[0].Reason; code != "" && !formatOf(a.Report).NoReasons {
-		return skippedCheck{a, c, d, nil}.holds(code)
+		return skippedCheck{a, c, d, nil}.reasonCodeHolds(code)
 	}
 	return a.justifiedByText(c, d)
 }
 
-// holds reports whether a reason code is true of the check and the claim, for any values that it could be about.
-func (s skippedCheck) holds(code verdict.Reason) bool {
+// reasonCodeHolds reports whether code is true of the check and the claim, for any version, feature or CIDR that it could refer to.
+func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
 	try := func(condition func(skippedCheck) bool, values ...string) bool {
 		s.values = values
 		return condition(s)
@@ -53,7 +53,7 @@ func (s skippedCheck) holds(code verdict.Reason) bool {
 			return try(skippedCheck.lacksCapability, s.Candidate.Implementation, string(n))
 		})
 	case verdict.Unsupported:
-		for d := range declarationScope {
+		for d := range requirementPrefixByDeclaration {
 			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
 				return try(skippedCheck.declaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
 			}) {
@@ -66,38 +66,38 @@ func (s skippedCheck) holds(code verdict.Reason) bool {
 		}
 		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skippedCheck.unusableCIDR, cidr) || try(skippedCheck.noBands, cidr) }) ||
 			s.invalidCIDRs() || s.noLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.noSingleAddressPool() || s.gatesUnsupported() ||
-			try(observedBy("alloc-node-port-")) || try(observedBy("alloc-upper-band-first")) || try(observedBy("proxy-loadbalancer-node-"))
+			try(acceptForCheckPrefix("alloc-node-port-")) || try(acceptForCheckPrefix("alloc-upper-band-first")) || try(acceptForCheckPrefix("proxy-loadbalancer-node-"))
 	default:
 		return false
 	}
 }
 
-// countUnverifiable counts a plausible reason that only repeating the run could confirm. It returns its argument.
-func (a *audit) countUnverifiable(plausible bool) bool {
+// countUnverifiable returns plausible. If that is true, it also counts the result as one that only repeating the run could confirm.
+func (a *resultVerifier) countUnverifiable(plausible bool) bool {
 	if plausible {
-		a.observed++
+		a.unverifiableCount++
 	}
 	return plausible
 }
 
-// rejection returns the message with which admission control rejected an optional feature, or "".
-func (a *audit) rejection(feature string) string {
+// rejectionMessage returns the message with which admission control rejected an optional feature, or "".
+func (a *resultVerifier) rejectionMessage(feature string) string {
 	if a.Candidate.Admission == nil || !spec.IsOptional(feature) {
 		return ""
 	}
 	return a.Candidate.Admission.Refused[feature]
 }
 
-func (a *audit) claims(feature string) bool {
+func (a *resultVerifier) claims(feature string) bool {
 	return a.scope.Allows(feature, a.index.Requirements) && !slices.Contains(a.scope.Unserved, feature)
 }
 
-func (a *audit) includes(id spec.ID) bool {
+func (a *resultVerifier) includes(id spec.ID) bool {
 	return a.scope.Includes(a.index.Requirements.Get(id))
 }
 
-// unclaimed returns the first requirement of a check that is outside the claim, or nil.
-func (a *audit) unclaimed(c *report.CheckVerdict) *spec.Requirement {
+// firstUnclaimedRequirement returns the first requirement of a check that is outside the claim, or nil.
+func (a *resultVerifier) firstUnclaimedRequirement(c *report.CheckVerdict) *spec.Requirement {
 	for _, id := range c.Requirements {
 		if !a.includes(id) {
 			return a.index.Requirements.Get(id)
@@ -112,12 +112,12 @@ func (s skippedCheck) otherVersion() bool {
 }
 
 func (s skippedCheck) leavesOutFeature() bool {
-	q := s.unclaimed(s.result)
+	q := s.firstUnclaimedRequirement(s.result)
 	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature)
 }
 
 func (s skippedCheck) leavesOutProfile() bool {
-	q := s.unclaimed(s.result)
+	q := s.firstUnclaimedRequirement(s.result)
 	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature)
 }
 
@@ -130,16 +130,18 @@ func (s skippedCheck) profileUnclaimed() bool {
 }
 
 func (s skippedCheck) featureRejected() bool {
-	return s.rejection(s.values[0]) != "" &&
+	return s.rejectionMessage(s.values[0]) != "" &&
 		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.values[0] })
 }
 
-func (s skippedCheck) usesRejected() bool { return s.countUnverifiable(s.rejection(s.values[0]) != "") }
+func (s skippedCheck) usesRejected() bool {
+	return s.countUnverifiable(s.rejectionMessage(s.values[0]) != "")
+}
 
-// usesUnclaimed cannot tell whether the check uses the features: that depends on the requests that it sends.
+// usesUnclaimed reports whether the features in the reason are unclaimed. It cannot verify that the check uses them, which only a run shows.
 func (s skippedCheck) usesUnclaimed() bool {
 	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.scope.Profiles, q.AlsoIn) {
-		return false // no declaration removes hairpin traffic from that profile
+		return false // that profile requires hairpin traffic, whatever the implementation declares
 	}
 	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
 	for name := range strings.SplitSeq(s.values[0], ", ") {
@@ -166,13 +168,13 @@ func (s skippedCheck) lacksCapability() bool {
 	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
 }
 
-// declarationScope is the prefix of the requirements that each declaration can make inapplicable.
-var declarationScope = map[spec.Declarable]string{
+// requirementPrefixByDeclaration maps each declaration to the ID prefix of the requirements that it can make not applicable.
+var requirementPrefixByDeclaration = map[spec.Declarable]string{
 	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
 }
 
 func (s skippedCheck) declared(d spec.Declarable, value string) bool {
-	prefix, ok := declarationScope[d]
+	prefix, ok := requirementPrefixByDeclaration[d]
 	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
 }
 
@@ -197,15 +199,15 @@ func (s skippedCheck) hasLoadBalancerClass() bool {
 	return s.values[0] != "" && s.values[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
 }
 
-// cidr returns the Service CIDR that ends the reason, if the check could have run on it.
-func (s skippedCheck) cidr() (netip.Prefix, bool) {
+// cidrInReason returns the Service CIDR that ends the reason, if the check could have run on it.
+func (s skippedCheck) cidrInReason() (netip.Prefix, bool) {
 	p, err := netip.ParsePrefix(s.values[len(s.values)-1])
 	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
 }
 
 // unusableCIDR reports whether the CIDR is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
 func (s skippedCheck) unusableCIDR() bool {
-	p, ok := s.cidr()
+	p, ok := s.cidrInReason()
 	hostBits := p.Addr().BitLen() - p.Bits()
 	return ok && s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20)
 }
@@ -216,7 +218,7 @@ func (s skippedCheck) invalidCIDRs() bool {
 }
 
 func (s skippedCheck) noBands() bool {
-	p, ok := s.cidr()
+	p, ok := s.cidrInReason()
 	return s.countUnverifiable(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
 }
 
@@ -224,7 +226,7 @@ func (s skippedCheck) gatesUnsupported() bool {
 	return s.countUnverifiable(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
 }
 
-// observedBy returns a condition that accepts the reason from any check whose name has the prefix.
-func observedBy(prefix string) func(skippedCheck) bool {
+// acceptForCheckPrefix returns a condition that accepts the reason from any check whose name has the prefix.
+func acceptForCheckPrefix(prefix string) func(skippedCheck) bool {
 	return func(s skippedCheck) bool { return s.countUnverifiable(strings.HasPrefix(s.check.Name, prefix)) }
 }

@@ -15,23 +15,23 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// statedVerdicts has, for each rendered file, a pattern that extracts the overall verdict in every release's layout.
-var statedVerdicts = map[string]*regexp.Regexp{
+// verdictPatterns has, for each rendered file, a pattern that extracts the overall verdict in every release's layout.
+var verdictPatterns = map[string]*regexp.Regexp{
 	report.HTMLFile:         regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
 	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*)`),
 	report.YAMLFile:         regexp.MustCompile(`\nverdict: (.*)`),
-	report.JUnitFile:        junitVerdict,
-	report.RequirementsFile: junitVerdict,
+	report.JUnitFile:        junitVerdictPattern,
+	report.RequirementsFile: junitVerdictPattern,
 }
 
-var junitVerdict = regexp.MustCompile(`<property name="verdict" value="([^"]*)"`)
+var junitVerdictPattern = regexp.MustCompile(`<property name="verdict" value="([^"]*)"`)
 
 // verifyRenderedByOtherBuild compares report.json with files that another build rendered, in ways that do not depend on wording.
 func verifyRenderedByOtherBuild(files Files, r *report.Report) (findings []string) {
 	accepted := []string{string(r.Verdict), string(r.Standing()), words.Named(string(r.Standing())).String(), words.Named(string(r.Conclusion())).String()}
-	for _, name := range slices.Sorted(maps.Keys(statedVerdicts)) {
+	for _, name := range slices.Sorted(maps.Keys(verdictPatterns)) {
 		if data, ok := files[name]; ok {
-			if m := statedVerdicts[name].FindSubmatch(data); m == nil || !slices.Contains(accepted, string(m[1])) {
+			if m := verdictPatterns[name].FindSubmatch(data); m == nil || !slices.Contains(accepted, string(m[1])) {
 				findings = append(findings, fmt.Sprintf("%s does not state the verdict of %s", name, report.JSONFile))
 			}
 		}

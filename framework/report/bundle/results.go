@@ -15,27 +15,27 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// audit compares the check results of a report with the index of its catalogue.
-type audit struct {
+// resultVerifier compares the check results of a report with the index of its catalogue.
+type resultVerifier struct {
 	*report.Report
 	index *catalogues.Index
 	claim *report.Selection
 	scope verdict.Claim
-	// observed counts the results that are not applicable because of something that only the run could see.
-	observed int
-	findings []string
+	// unverifiableCount counts the "not applicable" results whose reason can be confirmed only by repeating the run.
+	unverifiableCount int
+	findings          []string
 	// cidrs are the Service CIDRs of the results of each check.
 	cidrs map[string][]string
 }
 
-func (a *audit) addFinding(format string, args ...any) {
+func (a *resultVerifier) addFinding(format string, args ...any) {
 	a.findings = append(a.findings, plaintext.Line(fmt.Sprintf(format, args...)))
 }
 
 // VerifyResults verifies a decoded report against its catalogue: every check exists and tests the right requirements,
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
 func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
-	a := &audit{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
+	a := &resultVerifier{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
 	a.scope = verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features, Unserved: r.Candidate.Unserved}
 	for _, c := range r.Checks {
 		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
@@ -56,21 +56,21 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 		}
 	}
 	for i := range r.Checks {
-		a.result(&r.Checks[i])
+		a.verifyResult(&r.Checks[i])
 	}
 	if r.Selection != nil && !r.Selection.Partial() && !r.Interrupted && r.NotRun == 0 {
-		a.completeness()
+		a.verifyCompleteness()
 	}
 	if outdated := r.Outdated(); len(outdated) > 0 {
 		notes = append(notes, "today's rules would not grant all of its verdicts: "+strings.Join(truncateFindings(outdated), "; "))
 	}
-	if a.observed > 0 {
-		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.observed))
+	if a.unverifiableCount > 0 {
+		notes = append(notes, fmt.Sprintf("\"not applicable\" results that fit the claim, but that only repeating the run can confirm: %d", a.unverifiableCount))
 	}
 	return truncateFindings(a.findings), notes
 }
 
-func (a *audit) result(c *report.CheckVerdict) {
+func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 	known := a.index.Checks[c.Check]
 	matching := slices.DeleteFunc(slices.Clone(known), func(d catalogues.Check) bool {
 		return d.Suite != c.Suite || !a.sameRequirements(d.Requirements, c)
@@ -97,20 +97,20 @@ func (a *audit) result(c *report.CheckVerdict) {
 		a.addFinding("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
 	}
 	for _, x := range c.Deviations() {
-		if (!x.Own || a.claim.Expectations == "published") && !a.published(c, *x) {
+		if (!x.Own || a.claim.Expectations == "published") && !a.isPublishedDeviation(c, *x) {
 			a.addFinding("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
 		}
 	}
 }
 
 // wronglyInapplicable reports whether an outcome calls a claimed requirement not applicable, although its check ran.
-func (a *audit) wronglyInapplicable(o check.Outcome) bool {
-	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejection(a.index.Requirements.Get(o.Requirement).Feature) == ""
+func (a *resultVerifier) wronglyInapplicable(o check.Outcome) bool {
+	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
 // sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed
 // as failed or unknown.
-func (a *audit) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
+func (a *resultVerifier) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
 		failed := c.Failure != nil && c.Failure.Diagnosed && slices.Contains(c.Failure.Violated, id)
@@ -123,17 +123,17 @@ func includes[T comparable](claim []T, name T) bool {
 	return len(claim) == 0 || slices.Contains(claim, name)
 }
 
-// published reports whether the known deviation of a result was built in, and covers the failure.
-func (a *audit) published(c *report.CheckVerdict, x report.Expectation) bool {
+// isPublishedDeviation reports whether the known deviation x was built into the report's catalogue, and covers the failure of c.
+func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.Expectation) bool {
 	x.Expires = "" // built-in entries do not expire
 	q := a.index.Requirements.Get(x.Requirement)
 	if q == nil || c.Failure == nil {
 		return false
 	}
 	if x.Universal && formatOf(a.Report).NoSymptoms {
-		return a.legacyUniversal(c)
+		return a.kubernetesFailsByDefault(c)
 	}
-	if x.Universal { // decoding the report has matched the symptom
+	if x.Universal { // report.Decode has already verified that the symptom matches
 		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
 			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom && d.Pattern == x.Pattern
 		})
@@ -145,7 +145,7 @@ func (a *audit) published(c *report.CheckVerdict, x report.Expectation) bool {
 	return slices.Contains(a.index.Deviations, entry) && c.CoveredBy(&x, &a.Candidate, a.Started)
 }
 
-func (a *audit) completeness() {
+func (a *resultVerifier) verifyCompleteness() {
 	claimed, planned := map[spec.ID]bool{}, verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features}
 	for _, c := range a.Checks {
 		for _, id := range c.Requirements {

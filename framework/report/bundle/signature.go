@@ -54,7 +54,7 @@ func (k *Key) Sign(dir string) error {
 	return nil
 }
 
-// IsSigned reports whether a folder is a signed bundle.
+// IsSigned reports whether the bundle in dir has a signature file.
 func IsSigned(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, SignatureFile))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -63,7 +63,7 @@ func IsSigned(dir string) bool {
 // PublicKey verifies signatures.
 type PublicKey struct{ public minisign.PublicKey }
 
-// ReadPublicKey reads a public key of minisign.
+// ReadPublicKey reads a minisign public key.
 func ReadPublicKey(path string) (*PublicKey, error) {
 	public, err := minisign.PublicKeyFromFile(path)
 	if err != nil {

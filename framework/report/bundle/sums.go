@@ -12,8 +12,8 @@ import (
 // SumsFile holds the SHA-256 digest of every other file, as sha256sum writes and checks it.
 const SumsFile = "SHA256SUMS"
 
-// sums returns the content of SumsFile. It omits the signature, which is computed from this content.
-func (files Files) sums() []byte {
+// checksumFileContent returns the content of SumsFile. It omits the signature, which is computed from this content.
+func (files Files) checksumFileContent() []byte {
 	var b bytes.Buffer
 	for _, name := range files.names() {
 		if name != SumsFile && name != SignatureFile {
@@ -30,7 +30,7 @@ func (files Files) verifySums() (findings []string) {
 	if !exists {
 		return []string{SumsFile + " is missing"}
 	}
-	named := map[string]bool{SumsFile: true, SignatureFile: true}
+	listed := map[string]bool{SumsFile: true, SignatureFile: true}
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	for n := 1; lines.Scan(); n++ {
 		if n > maxFiles {
@@ -43,20 +43,20 @@ func (files Files) verifySums() (findings []string) {
 		}
 		data, exists := files[name]
 		switch {
-		case named[name]:
+		case listed[name]:
 			addFinding("%s:%d: %q is listed twice", SumsFile, n, name)
 		case !exists:
 			addFinding("%q is missing, but listed in %s", name, SumsFile)
 		case fmt.Sprintf("%x", sha256.Sum256(data)) != digest:
 			addFinding("%q does not match its checksum in %s", name, SumsFile)
 		}
-		named[name] = true
+		listed[name] = true
 	}
 	if err := lines.Err(); err != nil {
 		addFinding("%s: %v", SumsFile, err)
 	}
 	for _, name := range files.names() {
-		if !named[name] {
+		if !listed[name] {
 			addFinding("%q has no checksum in %s", name, SumsFile)
 		}
 	}

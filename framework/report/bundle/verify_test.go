@@ -33,8 +33,8 @@ func changeCount(rnd *rand.Rand, c *report.Counts, more ...*int) {
 	**pick(rnd, append(more, &c.Conformant, &c.NonConformant, &c.KnownDeviations, &c.Blocked, &c.Unknown, &c.NotJudged, &c.NotApplicable)) += 1 - 2*rnd.IntN(2)
 }
 
-// changes each alter one thing in a report.
-var changes = map[string]func(*rand.Rand, *report.Report){
+// reportMutations holds functions that each tamper with one part of a report.
+var reportMutations = map[string]func(*rand.Rand, *report.Report){
 	"run verdict":         func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &r.Verdict) },
 	"profile verdict":     func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Profiles).Verdict) },
 	"requirement verdict": func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Requirements).Verdict) },
@@ -81,7 +81,7 @@ func clone(r *report.Report) *report.Report {
 	return &c
 }
 
-func open(t *testing.T, path string) (Files, *report.Report) {
+func mustOpenBundle(t *testing.T, path string) (Files, *report.Report) {
 	t.Helper()
 	files, err := Open(path)
 	if err != nil {
@@ -94,7 +94,7 @@ func open(t *testing.T, path string) (Files, *report.Report) {
 	return files, r
 }
 
-// contentFindings runs the stages of Verify that recomputed checksums cannot satisfy, and returns the first findings.
+// contentFindings runs the stages of Verify that detect edits even if the checksums were recomputed, and returns the first findings.
 func contentFindings(files Files, r *report.Report) []string {
 	if problems := r.Problems(); len(problems) > 0 {
 		return []string{problems[0].Error()}
@@ -113,7 +113,7 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	paths = paths[:effort.Samples(len(paths))]
 	for _, path := range paths {
-		files, original := open(t, path)
+		files, original := mustOpenBundle(t, path)
 		if spec.Published(original.Catalogue) == nil {
 			t.Fatalf("%s: add catalogue %s to fixtures/publications.yaml", path, original.Catalogue)
 		}
@@ -121,22 +121,22 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 			t.Errorf("%s, unchanged: %q", path, findings)
 			continue
 		}
-		for _, kind := range slices.Sorted(maps.Keys(changes)) {
+		for _, kind := range slices.Sorted(maps.Keys(reportMutations)) {
 			for range *rounds {
 				r := clone(original)
-				changes[kind](rnd, r)
+				reportMutations[kind](rnd, r)
 				if len(contentFindings(files, r)) == 0 {
 					t.Errorf("%s: not detected: %s", path, kind)
 				}
 			}
 		}
 	}
-	t.Logf("tried %d changes to %d bundles", len(paths)*len(changes)**rounds, len(paths))
+	t.Logf("tried %d changes to %d bundles", len(paths)*len(reportMutations)**rounds, len(paths))
 }
 
 // VerifyResults reads neither the totals nor the rendered files, so recomputing those hides none of these edits.
 func TestAFailureCannotBeExplainedAway(t *testing.T) {
-	files, original := open(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
+	files, original := mustOpenBundle(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
 	at := slices.IndexFunc(original.Checks, func(c report.CheckVerdict) bool { return c.BreaksMust() })
 	q := spec.Default().Get(original.Checks[at].Requirements[0])
 	edits := map[string]func(*report.Report){
@@ -169,7 +169,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 			t.Errorf("findings %q, want %q", findings, want)
 		}
 	}
-	for name := range statedVerdicts {
+	for name := range verdictPatterns {
 		if len(verifyRenderedByOtherBuild(Files{name: bytes.ReplaceAll(files[name], []byte("non-conformant"), []byte("conformant"))}, original)) == 0 {
 			t.Errorf("a changed verdict in %s was not detected", name)
 		}
@@ -178,7 +178,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 
 func TestACertificateExcusesOnlyWhatKubernetesFailsByDefault(t *testing.T) {
 	for path, wantRejected := range map[string]bool{"kube-proxy/v1.37.1/iptables": false, "kube-proxy/v1.36.3/nftables": true} {
-		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
+		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
 		r.Revision = max(r.Revision, 2)
 		if r.Summary.Checks.KnownDeviations == 0 || len(verifyDeviations(r)) == 0 && len(legacy.Of(r.SchemaVersion, 1).Mismatches(spec.Published(r.Catalogue).Version)) == 0 {
 			t.Errorf("%s: deviations that are not universal are accepted", path)
@@ -200,10 +200,10 @@ func TestPublishedBundlesHaveOneSubjectAndOneVerdict(t *testing.T) {
 		"metallb/v0.16.2/layer2":       {"metallb v0.16.2", "conformant"},
 		"kube-apiserver/v1.28.15/etcd": {"kube-apiserver v1.28.15", "conformant in part"},
 	} {
-		_, r := open(t, "../../../reports/"+path+"/bundle.tar.gz")
+		_, r := mustOpenBundle(t, "../../../reports/"+path+"/bundle.tar.gz")
 		for _, face := range report.Faces {
 			data, err := face.Render(r)
-			m := statedVerdicts[face.File].FindSubmatch(data)
+			m := verdictPatterns[face.File].FindSubmatch(data)
 			if err != nil || m == nil || strings.ReplaceAll(string(m[1]), "-", " ") != want[1] || !bytes.Contains(data, []byte(want[0])) {
 				t.Errorf("%s, %s: %q, %v; want %q", path, face.File, m, err, want)
 			}
