@@ -22,15 +22,15 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 )
 
-// BundleFile is the name of a bundle in its folder.
+// BundleFile is the file name of each bundle in a collection.
 const BundleFile = "bundle.tar.gz"
 
-// ErrEmpty says that a directory has no bundle.
+// ErrEmpty is returned for a directory that contains no bundle.
 var ErrEmpty = errors.New("no IMPLEMENTATION/VERSION/MODE/" + BundleFile)
 
 // Entry is a published report.
 type Entry struct {
-	// Implementation, Version and Mode are the names of its folders.
+	// Implementation, Version and Mode are the directory names in the entry's path.
 	Implementation, Version, Mode string
 	Report                        *report.Report
 	Manifest                      bundle.Manifest
@@ -61,7 +61,7 @@ func Open(dir string, suite bundle.Suite) (all []Entry, err error) {
 	}
 	var wrong []string
 	for _, name := range names {
-		e, err := read(dir, name, suite)
+		e, err := readEntry(dir, name, suite)
 		if err != nil {
 			wrong = append(wrong, fmt.Sprintf("%s: %v", filepath.Join(dir, filepath.FromSlash(name)), err))
 			continue
@@ -79,7 +79,7 @@ func compareEntries(a, b Entry) int {
 	return cmp.Or(strings.Compare(a.Implementation, b.Implementation), -compareVersions(a.Version, b.Version), strings.Compare(a.Mode, b.Mode))
 }
 
-func read(dir, name string, suite bundle.Suite) (*Entry, error) {
+func readEntry(dir, name string, suite bundle.Suite) (*Entry, error) {
 	e, err := Read(filepath.Join(dir, filepath.FromSlash(name)), path.Base(path.Dir(name)), suite)
 	if err == nil && e.Path() != path.Dir(name) {
 		return nil, fmt.Errorf("the bundle is for %q, version %q: move it to %s", e.Report.Submitter.Project, e.Report.Submitter.Version, e.Path())

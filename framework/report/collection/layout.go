@@ -18,16 +18,16 @@ import (
 const bundlePattern = "*/*/*/" + BundleFile
 
 var (
-	validName       = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]*$`)
-	otherCharacters = regexp.MustCompile(`[^A-Za-z0-9._+-]+`)
+	validName         = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]*$`)
+	invalidCharacters = regexp.MustCompile(`[^A-Za-z0-9._+-]+`)
 )
 
-// directoryName turns any text into a name that needs no escaping in a path or a link. If that loses letters, a digest tells names apart.
+// directoryName turns text into a name that needs no escaping in a path or link. If letters are lost, it appends a hash to keep names unique.
 func directoryName(text string) string {
 	if validName.MatchString(text) {
 		return text
 	}
-	name := strings.Trim(otherCharacters.ReplaceAllString(text, "-"), "._+-")
+	name := strings.Trim(invalidCharacters.ReplaceAllString(text, "-"), "._+-")
 	if name == "" || strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) }) {
 		sum := sha256.Sum256([]byte(text))
 		name = strings.TrimPrefix(fmt.Sprintf("%s-%x", name, sum[:4]), "-")

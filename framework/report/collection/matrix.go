@@ -129,7 +129,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 		}
 		fmt.Fprintf(w, "  %s (%s)\n", row.ID, row.Level)
 	}
-	fmt.Fprintf(w, "%s\n%s\n", m.shownLine(shown), legend)
+	fmt.Fprintf(w, "%s\n%s\n", m.rowCountLine(shown), legend)
 	for _, d := range m.Declarations {
 		if !all && !d.Differs() {
 			continue
@@ -156,7 +156,7 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		}
 		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(cells, " | "))
 	}
-	fmt.Fprintf(w, "\n%s.\n\n| declaration | value | implementations |\n|---|---|---|\n", m.shownLine(shown))
+	fmt.Fprintf(w, "\n%s.\n\n| declaration | value | implementations |\n|---|---|---|\n", m.rowCountLine(shown))
 	for _, d := range m.Declarations {
 		if !all && !d.Differs() {
 			continue
@@ -178,7 +178,7 @@ func (m *Matrix) columns(escape func(string) string) (names []string) {
 	return names
 }
 
-func (m *Matrix) shownLine(shown int) string {
+func (m *Matrix) rowCountLine(shown int) string {
 	if shown == len(m.Requirements) {
 		return fmt.Sprintf("all %d requirements", shown)
 	}
