@@ -19,17 +19,17 @@ type requirementOnCIDR struct {
 // failureIndex indexes the failed requirements that no known deviation covers.
 type failureIndex struct {
 	*run
-	failedOn, decided map[requirementOnCIDR]bool
-	failedAnywhere    map[spec.ID]bool
-	ofFeature         map[string][]violation
-	// ownCause and rootCauses cache the results of unblockedIn and rootCausesIn.
-	ownCause   map[string]bool
-	rootCauses map[string][]spec.ID
+	failedOn, decided   map[requirementOnCIDR]bool
+	failedAnywhere      map[spec.ID]bool
+	violationsByFeature map[string][]violation
+	// hasUnblockedViolation and rootCauses cache the results of unblockedIn and rootCausesIn.
+	hasUnblockedViolation map[string]bool
+	rootCauses            map[string][]spec.ID
 }
 
-// note adds the result of a check to the index.
-func (d *failureIndex) note(x *Check) {
-	if x.Failure != nil && x.Failure.Diagnosed { // it may hold only for one combination, so it explains no other failure
+// addCheck adds the result of a check to the index.
+func (d *failureIndex) addCheck(x *Check) {
+	if x.Failure != nil && x.Failure.Diagnosed { // a diagnosed failure may need a rare combination of settings, so it cannot explain other failures
 		return
 	}
 	for _, id := range x.Requirements {
@@ -40,39 +40,39 @@ func (d *failureIndex) note(x *Check) {
 		case on == check.NonConformant && !x.Known:
 			d.decided[at], d.failedOn[at], d.failedAnywhere[id] = true, true, true
 			if q := d.catalogue.Get(id); q != nil && x.Verdict == check.NonConformant {
-				d.ofFeature[q.Feature] = append(d.ofFeature[q.Feature], violation{at, x})
+				d.violationsByFeature[q.Feature] = append(d.violationsByFeature[q.Feature], violation{at, x})
 			}
 		}
 	}
 }
 
-// at reports whether the requirement failed on the Service CIDR or, if no check decided it there, on any other.
-func (d *failureIndex) at(p requirementOnCIDR) bool {
+// failedAt reports whether the requirement failed on the Service CIDR or, if no check decided it there, on any other.
+func (d *failureIndex) failedAt(p requirementOnCIDR) bool {
 	if d.decided[p] {
 		return d.failedOn[p]
 	}
 	return d.failedAnywhere[p.id]
 }
 
-// roots returns the failed requirements that p builds on, except those that build on another of them. A requirement of a
+// failedPrerequisites returns the failed requirements that p builds on, except those that build on another of them. A requirement of a
 // lower level never blocks p, because that would hide a failed MUST from the run's verdict.
-func (d *failureIndex) roots(p requirementOnCIDR) []spec.ID {
-	weight := d.weight(p.id)
-	below := slices.DeleteFunc(slices.Clone(d.catalogue.Foundations(p.id)), func(id spec.ID) bool { return d.weight(id) < weight || !d.at(requirementOnCIDR{id, p.cidr}) })
+func (d *failureIndex) failedPrerequisites(p requirementOnCIDR) []spec.ID {
+	weight := d.levelRank(p.id)
+	below := slices.DeleteFunc(slices.Clone(d.catalogue.Foundations(p.id)), func(id spec.ID) bool { return d.levelRank(id) < weight || !d.failedAt(requirementOnCIDR{id, p.cidr}) })
 	return slices.DeleteFunc(slices.Clone(below), func(id spec.ID) bool {
 		return slices.ContainsFunc(d.catalogue.Foundations(id), func(deeper spec.ID) bool { return slices.Contains(below, deeper) })
 	})
 }
 
-func (d *failureIndex) weight(id spec.ID) int { return verdict.Level(d.catalogue, id) }
+func (d *failureIndex) levelRank(id spec.ID) int { return verdict.Level(d.catalogue, id) }
 
-// block marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
+// markBlocked marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
 // Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known
 // deviation neither blocks nor is blocked, because it has its own explanation.
-func (r *run) block() {
+func (r *run) markBlocked() {
 	d := &failureIndex{r, map[requirementOnCIDR]bool{}, map[requirementOnCIDR]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 	for i := range r.checks {
-		d.note(&r.checks[i])
+		d.addCheck(&r.checks[i])
 	}
 	for i := range r.checks {
 		d.blockCheck(&r.checks[i])
@@ -86,7 +86,7 @@ func (r *run) resolveBlockedRoots() {
 	for i := range r.checks {
 		x := &r.checks[i]
 		for _, id := range x.Requirements {
-			open[id], by[id] = open[id] || r.verdictOn(x, id) == check.NonConformant, sorted(append(by[id], x.BlockedBy[id]...))
+			open[id], by[id] = open[id] || r.verdictOn(x, id) == check.NonConformant, sortedUnique(append(by[id], x.BlockedBy[id]...))
 		}
 	}
 	var roots func(spec.ID, map[spec.ID]bool) []spec.ID
@@ -109,7 +109,7 @@ func (r *run) resolveBlockedRoots() {
 			for _, b := range blockers {
 				deepest = append(deepest, roots(b, map[spec.ID]bool{})...)
 			}
-			r.checks[i].BlockedBy[id] = sorted(deepest)
+			r.checks[i].BlockedBy[id] = sortedUnique(deepest)
 		}
 	}
 }
@@ -145,16 +145,16 @@ func (d *failureIndex) selfDiagnosed(x *Check) bool {
 // blockers returns the failed requirements that explain why a check failed one of its own, or left it unknown.
 func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.ID {
 	at := requirementOnCIDR{id, x.ServiceCIDR}
-	by := d.roots(at)
+	by := d.failedPrerequisites(at)
 	switch f := x.Failure; {
 	case f == nil:
 	case on == check.Unknown: // the check ended before it reached this requirement
 		for _, v := range f.Violated {
-			deeper := d.roots(requirementOnCIDR{v, x.ServiceCIDR})
+			deeper := d.failedPrerequisites(requirementOnCIDR{v, x.ServiceCIDR})
 			if d.selfDiagnosed(x) {
 				deeper = d.blockers(x, v, check.NonConformant)
 			}
-			if d.weight(v) < d.weight(id) || !d.at(requirementOnCIDR{v, x.ServiceCIDR}) && !d.selfDiagnosed(x) {
+			if d.levelRank(v) < d.levelRank(id) || !d.failedAt(requirementOnCIDR{v, x.ServiceCIDR}) && !d.selfDiagnosed(x) {
 				continue
 			}
 			by = append(by, deeper...)
@@ -162,21 +162,21 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 				by = append(by, v)
 			}
 		}
-	case f.SetUp && id == f.Violated[0]: // the set-up relies on all that the check's own requirements build on
+	case f.SetUp && id == f.Violated[0]: // the set-up depends on the prerequisites of all the check's requirements
 		for _, own := range f.Undecided {
-			by = append(by, d.roots(requirementOnCIDR{own, x.ServiceCIDR})...)
+			by = append(by, d.failedPrerequisites(requirementOnCIDR{own, x.ServiceCIDR})...)
 		}
 		by = slices.DeleteFunc(by, func(root spec.ID) bool { return root == id })
 	}
 	if len(by) == 0 {
 		return d.featureRoots(x, at)
 	}
-	return sorted(by)
+	return sortedUnique(by)
 }
 
-func sorted(ids []spec.ID) []spec.ID { return slices.Compact(slices.Sorted(slices.Values(ids))) }
+func sortedUnique(ids []spec.ID) []spec.ID { return slices.Compact(slices.Sorted(slices.Values(ids))) }
 
-// featuresUsedByCase returns, for each kind of failed case, the optional features that it uses and that the check's requirements are not about.
+// featuresUsedByCase returns the optional features that each kind of failed case uses, except the features that the check itself tests.
 func (d *failureIndex) featuresUsedByCase(r *check.Result) (kinds [][]string) {
 	used := [][]string{r.Uses}
 	if r.Failure != nil && len(r.Failure.Uses) > 0 {
@@ -202,9 +202,9 @@ type violation struct {
 	by *Check
 }
 
-// hasOwnCause reports whether a violation has its own cause: nothing that it builds on blocks it, and some failed case uses no
-// other feature with an unblocked violation. Only such a violation can explain other failures that use its feature, so that
-// two features never explain each other.
+// hasOwnCause reports whether no other failure explains v: none of its prerequisites blocks it, and at least one failed case uses no other feature
+// that has an unblocked violation. Only such a violation can explain other failures that use its feature, so that two features never explain each
+// other.
 func (d *failureIndex) hasOwnCause(v violation) bool {
 	return d.unblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.by.Result), func(kind []string) bool {
 		return !slices.ContainsFunc(kind, d.unblockedIn)
@@ -212,21 +212,23 @@ func (d *failureIndex) hasOwnCause(v violation) bool {
 }
 
 // unblocked reports whether nothing that the requirement builds on explains the violation.
-func (d *failureIndex) unblocked(v violation) bool { return len(d.roots(v.requirementOnCIDR)) == 0 }
+func (d *failureIndex) unblocked(v violation) bool {
+	return len(d.failedPrerequisites(v.requirementOnCIDR)) == 0
+}
 
 // unblockedIn reports whether a feature has an unblocked violation.
 func (d *failureIndex) unblockedIn(feature string) bool {
-	if _, ok := d.ownCause[feature]; !ok {
-		d.ownCause[feature] = slices.ContainsFunc(d.ofFeature[feature], d.unblocked)
+	if _, ok := d.hasUnblockedViolation[feature]; !ok {
+		d.hasUnblockedViolation[feature] = slices.ContainsFunc(d.violationsByFeature[feature], d.unblocked)
 	}
-	return d.ownCause[feature]
+	return d.hasUnblockedViolation[feature]
 }
 
 // rootCausesIn returns the requirements of a feature that have a violation with its own cause.
 func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	ids, ok := d.rootCauses[feature]
 	if !ok {
-		for _, v := range d.ofFeature[feature] {
+		for _, v := range d.violationsByFeature[feature] {
 			if !slices.Contains(ids, v.id) && d.hasOwnCause(v) {
 				ids = append(ids, v.id)
 			}
@@ -239,12 +241,12 @@ func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 // featureRoots returns the requirements that may explain the check's failure on p through an optional feature that it uses. These are the
 // feature's requirements that failed for their own cause. It returns nil unless every kind of failed case uses such a feature.
 func (d *failureIndex) featureRoots(x *Check, p requirementOnCIDR) (roots []spec.ID) {
-	weight := d.weight(p.id)
+	weight := d.levelRank(p.id)
 	for _, kind := range d.featuresUsedByCase(x.Result) {
 		explained := false
 		for _, feature := range kind {
 			for _, id := range d.rootCausesIn(feature) {
-				if d.weight(id) >= weight && d.at(requirementOnCIDR{id, p.cidr}) {
+				if d.levelRank(id) >= weight && d.failedAt(requirementOnCIDR{id, p.cidr}) {
 					roots, explained = append(roots, id), true
 				}
 			}
@@ -253,7 +255,7 @@ func (d *failureIndex) featureRoots(x *Check, p requirementOnCIDR) (roots []spec
 			return nil
 		}
 	}
-	return sorted(roots)
+	return sortedUnique(roots)
 }
 
 // OnlyPathsLost reports whether the requirements that block id in a check all belong to other, optional features.

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The last catalogue versions whose baselines had the symptom field, the cases field, and no format field.
+// The last catalogue versions whose baselines used the symptom field, used the cases field, and lacked the format field, respectively.
 const (
 	lastWithSymptoms  = 26
 	lastWithCases     = 27
@@ -67,12 +67,12 @@ func nonEmptyAndAll[T any](list []T, is func(T) bool) bool {
 }
 
 var (
-	// stepsOnly matches a baseline's symptom for a traffic failure that has only the first words of its steps.
-	stepsOnly  = regexp.MustCompile(`^(\|?\^(after: |when: |the set-up failed, )[^|]*[^|\\])+$`)
-	silence    = regexp.MustCompile(`^\(?(not answered|no answer|dropped|refused|no health|no HTTP)`)
-	httpStatus = regexp.MustCompile(`HTTP (\d{3})`)
-	unanswered = regexp.MustCompile(`dropped|refused|unreachable|reset|altered|too big|no backend|, then `)
-	pods       = []string{bug.NonEndpoint, bug.RemoteEndpoint, bug.UnreadyEndpoint, bug.TerminatingEndpoint}
+	// stepsOnlySymptom matches a baseline's symptom for a traffic failure that has only the first words of its steps.
+	stepsOnlySymptom        = regexp.MustCompile(`^(\|?\^(after: |when: |the set-up failed, )[^|]*[^|\\])+$`)
+	noAnswerExpectedPattern = regexp.MustCompile(`^\(?(not answered|no answer|dropped|refused|no health|no HTTP)`)
+	httpStatus              = regexp.MustCompile(`HTTP (\d{3})`)
+	noAnswerObservedPattern = regexp.MustCompile(`dropped|refused|unreachable|reset|altered|too big|no backend|, then `)
+	wrongPodResults         = []string{bug.NonEndpoint, bug.RemoteEndpoint, bug.UnreadyEndpoint, bug.TerminatingEndpoint}
 )
 
 // describesTraffic reports whether the entry describes the traffic case, even if its wording has changed since.
@@ -82,7 +82,7 @@ func (x Entry) describesTraffic(c verdict.Case) bool {
 		return false
 	case x.Cases != nil:
 		return x.Symptom == "" && slices.ContainsFunc(*x.Cases, func(s verdict.Signature) bool { return s.Client != "" && patternOf(s).Matches(c.Facts) })
-	case stepsOnly.MatchString(x.Symptom):
+	case stepsOnlySymptom.MatchString(x.Symptom):
 		return x.Check != ""
 	case len(cells) > 2 && x.Check != "": // it ends with the expected and the observed result
 		observed := strings.ReplaceAll(cells[len(cells)-1], "× by", "answered")
@@ -111,8 +111,8 @@ func patternOf(s verdict.Signature) bug.Pattern {
 			p.Observed = bug.SetOf(p.Observed, bug.SetOf(kinds...))
 		}
 	}
-	silent, answered, lost := silence.MatchString(s.Expected), strings.Contains(s.Observed, "answered"), unanswered.MatchString(s.Observed)
-	add(answered, pods...)
+	silent, answered, lost := noAnswerExpectedPattern.MatchString(s.Expected), strings.Contains(s.Observed, "answered"), noAnswerObservedPattern.MatchString(s.Observed)
+	add(answered, wrongPodResults...)
 	add(answered && silent, bug.Answered)
 	add(answered && !silent, bug.WrongEndpoint)
 	add(answered && !silent && !strings.Contains(s.Expected, "same pod"), bug.Unbalanced)
@@ -146,8 +146,8 @@ type Match[X any] struct {
 	Ran bool
 }
 
-// Extend calls add for each check that shows the bug of an old entry, but that the entry could not name: the check is newer, or came
-// across the bug while it tested something else. The bug is that of the cases which the entries match in this run.
+// Extend calls add for each check that hits the bug of an old entry but is not named by that entry, because the check is newer or hit the bug while
+// testing something else. The bug of an entry is derived from the cases that the entry matches in this run.
 func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bool, add func(origin X, b bug.Bug, check string)) {
 	var matched []Failure
 	var toGroup []bug.Failure
@@ -199,8 +199,8 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 	}
 }
 
-// resembles reports whether other fails the requirement of f or of f's first case, or has a case that breaks the latter in
-// the same way and on the same kind of address. Each generated check reports such a case under its own requirement.
+// resembles reports whether f and other may be the same bug, which each generated check reports under its own requirement. They must fail the same
+// requirement, or other must break the requirement of f's first case: directly, or with the same result and destination.
 func (f Failure) resembles(other Failure) bool {
 	c := f.Facts(false)[0]
 	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.Facts(false), func(d bug.Facts) bool {
@@ -236,7 +236,7 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 	return len(then) > 0 && names(then[0].Requirements[0]) && !slices.Contains(then[0].Requirements, f.Requirement)
 }
 
-// WasBuiltIn reports whether a release with text-based entries had this one among its built-in known deviations.
+// WasBuiltIn reports whether x was a built-in known deviation in one of the releases that had text-based entries.
 func (x Entry) WasBuiltIn() bool {
 	released := slices.Concat(catalogues.OfVersion(lastWithSymptoms).Deviations, catalogues.OfVersion(lastWithCases).Deviations)
 	return slices.ContainsFunc(released, func(d catalogues.Deviation) bool {
@@ -279,17 +279,17 @@ func Baseline(failures []Failure) (entries []Entry) {
 // runSpecificWord matches the words that differ from run to run: names, addresses, counts and times.
 var runSpecificWord = regexp.MustCompile(`[0-9]|::|conformance-`)
 
-// symptomWords is how much of a message identifies the assertion. Later words list what was observed, which varies.
+// symptomWords is the number of leading words of a message that identify the assertion. Later words list what was observed, which varies.
 const symptomWords = 8
 
-// response matches the request and status code that a failure message reports.
-var response = regexp.MustCompile(`(GET|POST|PUT|PATCH|DELETE) \S+ ([2-5][0-9]{2})\b`)
+// responsePattern matches the request and status code that a failure message reports.
+var responsePattern = regexp.MustCompile(`(GET|POST|PUT|PATCH|DELETE) \S+ ([2-5][0-9]{2})\b`)
 
 // symptomOf returns a pattern for the beginning of a failure message, and for the status code in it.
 func symptomOf(text string) string {
 	text, _, _ = strings.Cut(text, " not met ")
 	status := ""
-	if m := response.FindStringSubmatch(text); m != nil {
+	if m := responsePattern.FindStringSubmatch(text); m != nil {
 		text, _, _ = strings.Cut(text, m[0])
 		status = ".*" + m[1] + ` \S+ ` + m[2]
 	}

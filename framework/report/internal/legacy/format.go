@@ -32,7 +32,7 @@ func Of(schema, revision int) Format {
 // lastCatalogue has, for each old revision, the last catalogue version that was published with it.
 var lastCatalogue = []int{22, 22, 25, 26, 27, 28}
 
-// Mismatches returns a finding if the catalogue version was never published with the schema, and another if never with the revision.
+// Mismatches returns a finding if the catalogue version was never published with f's schema version, and another if never with f's revision.
 func (f Format) Mismatches(catalogue int) (findings []string) {
 	const lastWithSchema1 = 2
 	if (f.schema == 1) != (catalogue <= lastWithSchema1) {
@@ -73,7 +73,7 @@ func (f Format) Migrate(record *verdict.Record, c Check) {
 	record.Outcomes = c.RecordedBeforeReasons()
 	for i := range record.Outcomes {
 		o := &record.Outcomes[i]
-		if o.Reason == verdict.SetupFailed { // it raised no objection
+		if o.Reason == verdict.SetupFailed { // in old reports, a failed set-up did not keep the run from passing
 			o.Reason = ""
 		}
 		if f.NoSymptoms && c.Known {

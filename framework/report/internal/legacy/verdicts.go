@@ -27,7 +27,7 @@ type run struct {
 // run, and marks the checks that are blocked. For unreachedUnknown, see LastUnreachedUnknown.
 func (f Format) Decide(checks []Check, claim verdict.Claim, catalogue *spec.Catalogue, unreachedUnknown bool) *verdict.Verdicts {
 	r := &run{Format: f, checks: checks, claim: claim, catalogue: catalogue, unreachedUnknown: unreachedUnknown}
-	r.block()
+	r.markBlocked()
 	musts := r.decideRequirements()
 	r.decideProfiles()
 	r.Run = r.decideRun(musts)
