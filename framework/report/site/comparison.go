@@ -12,15 +12,15 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// earlier is the page of the reports that cannot be compared with the current ones.
-type earlier []line
+// earlier is the data of the page that lists reports of earlier catalogues, which cannot be compared with the current ones.
+type earlier []reportRow
 
 const earlierTitle = "earlier"
 
 func (earlier) title() string { return words.Say(earlierTitle).String() }
 
-// byCatalogue separates the reports of the newest catalogue that has any from the others.
-func byCatalogue(all []collection.Entry) (current []collection.Entry, older earlier) {
+// splitByCatalogue splits the entries into those that use the newest catalogue among them, and the older ones.
+func splitByCatalogue(all []collection.Entry) (current []collection.Entry, older earlier) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b collection.Entry) int {
 		return catalogues.Version(b.Report.Catalogue) - catalogues.Version(a.Report.Catalogue)
@@ -29,7 +29,7 @@ func byCatalogue(all []collection.Entry) (current []collection.Entry, older earl
 		if all[i].Report.Catalogue == all[0].Report.Catalogue {
 			current = append(current, all[i])
 		} else {
-			older = append(older, lineOf(&all[i]))
+			older = append(older, reportRowOf(&all[i]))
 		}
 	}
 	return current, older
@@ -54,7 +54,7 @@ type symbol struct {
 	Meaning string
 }
 
-func key() []symbol {
+func legendSymbols() []symbol {
 	of := func(text string, v check.Verdict, meaning string) symbol {
 		return symbol{text, report.ClassOf(v), report.ProfileVerdict{Verdict: v}.Result(), meaning}
 	}
@@ -73,8 +73,8 @@ func claimsPart(r *report.Report, p spec.Profile) bool {
 	})
 }
 
-func compare(entries []*collection.Entry) *comparison {
-	c := &comparison{Key: key()}
+func newComparison(entries []*collection.Entry) *comparison {
+	c := &comparison{Key: legendSymbols()}
 	symbolOf := func(result words.Phrase) symbol {
 		i := slices.IndexFunc(c.Key, func(s symbol) bool { return s.Result.String() == result.String() })
 		if i < 0 {

@@ -59,8 +59,8 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 		return nil, err
 	}
 	s := &builder{files: map[string][]byte{}, templates: t}
-	current, older := byCatalogue(all)
-	s.newest, s.earlier = newest(current), older
+	current, older := splitByCatalogue(all)
+	s.newest, s.earlier = newestEntries(current), older
 	style, err := report.Style()
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 		if s.files[reportPage(e)], err = e.Report.HTML(); err != nil {
 			return nil, err
 		}
-		s.files[archive(e)] = e.Archive
+		s.files[archivePath(e)] = e.Archive
 	}
 	if err := s.write(Start, "overview.html", s.overview()); err != nil {
 		return nil, err
@@ -86,19 +86,19 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 			return nil, err
 		}
 	}
-	for _, name := range implementations(all) {
+	for _, name := range implementationNames(all) {
 		if err := s.write(implementationPage(name), "implementation.html", s.implementation(name, all)); err != nil {
 			return nil, err
 		}
 	}
 	verdicts := make([]map[spec.ID]report.RequirementVerdict, len(all))
-	lines := make([]line, len(all))
+	lines := make([]reportRow, len(all))
 	for i := range all {
-		verdicts[i], lines[i] = all[i].Report.ResultsByID(), lineOf(&all[i])
+		verdicts[i], lines[i] = all[i].Report.ResultsByID(), reportRowOf(&all[i])
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
-		if err := s.write(requirementPage(r.ID), "requirement.html", requirement(r, all, lines, verdicts)); err != nil {
+		if err := s.write(requirementPage(r.ID), "requirement.html", newRequirementView(r, all, lines, verdicts)); err != nil {
 			return nil, err
 		}
 	}
@@ -133,10 +133,10 @@ func templates() (*template.Template, error) {
 }
 
 // These functions return paths relative to the site's root.
-func reportPage(e *collection.Entry) string { return "reports/" + e.Path() + ".html" }
-func archive(e *collection.Entry) string    { return "reports/" + e.Path() + ".tar.gz" }
-func implementationPage(name string) string { return "implementations/" + name + ".html" }
-func requirementPage(id spec.ID) string     { return "requirements/" + string(id) + ".html" }
+func reportPage(e *collection.Entry) string  { return "reports/" + e.Path() + ".html" }
+func archivePath(e *collection.Entry) string { return "reports/" + e.Path() + ".tar.gz" }
+func implementationPage(name string) string  { return "implementations/" + name + ".html" }
+func requirementPage(id spec.ID) string      { return "requirements/" + string(id) + ".html" }
 
 type builder struct {
 	files     map[string][]byte
@@ -173,8 +173,8 @@ func (s *builder) write(name, of string, page titled) error {
 	return nil
 }
 
-// newest returns the entry with the newest version for each implementation and mode.
-func newest(all []collection.Entry) (picked []*collection.Entry) {
+// newestEntries returns the entry with the newest version for each implementation and mode.
+func newestEntries(all []collection.Entry) (picked []*collection.Entry) {
 	for i := range all {
 		e := &all[i]
 		if !slices.ContainsFunc(picked, func(p *collection.Entry) bool { return p.Implementation == e.Implementation && p.Mode == e.Mode }) {
@@ -184,15 +184,15 @@ func newest(all []collection.Entry) (picked []*collection.Entry) {
 	return picked
 }
 
-func implementations(all []collection.Entry) (names []string) {
+func implementationNames(all []collection.Entry) (names []string) {
 	for i := range all {
 		names = append(names, all[i].Implementation)
 	}
 	return slices.Compact(names)
 }
 
-// line is the table row of one report.
-type line struct {
+// reportRow is the table row of one report.
+type reportRow struct {
 	Name, Version, Mode  string
 	Class                string
 	Verdict              words.Phrase
@@ -213,14 +213,14 @@ type failedRequirement struct {
 	Why   string
 }
 
-func lineOf(e *collection.Entry) line {
+func reportRowOf(e *collection.Entry) reportRow {
 	o := e.Report.Overview()
 	class := report.ClassOf(o.Verdict)
 	if o.Reference || o.Verdict == check.Conformant && !o.Core {
 		class = report.ClassOf(check.NotApplicable) // as on badges, green needs the core profile
 	}
-	return line{
-		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archive(e),
+	return reportRow{
+		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archivePath(e),
 		Own: implementationPage(e.Implementation), Counts: e.Report.ResultCounts(), Date: e.Report.Started.Format("2006-01-02"), Tier: e.Report.Candidate.Tier,
 		Suite: e.Report.SuiteVersion, Reproduce: e.Manifest.Reproduce,
 		Suites: strings.Join(cmp.Or(e.Report.Selection, &report.Selection{}).ClaimedSuites, ", "), Overview: o,
@@ -231,7 +231,7 @@ type cell struct{ Class, Verdict, Column string }
 
 // overview is the data of the home page.
 type overview struct {
-	Newest     []line
+	Newest     []reportRow
 	Columns    []string
 	Comparison *comparison
 	// Earlier is the number of reports of earlier catalogues.
@@ -262,10 +262,10 @@ const overviewTitle = "overview"
 func (o *overview) title() string { return words.In(spec.Languages[0], overviewTitle) }
 
 func (s *builder) overview() *overview {
-	o := &overview{Comparison: compare(s.newest), Earlier: len(s.earlier)}
+	o := &overview{Comparison: newComparison(s.newest), Earlier: len(s.earlier)}
 	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newest))
 	for i, e := range s.newest {
-		o.Newest = append(o.Newest, lineOf(e))
+		o.Newest = append(o.Newest, reportRowOf(e))
 		o.Columns = append(o.Columns, e.Name())
 		byID[i] = e.Report.ResultsByID()
 	}
@@ -319,7 +319,7 @@ type implementation struct {
 	Name         string
 	Organization string
 	URL          string
-	Lines        []line
+	Lines        []reportRow
 	History      []history
 	Timelines    []timeline
 	Declarations []declared
@@ -404,7 +404,7 @@ func (s *builder) implementation(name string, all []collection.Entry) *implement
 			continue
 		}
 		own = append(own, e)
-		l := lineOf(e)
+		l := reportRowOf(e)
 		l.Unjudged, l.Newest = e.Report.WhyNotJudged(), len(page.Lines) == 0 || e.Version == page.Lines[0].Version
 		for _, v := range e.Report.Results() {
 			if v.Class() == "bad" {
@@ -439,18 +439,18 @@ type requirementView struct {
 	Sources []spec.Reference
 	Bugs    []spec.RealBug
 	Rows    []verdictRow
-	// Silent names the reports that do not contain the requirement.
+	// Silent lists the names of the reports that do not contain the requirement.
 	Silent []string
 }
 
 type verdictRow struct {
-	line
+	reportRow
 	Class, Verdict, Why string
 }
 
 func (r *requirementView) title() string { return string(r.ID) }
 
-func requirement(r *spec.Requirement, all []collection.Entry, lines []line, verdicts []map[spec.ID]report.RequirementVerdict) *requirementView {
+func newRequirementView(r *spec.Requirement, all []collection.Entry, lines []reportRow, verdicts []map[spec.ID]report.RequirementVerdict) *requirementView {
 	page := &requirementView{Requirement: r, Sources: spec.Default().References(r), Bugs: spec.RealBugs(r.ID)}
 	for i := range all {
 		e := &all[i]
@@ -459,7 +459,7 @@ func requirement(r *spec.Requirement, all []collection.Entry, lines []line, verd
 			page.Silent = append(page.Silent, e.Name())
 			continue
 		}
-		row := verdictRow{line: lines[i], Class: v.Class(), Verdict: v.Words()}
+		row := verdictRow{reportRow: lines[i], Class: v.Class(), Verdict: v.Words()}
 		if row.Class != "good" {
 			row.Why = e.Report.Why(r.ID, v.Verdict)
 		}

@@ -31,7 +31,7 @@ func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 		entry("b", "v1", met, met, silent, met, broken),
 		entry("c", "v1", met, met, met, met, check.NotJudged),
 	}
-	o := (&builder{newest: newest(all)}).overview()
+	o := (&builder{newest: newestEntries(all)}).overview()
 	var got []string
 	for _, row := range o.Differing {
 		for _, f := range row.Found {
@@ -74,11 +74,11 @@ func TestOnlyTheNewestCatalogueIsCompared(t *testing.T) {
 	}
 	all := []collection.Entry{of("a", met), of("b", met), of("c", broken)}
 	all[0].Report.Catalogue = "sha256:00"
-	current, older := byCatalogue(all)
+	current, older := splitByCatalogue(all)
 	if len(current) != 2 || len(older) != 1 || older[0].Name != "a" {
 		t.Fatalf("%d current reports, and %+v", len(current), older)
 	}
-	c, got := compare(newest(current)), map[string]string{}
+	c, got := newComparison(newestEntries(current)), map[string]string{}
 	for _, row := range slices.Concat(c.Behaviors, c.Profiles) {
 		got[row.Name] = row.Results[0].Text + row.Results[1].Text
 	}
