@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// An index is a set of records, each one line of JSON. The file of a version lists the records that it removes from the
-// previous version ("-") and those that it adds ("+").
+// records is a catalogue index as a set of JSON lines. The file of each catalogue version lists the lines that it removes from the previous version
+// ("-") and those that it adds ("+").
 type records map[string]bool
 
-// record has exactly one field set.
+// record is one line of a catalogue index. Exactly one of its fields is set.
 type record struct {
 	Digest      string       `json:"digest,omitempty"`
 	Requirement *requirement `json:"requirement,omitempty"`
@@ -35,8 +35,8 @@ func (all records) add(r record) { all[r.String()] = true }
 
 func fileName(version int) string { return fmt.Sprintf("catalogues/%03d.txt", version) }
 
-// stored replays the files up to a version.
-func stored(fsys fs.FS, version int) (records, error) {
+// loadRecords returns the records of the given catalogue version, by applying the files of all versions up to it in order.
+func loadRecords(fsys fs.FS, version int) (records, error) {
 	all := records{}
 	for v := 1; v <= version; v++ {
 		data, err := fs.ReadFile(fsys, fileName(v))
@@ -57,8 +57,8 @@ func stored(fsys fs.FS, version int) (records, error) {
 	return all, nil
 }
 
-// since returns the index file that turns previous into all.
-func (all records) since(previous records) (file []byte) {
+// diffFrom returns the index file that turns previous into all.
+func (all records) diffFrom(previous records) (file []byte) {
 	for _, text := range slices.Sorted(maps.Keys(previous)) {
 		if !all[text] {
 			file = fmt.Appendf(file, "-%s\n", text)
@@ -101,7 +101,7 @@ func (all records) index() (*Index, error) {
 // catalogue is published, every change to it rewrites the same file.
 func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error) {
 	for i, p := range spec.Publications() {
-		all, err := stored(fsys, i+1)
+		all, err := loadRecords(fsys, i+1)
 		if err != nil {
 			return "", nil, err
 		}
@@ -110,13 +110,13 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 		}
 	}
 	version := Version(spec.Digest())
-	previous, err := stored(fsys, version-1)
+	previous, err := loadRecords(fsys, version-1)
 	if err != nil {
 		return "", nil, err
 	}
-	all, err := current(fsys, declared)
+	all, err := currentRecords(fsys, declared)
 	if err != nil {
 		return "", nil, err
 	}
-	return fileName(version), all.since(previous), nil
+	return fileName(version), all.diffFrom(previous), nil
 }

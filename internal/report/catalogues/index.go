@@ -67,8 +67,8 @@ type requirement struct {
 	BuildsOn []spec.ID    `json:"buildsOn,omitempty"`
 }
 
-// Version returns the number of the catalogue with a digest, or 0 if this binary does not know it. The binary's own
-// catalogue has the next free number until it is published.
+// Version returns the number of the catalogue with the given digest, or 0 if this binary does not know it. The binary's own catalogue has the next
+// free number until it is published.
 func Version(digest string) int {
 	if p := spec.Published(digest); p != nil {
 		return p.Version
@@ -79,7 +79,7 @@ func Version(digest string) int {
 	return 0
 }
 
-// Name is Version for display: "19", "20 (unpublished)", or "unknown".
+// Name returns the version of the catalogue with the given digest as display text: "19", "20 (unpublished)", or "unknown".
 func Name(digest string) string {
 	switch v := Version(digest); {
 	case v == 0:
@@ -91,7 +91,7 @@ func Name(digest string) string {
 	}
 }
 
-// Requirements returns the requirements of the catalogue with a digest, or nil if this binary does not know it.
+// Requirements returns the requirements of the catalogue with the given digest, or nil if this binary does not know it.
 func Requirements(digest string) *spec.Catalogue {
 	if digest == spec.Digest() {
 		return spec.Default()
@@ -102,7 +102,7 @@ func Requirements(digest string) *spec.Catalogue {
 	return nil
 }
 
-// StableName returns the name of a check that is the same in every catalogue, however its title was reworded.
+// StableName returns a name for the check that stays the same across catalogues, even if its title was reworded.
 func StableName(digest, name string) string {
 	if digest != spec.Digest() {
 		if index := Lookup(digest, nil); index != nil && len(index.Checks[name]) > 0 {
@@ -125,25 +125,25 @@ func CurrentChecks(declared []Check) map[string][]Check {
 	return all
 }
 
-var published sync.Map // digest to *Index
+var indexCache sync.Map // digest to *Index
 
 // OfVersion returns the index of a published catalogue version.
 func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest, nil) }
 
-// Lookup returns the index of the catalogue with a digest, or nil if this binary does not know it. The binary's own
-// catalogue is indexed from declared, if there are any. It panics if the embedded files are broken, which
-// `make verify` rules out. Safe for concurrent use; callers must not modify the result.
+// Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. For the binary's own catalogue, the index
+// is built from declared unless that is empty. Lookup panics if the embedded files are broken, which `make verify` rules out. It is safe for
+// concurrent use; callers must not modify the result.
 func Lookup(digest string, declared []Check) *Index {
 	version, live := Version(digest), digest == spec.Digest() && len(declared) > 0
 	if version == 0 {
 		return nil
 	}
-	if index, ok := published.Load(digest); ok && !live {
+	if index, ok := indexCache.Load(digest); ok && !live {
 		return index.(*Index)
 	}
-	load := func() (records, error) { return stored(fixtures.Catalogues, version) }
+	load := func() (records, error) { return loadRecords(fixtures.Catalogues, version) }
 	if live {
-		load = func() (records, error) { return current(fixtures.Catalogues, declared) }
+		load = func() (records, error) { return currentRecords(fixtures.Catalogues, declared) }
 	}
 	all, err := load()
 	var index *Index
@@ -154,16 +154,16 @@ func Lookup(digest string, declared []Check) *Index {
 		panic(fmt.Sprintf("embedded index of catalogue %d: %v", version, err))
 	}
 	if !live {
-		published.Store(digest, index)
+		indexCache.Store(digest, index)
 	}
 	return index
 }
 
-// current returns the records of this binary's catalogue. Once that is published, no record is dropped from it.
-func current(fsys fs.FS, declared []Check) (all records, err error) {
+// currentRecords returns the records of this binary's catalogue. Once that is published, no record is dropped from it.
+func currentRecords(fsys fs.FS, declared []Check) (all records, err error) {
 	all = records{}
 	if p := spec.Published(spec.Digest()); p != nil {
-		if all, err = stored(fsys, p.Version); err != nil {
+		if all, err = loadRecords(fsys, p.Version); err != nil {
 			return nil, err
 		}
 	}

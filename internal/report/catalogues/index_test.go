@@ -38,7 +38,7 @@ func TestTheGeneratedIndexRestoresTheCatalogue(t *testing.T) {
 		data, _ := fixtures.Catalogues.ReadFile(fileName(v))
 		fsys[fileName(v)] = &fstest.MapFile{Data: data}
 	}
-	all, err := stored(fsys, version)
+	all, err := loadRecords(fsys, version)
 	if err != nil {
 		t.Fatal(err)
 	}
