@@ -16,9 +16,9 @@ import (
 const maxLength = 16
 
 var (
-	compound = regexp.MustCompile(`^[a-z0-9]+([-.]+[a-z0-9]+)+$`)
-	// role matches a role suffix, as in the names of kind's nodes.
-	role = regexp.MustCompile(`-((control-plane|worker|master|node|server|agent)-?[0-9]*)$`)
+	compoundNamePattern = regexp.MustCompile(`^[a-z0-9]+([-.]+[a-z0-9]+)+$`)
+	// roleSuffixPattern matches a role suffix, as in the names of kind's nodes.
+	roleSuffixPattern = regexp.MustCompile(`-((control-plane|worker|master|node|server|agent)-?[0-9]*)$`)
 )
 
 // Names maps the long names of nodes to short ones.
@@ -29,9 +29,9 @@ type Names map[string]string
 func Shorten(nodes []string) Names {
 	names := Names{}
 	for _, node := range nodes {
-		for _, short := range alternatives(node) {
+		for _, short := range shortNameCandidates(node) {
 			if !slices.ContainsFunc(nodes, func(other string) bool {
-				return other != node && (other == short || slices.Contains(alternatives(other), short))
+				return other != node && (other == short || slices.Contains(shortNameCandidates(other), short))
 			}) {
 				names[node] = short
 				break
@@ -41,16 +41,16 @@ func Shorten(nodes []string) Names {
 	return names
 }
 
-// alternatives returns shorter names for a node, the best first.
-func alternatives(node string) (all []string) {
-	if len(node) <= maxLength || !compound.MatchString(node) {
+// shortNameCandidates returns shorter names for a node, the best first.
+func shortNameCandidates(node string) (all []string) {
+	if len(node) <= maxLength || !compoundNamePattern.MatchString(node) {
 		return nil
 	}
 	host, _, _ := strings.Cut(node, ".")
 	if len(host) <= maxLength || strings.HasPrefix(host, "ip-") {
 		all = append(all, host)
 	}
-	if m := role.FindStringSubmatch(host); m != nil {
+	if m := roleSuffixPattern.FindStringSubmatch(host); m != nil {
 		all = append(all, m[1])
 	}
 	for i := len(host) - 1; i > 0; i-- {
@@ -84,7 +84,7 @@ func Apply[T any](n Names, record T) T {
 		return record
 	}
 	var pairs []string
-	for _, long := range slices.Backward(slices.Sorted(maps.Keys(n))) { // a name comes before its prefixes
+	for _, long := range slices.Backward(slices.Sorted(maps.Keys(n))) { // reverse order replaces "worker2" before its prefix "worker"
 		pairs = append(pairs, long, n[long])
 	}
 	var renamed T
@@ -95,7 +95,7 @@ func Apply[T any](n Names, record T) T {
 	return renamed
 }
 
-// Key explains the short names in a few lines.
+// Key returns a legend that says which full name each short name stands for.
 func (n Names) Key() (lines []string) {
 	prefixes := map[string]bool{}
 	prefix := ""
