@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Entries returns known deviations that cover all failed cases, and no kind of case that passed. Each has one kind of result.
+// Entries returns known deviations that cover all failed cases and none of the cases that passed. Each entry describes one kind of wrong result.
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
 	for _, root := range mergeGroups(failures, e.passed, (*group).sharesTrigger) {
 		var entries []Bug
 		for _, part := range root.parts {
-			left := slices.DeleteFunc(slices.Clone(part.cases), func(c namedCase) bool { return slices.ContainsFunc(entries, c.fits) })
+			left := slices.DeleteFunc(slices.Clone(part.cases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
 			if len(left) > 0 {
 				for _, p := range e.patterns(root, part, left) {
 					entries = append(entries, Bug{Pattern: p})
@@ -28,18 +28,18 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 	return all
 }
 
-// namedCase is a failed case with all its settings, and the requirement that it is filed under.
-type namedCase struct {
+// attributedCase is a failed case with all its settings, and the requirement that it is attributed to.
+type attributedCase struct {
 	Facts
 	id spec.ID
-	// stray marks a case that its check listed under a failure with a different result.
-	stray bool
+	// resultDiffers is set if the check listed this case under a failure whose first case has a different result.
+	resultDiffers bool
 }
 
-func (c namedCase) fits(b Bug) bool { return b.Matches(c.Facts) }
+func (c attributedCase) matchesBug(b Bug) bool { return b.Matches(c.Facts) }
 
-// withRequirements adds to an entry the requirements of the cases that it matches. The requirement under which a generated check reports a case
-// depends on what else failed. So if passed cases limit the entry, it also gets the requirement that the case breaks by itself.
+// withRequirements returns b with the requirements of the cases that it matches. limited means that passed cases have narrowed b. Then b also gets
+// the requirement that each case breaks by itself, because the one that a generated check reports depends on what else failed.
 func (g *group) withRequirements(b Bug, limited bool) Bug {
 	add := func(id spec.ID) {
 		b.Requirement = cmp.Or(b.Requirement, id)
@@ -49,10 +49,10 @@ func (g *group) withRequirements(b Bug, limited bool) Bug {
 	}
 	for _, part := range g.parts {
 		for _, c := range part.cases {
-			if !c.fits(b) {
+			if !c.matchesBug(b) {
 				continue
 			}
-			if !limited || !c.stray {
+			if !limited || !c.resultDiffers {
 				add(c.id)
 			}
 			if limited && c.Breaks != "" {
@@ -67,12 +67,12 @@ func (g *group) withRequirements(b Bug, limited bool) Bug {
 }
 
 // patterns returns patterns for the cases of one part of a bug that no entry covers yet.
-func (e *Evidence) patterns(root, part *group, left []namedCase) []Pattern {
+func (e *Evidence) patterns(root, part *group, left []attributedCase) []Pattern {
 	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
-		return part.byTrigger(left)
+		return part.patternsByTrigger(left)
 	}
-	s := search{base: part.Pattern, certain: certain, doubtful: doubtful}
+	s := patternSearch{base: part.Pattern, certain: certain, doubtful: doubtful}
 	for _, other := range root.parts {
 		if other.Observed == part.Observed && other.isTraffic() {
 			s.base.widen(other.Pattern)
@@ -86,38 +86,38 @@ func (g *group) isTraffic() bool {
 	return !slices.ContainsFunc(g.failed, func(f Facts) bool { return f.From == "" || f.To == "" })
 }
 
-// byTrigger returns patterns for cases that have no passes to be compared with. If they share no trigger, it splits them by
-// trigger, starting with the simplest case.
-func (g *group) byTrigger(left []namedCase) (all []Pattern) {
+// patternsByTrigger returns patterns for failed cases when there are no passed cases to compare them with. If the cases share no triggering setting, it
+// returns one pattern for each trigger, starting with the simplest case.
+func (g *group) patternsByTrigger(left []attributedCase) (all []Pattern) {
 	if !g.isTraffic() || g.When.trigger() != "" || !g.passed {
 		return []Pattern{g.Pattern}
 	}
 	for sortBySimplicity(left); len(left) > 0; {
 		trigger, alike := left[0].When.trigger(), group{Bug: g.Bug, held: g.held, passed: true}
-		left = slices.DeleteFunc(left, func(c namedCase) bool {
+		left = slices.DeleteFunc(left, func(c attributedCase) bool {
 			c.When = c.When.WithoutDetails()
-			if trigger.holdIn(c.When) {
+			if trigger.areSatisfiedBy(c.When) {
 				alike.failed = append(alike.failed, c.Facts)
 			}
-			return trigger.holdIn(c.When)
+			return trigger.areSatisfiedBy(c.When)
 		})
-		alike.describe()
+		alike.derivePattern()
 		all = append(all, alike.Pattern)
 	}
 	return all
 }
 
-func sortBySimplicity(cases []namedCase) {
-	slices.SortStableFunc(cases, func(a, b namedCase) int {
+func sortBySimplicity(cases []attributedCase) {
+	slices.SortStableFunc(cases, func(a, b attributedCase) int {
 		return strings.Count(string(a.When), "=") - strings.Count(string(b.When), "=")
 	})
 }
 
-// search splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case,
+// patternSearch splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case,
 // usually a shrunk one, and adds the properties of that case that best separate failures from passes.
-type search struct {
+type patternSearch struct {
 	base              Pattern
-	cases             []namedCase
+	cases             []attributedCase
 	certain, doubtful []terms
 }
 
@@ -129,9 +129,9 @@ type condition struct {
 	weight float64
 }
 
-func (s *search) run() (all []Pattern) {
+func (s *patternSearch) run() (all []Pattern) {
 	sortBySimplicity(s.cases)
-	s.certain, s.doubtful = s.base.excluded().filter(s.certain), s.base.excluded().filter(s.doubtful)
+	s.certain, s.doubtful = s.base.excludedTerms().filter(s.certain), s.base.excludedTerms().filter(s.doubtful)
 	kinds := make([]terms, len(s.cases))
 	for i, c := range s.cases {
 		kinds[i] = c.kind()
@@ -139,8 +139,8 @@ func (s *search) run() (all []Pattern) {
 	left := slices.Clone(kinds)
 	for len(left) > 0 {
 		seed := s.cases[slices.Index(kinds, left[0])]
-		p := s.patternOf(separate(conditionsOf(seed.Facts), left, s.certain), kinds)
-		excluded := p.excluded()
+		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.certain), kinds)
+		excluded := p.excludedTerms()
 		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind terms) bool { return !excluded.overlaps(kind) })
 	}
 	return all
@@ -156,13 +156,13 @@ var unlikelyTriggers = []string{
 func conditionsOf(f Facts) (all []condition) {
 	for _, name := range SettingNames {
 		value, weight := f.When.Get(name), 1.0
-		if vocabulary[name].detail {
+		if settingDefinitions[name].detail {
 			weight *= 0.9
 		}
 		if slices.Contains(unlikelyTriggers, name) {
 			weight *= 0.8
 		}
-		if value == vocabulary[name].values[0] {
+		if value == settingDefinitions[name].values[0] {
 			weight *= 0.5
 		}
 		all = append(all, condition{otherThan(name, value), Settings(name + "=" + value), weight})
@@ -176,13 +176,13 @@ func conditionsOf(f Facts) (all []condition) {
 	return all
 }
 
-// separate chooses conditions that exclude all passes, and few failures, by their information gain.
-func separate(candidates []condition, failures, passes []terms) (chosen []condition) {
+// chooseConditions greedily picks the conditions with the highest information gain until they exclude all passes, while excluding few failures.
+func chooseConditions(candidates []condition, failures, passes []terms) (chosen []condition) {
 	precision := func(failures, passes int) float64 { return math.Log(float64(failures) / float64(failures+passes)) }
 	for left := passes; len(left) > 0; {
 		best, most := condition{}, math.Inf(-1)
 		for _, c := range candidates {
-			f, p := c.excluded.count(failures), c.excluded.count(left)
+			f, p := c.excluded.countNotExcluded(failures), c.excluded.countNotExcluded(left)
 			if gain := c.weight * float64(f) * (precision(f, p) - precision(len(failures), len(left))); p < len(left) && gain > most {
 				best, most = c, gain
 			}
@@ -194,7 +194,7 @@ func separate(candidates []condition, failures, passes []terms) (chosen []condit
 	}
 	slices.SortStableFunc(chosen, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
 	for i := range slices.Backward(chosen) { // later choices can make an earlier one redundant
-		if rest := slices.Concat(chosen[:i], chosen[i+1:]); excludedBy(rest).count(passes) == 0 {
+		if rest := slices.Concat(chosen[:i], chosen[i+1:]); excludedBy(rest).countNotExcluded(passes) == 0 {
 			chosen = rest
 		}
 	}
@@ -208,8 +208,8 @@ func excludedBy(conditions []condition) (t terms) {
 	return t
 }
 
-// patternOf adds conditions to the base pattern. It also adds settings that all failures share, if they exclude most doubtful passes.
-func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
+// patternOf returns s.base narrowed by the conditions. It also adds settings that all failures share, if they exclude most of s.doubtful.
+func (s *patternSearch) patternOf(conditions []condition, failures []terms) Pattern {
 	p, excluded := s.base, excludedBy(conditions)
 	for _, c := range conditions {
 		p.When.Add(c.setting)
@@ -226,17 +226,17 @@ func (s *search) patternOf(conditions []condition, failures []terms) Pattern {
 	if excluded.overlaps(valuesOf["to"]) {
 		p.To = to
 	}
-	for doubtful := p.excluded().filter(s.doubtful); ; {
+	for doubtful := p.excludedTerms().filter(s.doubtful); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
-			if t := otherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.count(doubtful) < min(fewest, len(doubtful)) && t.count(failures) == len(failures) {
-				best.When, fewest = Settings(name+"="+value), t.count(doubtful)
+			if t := otherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.countNotExcluded(doubtful) < min(fewest, len(doubtful)) && t.countNotExcluded(failures) == len(failures) {
+				best.When, fewest = Settings(name+"="+value), t.countNotExcluded(doubtful)
 			}
 		}
 		if best.When == "" {
 			return p
 		}
 		p.When.Add(best.When)
-		doubtful = best.excluded().filter(doubtful)
+		doubtful = best.excludedTerms().filter(doubtful)
 	}
 }

@@ -40,8 +40,8 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 // endpointChoiceResults lists the results that depend on which endpoint the proxy happens to choose.
 var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
-// passesRulingOut returns the kinds of case that could have shown a wrong result and never did. The doubtful kinds may have passed
-// by chance. someEndpoints is set if the bug is known to affect only some endpoints.
+// passesRulingOut returns the kinds of case that could have produced the wrong result but never did. Those in doubtful may have passed by chance.
+// someEndpoints is set if the bug is known to affect only some endpoints.
 func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []terms) {
 	for _, p := range e.passes {
 		switch {
@@ -55,9 +55,9 @@ func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, 
 	return certain, doubtful
 }
 
-// Passing counts the kinds of case that passed, not by chance, and that the pattern would cover if they failed.
+// Passing returns how many kinds of case match p but passed. Cases that may have passed by chance are not counted.
 func (e *Evidence) Passing(p Pattern) int {
-	kinds, excluded := map[terms]bool{}, p.excluded()
+	kinds, excluded := map[terms]bool{}, p.excludedTerms()
 	for _, result := range p.Observed.List() {
 		certain, _ := e.passesRulingOut(result, false)
 		for _, kind := range excluded.filter(certain) {
@@ -87,7 +87,7 @@ func (t terms) without(other terms) terms {
 
 func (t terms) overlaps(other terms) bool { return t.without(other) != t }
 
-// filter returns the kinds that a condition does not exclude.
+// filter returns the kinds of case that have none of the values in t.
 func (t terms) filter(kinds []terms) (left []terms) {
 	for _, kind := range kinds {
 		if !t.overlaps(kind) {
@@ -97,7 +97,7 @@ func (t terms) filter(kinds []terms) (left []terms) {
 	return left
 }
 
-func (t terms) count(kinds []terms) (n int) {
+func (t terms) countNotExcluded(kinds []terms) (n int) {
 	for _, kind := range kinds {
 		if !t.overlaps(kind) {
 			n++
@@ -106,10 +106,10 @@ func (t terms) count(kinds []terms) (n int) {
 	return n
 }
 
-// SettingNames are the names that `when` accepts, in order.
-var SettingNames = slices.Sorted(maps.Keys(vocabulary))
+// SettingNames lists, in sorted order, the setting names that the `when` field of an expectations entry accepts.
+var SettingNames = slices.Sorted(maps.Keys(settingDefinitions))
 
-// termOf has the term of each name and value, valuesOf all terms of each name, and defaults the default of each setting.
+// termOf maps a name and value to its bit, valuesOf maps a name to the bits of all its values, and defaults has the bits of all default values.
 var termOf, valuesOf, defaults = func() (one map[[2]string]terms, all map[string]terms, defaults terms) {
 	one, all = map[[2]string]terms{}, map[string]terms{}
 	add := func(name string, values []string) {
@@ -122,15 +122,15 @@ var termOf, valuesOf, defaults = func() (one map[[2]string]terms, all map[string
 	add("from", clients)
 	add("to", destinations)
 	for _, name := range SettingNames {
-		add(name, vocabulary[name].values)
-		defaults = defaults.with(one[[2]string{name, vocabulary[name].values[0]}])
+		add(name, settingDefinitions[name].values)
+		defaults = defaults.with(one[[2]string{name, settingDefinitions[name].values[0]}])
 	}
 	return one, all, defaults
 }()
 
 func term(name, value string) terms { return termOf[[2]string{name, value}] }
 
-// otherThan returns the other values of a name, which is the condition that it has one of the given values.
+// otherThan returns the bits of all values of name except the given ones. Excluding those bits requires name to have one of the given values.
 func otherThan(name string, values ...string) (t terms) {
 	if len(values) > 0 {
 		t = valuesOf[name]
@@ -149,7 +149,7 @@ func (f Facts) kind() terms {
 	return t
 }
 
-func (p Pattern) excluded() terms {
+func (p Pattern) excludedTerms() terms {
 	t := otherThan("from", p.From.List()...).with(otherThan("to", p.To.List()...))
 	for name, value := range p.When.all {
 		t = t.with(otherThan(name, value))

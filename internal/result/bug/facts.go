@@ -78,7 +78,7 @@ var (
 	}
 )
 
-// Evident returns the requirement that a case of traffic breaks by its facts alone, or "".
+// Evident returns the requirement that a failed traffic case clearly violates, judging only by its facts. It returns "" if there is none.
 func (f Facts) Evident() spec.ID {
 	internal, drops := f.To == "clusterIP", f.When.Get("localEndpoints") == "none"
 	switch remote := f.Observed == RemoteEndpoint; {
@@ -115,7 +115,7 @@ func Add(list []Facts, f Facts) []Facts {
 	return append(list, f)
 }
 
-// Level orders requirements from MAY to MUST. It is -1 for one that is not in the catalogue.
+// Level returns the rank of a requirement's level: 0 for MAY, 1 for SHOULD, 2 for MUST, and -1 for any other level or an unknown ID.
 func Level(id spec.ID) int {
 	if q := spec.Default().Get(id); q != nil {
 		return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)
@@ -123,8 +123,8 @@ func Level(id spec.ID) int {
 	return -1
 }
 
-// Same reports whether a check reports two of its failures as one bug, under the first. They must break the same requirement, unless the
-// check has seen that they are linked. A failure never stands in for one of a higher level.
+// Same reports whether a check should report its later failure as part of its first. That is so if both violate the same requirement, or if the check
+// saw that they are linked and the level of first is at least that of later.
 func Same(first, later spec.ID, linked bool) bool {
 	return first == later || linked && Level(first) >= Level(later)
 }

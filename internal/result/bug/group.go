@@ -21,18 +21,18 @@ type Failure struct {
 	PartlyAnswered bool
 }
 
-// group has the cases that broke one requirement in one way.
+// group holds the cases that violated one requirement with the same wrong result.
 type group struct {
 	Bug
 	failed, held []Facts
 	checks       []int
-	// direct counts the cases of checks that are about the requirement.
-	direct int
-	// passed is set unless the requirement is known to fail always.
+	// directCases counts the failed cases that come from checks dedicated to this requirement.
+	directCases int
+	// passed is false only if the requirement has checks of its own and passed in none of them.
 	passed         bool
 	partlyAnswered bool
 	// cases holds the same cases as failed, but with their detailed settings.
-	cases []namedCase
+	cases []attributedCase
 	// parts holds the merged groups, starting with a copy of this group from before the merge.
 	parts []*group
 }
@@ -56,13 +56,13 @@ func bugsOf(groups []*group) (bugs []Bug) {
 }
 
 func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
-	groups, direct := collect(failures), map[spec.ID]bool{}
+	groups, hasOwnCheck := groupCases(failures), map[spec.ID]bool{}
 	for _, f := range failures { // without a check of its own, a requirement had no chance to hold
-		direct[f.Requirement] = direct[f.Requirement] || !f.Incidental
+		hasOwnCheck[f.Requirement] = hasOwnCheck[f.Requirement] || !f.Incidental
 	}
 	for _, g := range groups {
-		g.passed = passed[g.Requirement] || !direct[g.Requirement]
-		g.describe()
+		g.passed = passed[g.Requirement] || !hasOwnCheck[g.Requirement]
+		g.derivePattern()
 		g.parts = []*group{new(*g)}
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
@@ -70,7 +70,7 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 	})
 	for _, g := range groups {
 		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) && mayMerge(root, g) }); i >= 0 {
-			roots[i].absorb(g)
+			roots[i].merge(g)
 		} else {
 			roots = append(roots, g)
 		}
@@ -78,8 +78,8 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 	return roots
 }
 
-// collect files each case under the most basic requirement that it breaks, among those that have failed.
-func collect(failures []Failure) (groups []*group) {
+// groupCases groups the failed cases. Each case is attributed to the most basic of the failed requirements that it violates.
+func groupCases(failures []Failure) (groups []*group) {
 	failed := map[spec.ID]bool{}
 	for _, f := range failures {
 		failed[f.Requirement] = true
@@ -98,23 +98,23 @@ func collect(failures []Failure) (groups []*group) {
 			}
 			g := groups[i]
 			g.partlyAnswered = g.partlyAnswered || f.PartlyAnswered && c.Observed == NoAnswer
-			g.cases = append(g.cases, namedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
+			g.cases = append(g.cases, attributedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
 			g.failed = append(g.failed, c)
 			if !slices.Contains(g.checks, f.Check) {
 				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
 			}
 			if id == f.Requirement && !f.Incidental {
-				g.direct++
+				g.directCases++
 			}
 		}
 	}
 	return groups
 }
 
-// describe sets the pattern to what all failed cases share. If the requirement never held, nothing suggests that the bug depends on
-// the kinds of client and destination that happened to be tried, or on incidental settings.
-func (g *group) describe() {
+// derivePattern sets g.Pattern to what all failed cases share. If the requirement never passed, the pattern omits the kinds of client and destination and
+// the incidental settings, because nothing suggests that the bug depends on them.
+func (g *group) derivePattern() {
 	g.Pattern = g.failed[0].Pattern()
 	for _, f := range g.failed {
 		g.widen(f.Pattern())
@@ -130,7 +130,7 @@ func (g *group) describe() {
 		case name == "ports" && !isAPI: // most Services have several ports, except in generated scenarios
 			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failed, func(f Facts) bool { return f.Breaks != "" })
 		}
-		return !vocabulary[name].incidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
+		return !settingDefinitions[name].incidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
 	})
 	if !matters(Pattern{From: g.From}) {
 		g.From = ""
@@ -161,13 +161,13 @@ func (p *Pattern) widen(q Pattern) {
 
 // rank returns a sort key that puts the most general description of a bug first.
 func (g *group) rank() []int {
-	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.direct), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
+	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.directCases), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
 }
 
-// explains reports whether other is the same bug. It must have g's trigger, and a link such as a shared check, field or dependency.
+// explains reports whether other is the same bug as g. Its cases must have g's settings, and the two must share a check, field or dependency.
 func (g *group) explains(other *group) bool {
 	a, b := g.failed[0], other.failed[0]
-	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.holdIn(f.When) }) {
+	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.areSatisfiedBy(f.When) }) {
 		return false
 	}
 	together := slices.ContainsFunc(other.checks, func(c int) bool { return slices.Contains(g.checks, c) })
@@ -180,24 +180,24 @@ func (g *group) explains(other *group) bool {
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger keeps a group whose cases have no common trigger from explaining every other group. Each case of other must
-// then have the trigger of one of g's cases.
+// sharesTrigger reports whether each case of other has the triggering settings of some case of g. This is tested only if g's cases have no trigger in
+// common, because g would then match every other group.
 func (g *group) sharesTrigger(other *group) bool {
 	if !g.isTraffic() || !g.passed || g.When.trigger() != "" {
 		return true
 	}
 	var triggers []Settings
 	for _, f := range g.failed {
-		if !slices.ContainsFunc(triggers, func(s Settings) bool { return s.holdIn(f.When) }) {
+		if !slices.ContainsFunc(triggers, func(s Settings) bool { return s.areSatisfiedBy(f.When) }) {
 			triggers = append(triggers, f.When.trigger())
 		}
 	}
 	return !slices.ContainsFunc(other.failed, func(f Facts) bool {
-		return !slices.ContainsFunc(triggers, func(s Settings) bool { return s.holdIn(f.When) })
+		return !slices.ContainsFunc(triggers, func(s Settings) bool { return s.areSatisfiedBy(f.When) })
 	})
 }
 
-func (g *group) absorb(other *group) {
+func (g *group) merge(other *group) {
 	g.parts = append(g.parts, other)
 	for _, f := range other.failed {
 		g.widen(f.Pattern())

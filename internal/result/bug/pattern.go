@@ -38,17 +38,17 @@ func (p Pattern) Typed() bool { return p != Pattern{} }
 // Matches reports whether a case fits the pattern, whatever its requirement.
 func (p Pattern) Matches(f Facts) bool {
 	return p.Observed.admits(f.Observed) && p.From.admits(f.From) && p.To.admits(f.To) && p.Request.admits(f.Request) &&
-		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.holdIn(f.When)
+		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.areSatisfiedBy(f.When)
 }
 
-// Apart reports whether the bug of p cannot be the cause of q. For traffic, q must have another result and lack p's trigger, or keep a
-// client on one Pod although p does not. For the API, both must be missing validations, of different fields, and only one on create.
+// Apart reports whether the bug p cannot be the cause of q. For traffic, q must have a different result and lack p's settings, or show that affinity
+// is kept while p does not. For the API, both must be missing validations of different fields, with only one on create.
 func (p Pattern) Apart(q Pattern) bool {
 	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
 		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
 	}
 	if p.To != "" && q.To != "" {
-		return !p.When.holdIn(q.When) && !slices.ContainsFunc(q.Observed.List(), p.Observed.Has)
+		return !p.When.areSatisfiedBy(q.When) && !slices.ContainsFunc(q.Observed.List(), p.Observed.Has)
 	}
 	return p.Observed == Accepted && q.Observed == Accepted && p.Field != q.Field && p.Request.Has("create") != q.Request.Has("create")
 }
@@ -64,13 +64,13 @@ func (b Bug) Covers(id spec.ID, f Facts) bool {
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// Reaches reports whether the bug names a requirement of at least the level of id. An entry for a SHOULD never covers a MUST.
+// Reaches reports whether b lists a requirement whose level is at least that of id. An entry for a SHOULD must never cover a MUST.
 func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
 
-// NamesFeatureOf reports whether the pattern names the optional feature that a requirement says is reachable. A check reports
-// unanswered traffic under that requirement if a plain Service fails too, and otherwise under its own.
+// NamesFeatureOf reports whether id is the reachability requirement of an optional feature, and p is about that feature. A check reports unanswered
+// traffic under id if a plain Service with the feature fails too, and otherwise under the check's own requirement.
 func (p Pattern) NamesFeatureOf(id spec.ID) bool {
 	return id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
 		id == spec.ProxyExternalIPReachable && p.To.Has("externalIP") || id == spec.ProxyLoadBalancerReachable && p.To.Has("loadBalancerIP")
@@ -92,7 +92,7 @@ func (f Facts) Pattern() Pattern {
 	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
 }
 
-// Unlike returns the pattern of a case that p does not match, with only those detailed settings that p asks about.
+// Unlike returns a pattern for the case f, which p does not match. Of the detailed settings, it includes only those in which f differs from p.
 func (p Pattern) Unlike(f Facts) Pattern {
 	q := f.Pattern()
 	q.When = f.When.WithoutDetails()
@@ -104,7 +104,7 @@ func (p Pattern) Unlike(f Facts) Pattern {
 	return q
 }
 
-var status = regexp.MustCompile(`^http-\d{1,3}$`)
+var statusResultPattern = regexp.MustCompile(`^http-\d{1,3}$`)
 
 // Problems returns what is wrong with a pattern that a user wrote.
 func (p Pattern) Problems() (problems []error) {
@@ -116,7 +116,7 @@ func (p Pattern) Problems() (problems []error) {
 		}
 	}
 	for name, value := range p.When.all {
-		if s, ok := vocabulary[name]; ok {
+		if s, ok := settingDefinitions[name]; ok {
 			oneOf("when: "+name, s.values, value)
 		} else {
 			problems = append(problems, fmt.Errorf("when: unknown setting %q; docs/reference/known-deviations.md lists them", name))
@@ -125,7 +125,7 @@ func (p Pattern) Problems() (problems []error) {
 	oneOf("from", clients, p.From.List()...)
 	oneOf("to", destinations, p.To.List()...)
 	oneOf("request", requests, p.Request.List()...)
-	oneOf("observed", append(slices.Clip(results), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), status.MatchString)...)
+	oneOf("observed", append(slices.Clip(results), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), statusResultPattern.MatchString)...)
 	for _, id := range SetOf(p.Also, p.Blocks).List() {
 		if spec.Default().Get(spec.ID(id)) == nil {
 			problems = append(problems, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id))
@@ -140,7 +140,7 @@ func (p Pattern) Problems() (problems []error) {
 // Known is a known deviation, in the form that is passed to running checks.
 type Known struct {
 	Bug
-	// Check is a glob on the names of the checks that may show it.
+	// Check is a glob that matches the names of the checks in which the bug may occur.
 	Check string `json:"check"`
 	// Own marks a user's entry. A built-in entry covers only failures of the requirements that it names.
 	Own bool `json:"own,omitempty"`

@@ -56,7 +56,7 @@ func (s *Set) UnmarshalJSON(data []byte) error {
 	}
 	words := make([]string, len(items))
 	for i, item := range items {
-		words[i] = scalar(item)
+		words[i] = scalarText(item)
 		if words[i] == "" {
 			return fmt.Errorf("json: found %.60s where a value or a list of values belongs; fill in the field or omit it", data)
 		}
@@ -65,8 +65,8 @@ func (s *Set) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// scalar returns a JSON number, Boolean or one-line string as text, and "" for anything else.
-func scalar(data []byte) string {
+// scalarText returns a JSON number, Boolean or one-line string as text, and "" for anything else.
+func scalarText(data []byte) string {
 	var value any
 	_ = json.Unmarshal(data, &value) // on error, value stays nil
 	switch v := value.(type) {

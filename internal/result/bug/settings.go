@@ -23,49 +23,49 @@ type setting struct {
 	detail bool
 }
 
-func field(values ...string) setting      { return setting{values: values} }
-func incidental(values ...string) setting { return setting{values: values, incidental: true} }
+func essentialSetting(values ...string) setting  { return setting{values: values} }
+func incidentalSetting(values ...string) setting { return setting{values: values, incidental: true} }
 
-// vocabulary defines all settings. Users' files depend on these names and values, so never rename or remove one.
-var vocabulary = withDetails(map[string]setting{
-	"allocateLoadBalancerNodePorts": field("true", "false"),
-	"appProtocol":                   field("unset", "set"),
-	"clusterIP":                     field("set", "None"),
-	"dryRun":                        field("false", "true"),
-	"externalTrafficPolicy":         field("Cluster", "Local"),
-	"hints":                         field("unset", "set"),
-	"internalTrafficPolicy":         field("Cluster", "Local"),
-	"ipMode":                        field("VIP", "Proxy"),
-	"loadBalancerSourceRanges":      field("unset", "set"),
-	"protocol":                      field("TCP", "UDP", "SCTP"),
-	"publishNotReadyAddresses":      field("false", "true"),
-	"sessionAffinity":               field("None", "ClientIP"),
-	"subresource":                   field("none", "status"),
-	"targetPort":                    field("number", "name"),
-	"trafficDistribution":           field("unset", "set"),
+// settingDefinitions defines all settings. Users' files depend on these names and values, so never rename or remove one.
+var settingDefinitions = withDetails(map[string]setting{
+	"allocateLoadBalancerNodePorts": essentialSetting("true", "false"),
+	"appProtocol":                   essentialSetting("unset", "set"),
+	"clusterIP":                     essentialSetting("set", "None"),
+	"dryRun":                        essentialSetting("false", "true"),
+	"externalTrafficPolicy":         essentialSetting("Cluster", "Local"),
+	"hints":                         essentialSetting("unset", "set"),
+	"internalTrafficPolicy":         essentialSetting("Cluster", "Local"),
+	"ipMode":                        essentialSetting("VIP", "Proxy"),
+	"loadBalancerSourceRanges":      essentialSetting("unset", "set"),
+	"protocol":                      essentialSetting("TCP", "UDP", "SCTP"),
+	"publishNotReadyAddresses":      essentialSetting("false", "true"),
+	"sessionAffinity":               essentialSetting("None", "ClientIP"),
+	"subresource":                   essentialSetting("none", "status"),
+	"targetPort":                    essentialSetting("number", "name"),
+	"trafficDistribution":           essentialSetting("unset", "set"),
 
-	"connection":           incidental("new", "reused"),
-	"deleted":              incidental("false", "true"),
-	"dualStack":            incidental("false", "true"),
-	"endpointSlices":       incidental("one", "several"),
-	"endpoints":            incidental("some", "none"),
-	"endpointsChanged":     incidental("false", "true"),
-	"externalIPs":          incidental("unset", "set"),
-	"hairpin":              incidental("false", "true"),
-	"hostNetwork":          incidental("false", "true"),
-	"ipFamily":             incidental("IPv4", "IPv6"),
-	"localEndpoints":       incidental("some", "none"),
-	"ports":                incidental("one", "several"),
-	"recreated":            incidental("false", "true"),
-	"terminatingEndpoints": incidental("none", "some"),
-	"timeoutSeconds":       incidental("default", "set"),
-	"type":                 incidental("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
-	"unreadyEndpoints":     incidental("none", "some"),
-	"updated":              incidental("false", "true"),
+	"connection":           incidentalSetting("new", "reused"),
+	"deleted":              incidentalSetting("false", "true"),
+	"dualStack":            incidentalSetting("false", "true"),
+	"endpointSlices":       incidentalSetting("one", "several"),
+	"endpoints":            incidentalSetting("some", "none"),
+	"endpointsChanged":     incidentalSetting("false", "true"),
+	"externalIPs":          incidentalSetting("unset", "set"),
+	"hairpin":              incidentalSetting("false", "true"),
+	"hostNetwork":          incidentalSetting("false", "true"),
+	"ipFamily":             incidentalSetting("IPv4", "IPv6"),
+	"localEndpoints":       incidentalSetting("some", "none"),
+	"ports":                incidentalSetting("one", "several"),
+	"recreated":            incidentalSetting("false", "true"),
+	"terminatingEndpoints": incidentalSetting("none", "some"),
+	"timeoutSeconds":       incidentalSetting("default", "set"),
+	"type":                 incidentalSetting("ClusterIP", "NodePort", "LoadBalancer", "ExternalName"),
+	"unreadyEndpoints":     incidentalSetting("none", "some"),
+	"updated":              incidentalSetting("false", "true"),
 })
 
-// details lists the names of the fine-grained settings, keyed by their default and their other value.
-var details = map[[2]string]string{
+// detailSettingNames maps a pair of values (the default, then the other value) to the names of the fine-grained settings that take those values.
+var detailSettingNames = map[[2]string]string{
 	{"unset", "set"}: `annotations conditions endpointHostname externalName generateName ingress ingressHostname labels loadBalancerIP
 		nodeHints nodePorts portName selector serviceProxyName targetRef zoneHints`,
 	{"set", "unset"}:   `nodeName`,
@@ -83,7 +83,7 @@ var details = map[[2]string]string{
 }
 
 func withDetails(all map[string]setting) map[string]setting {
-	for values, names := range details {
+	for values, names := range detailSettingNames {
 		for name := range strings.FieldsSeq(names) {
 			all[name] = setting{values: values[:], incidental: true, detail: true}
 		}
@@ -93,7 +93,7 @@ func withDetails(all map[string]setting) map[string]setting {
 
 // Set adds a setting, unless the value is its default or invalid.
 func (s *Settings) Set(name, value string) {
-	if slices.Index(vocabulary[name].values, value) > 0 {
+	if slices.Index(settingDefinitions[name].values, value) > 0 {
 		s.insert(name + "=" + value)
 	}
 }
@@ -121,10 +121,10 @@ func (s *Settings) insert(pair string) {
 	*s = Settings(strings.TrimPrefix(string(*s)+separator+pair, separator))
 }
 
-// Flag adds a setting that has only one value besides its default, if on is true.
+// Flag sets the two-valued setting name to its non-default value if on is true.
 func (s *Settings) Flag(name string, on bool) {
 	if on {
-		s.Set(name, vocabulary[name].values[1])
+		s.Set(name, settingDefinitions[name].values[1])
 	}
 }
 
@@ -135,7 +135,7 @@ func (s Settings) Get(name string) string {
 			return value
 		}
 	}
-	return cmp.Or(vocabulary[name].values...)
+	return cmp.Or(settingDefinitions[name].values...)
 }
 
 func (s Settings) all(yield func(name, value string) bool) {
@@ -146,8 +146,8 @@ func (s Settings) all(yield func(name, value string) bool) {
 	}
 }
 
-// holdIn reports whether other has the same value for each of the settings.
-func (s Settings) holdIn(other Settings) bool {
+// areSatisfiedBy reports whether other has the same value for each of the settings.
+func (s Settings) areSatisfiedBy(other Settings) bool {
 	for name, value := range s.all {
 		if other.Get(name) != value {
 			return false
@@ -167,18 +167,18 @@ func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
 
 // Essential returns the settings that are not incidental.
 func (s Settings) Essential() Settings {
-	return s.filter(func(name, _ string) bool { return !vocabulary[name].incidental })
+	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].incidental })
 }
 
 // WithoutDetails returns the settings without the fine-grained ones, which reports of revision 5 lack.
 func (s Settings) WithoutDetails() Settings {
-	return s.filter(func(name, _ string) bool { return !vocabulary[name].detail })
+	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].detail })
 }
 
-// trigger returns the settings without the details, and without those that checks set only to get more addresses.
+// trigger returns the settings that can trigger a bug. It omits the fine-grained ones, and those that checks set only to get more addresses.
 func (s Settings) trigger() Settings {
 	return s.filter(func(name, _ string) bool {
-		return !vocabulary[name].detail && name != "ports" && name != "type" && name != "externalIPs"
+		return !settingDefinitions[name].detail && name != "ports" && name != "type" && name != "externalIPs"
 	})
 }
 
@@ -200,7 +200,7 @@ func (s *Settings) UnmarshalJSON(data []byte) error {
 	}
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		value := scalar(values[name])
+		value := scalarText(values[name])
 		if value == "" || strings.ContainsAny(name, "="+separator) {
 			return fmt.Errorf("json: when: %q needs exactly one value, as in {protocol: UDP}", name)
 		}
