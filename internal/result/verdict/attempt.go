@@ -4,7 +4,7 @@ import "slices"
 
 // Attempt is an earlier run of a check, which a later one replaced.
 type Attempt struct {
-	// State is Inconclusive, Violated in a merged report, or Held if the check passed and was repeated only because an outage followed it.
+	// State is usually Inconclusive. It can be Violated in a merged report, or Held if the check passed but was repeated because an outage followed.
 	State    State   `json:"state"`
 	Reason   Reason  `json:"reason,omitempty"`
 	Evidence string  `json:"evidence,omitempty"`
@@ -17,15 +17,15 @@ type Outage struct {
 	Requests []Request `json:"requests"`
 }
 
-// Request is a write of a check.
+// Request is an API write request that a check sent.
 type Request struct {
-	// Number is its position among the writes of the check.
+	// Number is the position of the request among the check's writes.
 	Number int `json:"number"`
-	// Digest identifies its content, without what differs between attempts.
+	// Digest is a hash of the request's content, without the parts that differ between attempts.
 	Digest string `json:"digest"`
-	// Command sends it with kubectl.
+	// Command is a kubectl command that sends the same request.
 	Command string `json:"command"`
-	// Status is that of the response, or 0 if there was none.
+	// Status is the HTTP status code of the response, or 0 if there was no response.
 	Status int `json:"status,omitempty"`
 }
 

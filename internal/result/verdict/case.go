@@ -30,7 +30,7 @@ type Case struct {
 	Breaks []spec.ID `json:"breaks,omitempty"`
 	// Formerly lists the requirements under which earlier releases reported the case, if those differ.
 	Formerly []spec.ID `json:"formerly,omitempty"`
-	// Line is what the case adds to Outcome.Cases.
+	// Line is the text of this case in Outcome.Cases.
 	Line string `json:"-"`
 }
 
@@ -40,11 +40,11 @@ type Place struct {
 	Kind string `json:"kind,omitempty"`
 	// Name is the name of a client Pod, or of the Service that a destination belongs to.
 	Name string `json:"name,omitempty"`
-	// Node is where the client runs or enters the cluster, or whose address the destination is.
+	// Node is the node on which the client runs or enters the cluster. For a destination, it is the node that has the address.
 	Node     string `json:"node,omitempty"`
 	Address  string `json:"address,omitempty"`
 	Protocol string `json:"protocol,omitempty"`
-	// Detail is what else is special, such as a client's fixed source port or the path of an HTTP request.
+	// Detail describes anything else that matters, such as a client's fixed source port or the path of an HTTP request.
 	Detail string `json:"detail,omitempty"`
 }
 
@@ -86,8 +86,8 @@ type Observation struct {
 type Tally struct {
 	Result  string `json:"result"`
 	Backend string `json:"backend,omitempty"`
-	Node    string `json:"node,omitempty"` // of the backend
-	// Port is the backend's, and Source the client's address as the backend saw it. They are set only if they matter.
+	Node    string `json:"node,omitempty"` // the node that the backend runs on
+	// Port is the backend's port, and Source is the client's address as the backend saw it. They are set only if they matter to the case.
 	Port   int    `json:"port,omitempty"`
 	Source string `json:"source,omitempty"`
 	Count  int    `json:"count"`
@@ -98,28 +98,28 @@ type Context struct {
 	// ServiceCIDRs and NodePorts are set if the failure is about allocation from them.
 	ServiceCIDRs []string `json:"serviceCIDRs,omitempty"`
 	NodePorts    string   `json:"nodePorts,omitempty"`
-	// Services are those that the traffic went to, and others that the check had just changed.
+	// Services lists the Services that the traffic went to, and any others that the check had just changed.
 	Services []Service `json:"services,omitempty"`
 	// Steps are the last things that the check did, oldest first, and Earlier counts those before them.
 	Steps   []string `json:"steps,omitempty"`
 	Earlier int      `json:"earlier,omitempty"`
-	// Needs are settings or steps without which a generated scenario passes.
+	// Needs lists the settings or steps that a generated scenario needs in order to fail.
 	Needs []string `json:"needs,omitempty"`
 	Notes []string `json:"notes,omitempty"`
 	// Commands reproduce a generated scenario. A check that finds several failures has a scenario for each.
 	Commands []string `json:"commands,omitempty"`
 }
 
-// Trigger is what a shrunk scenario needs to fail. Checks share it during a run, and reports do not store it.
+// Trigger describes what a minimized scenario needs in order to fail. Checks share triggers during a run; reports do not store them.
 type Trigger struct {
 	Requirement spec.ID `json:"requirement"`
-	// Traits are the settings without any one of which the scenario passes.
+	// Traits lists the settings that the failure needs: the scenario passes if any one of them is removed.
 	Traits []string `json:"traits"`
-	// Unanswered says that no backend answered.
+	// Unanswered is set if no backend answered.
 	Unanswered bool `json:"unanswered,omitempty"`
 }
 
-// Service is a Service with its settings that are not the default, each as "field: value" in the spelling of the API.
+// Service describes a Service in a failure. Settings lists its non-default fields, each as "field: value" with the API's field name.
 type Service struct {
 	Name     string    `json:"name"`
 	Deleted  bool      `json:"deleted,omitempty"`
@@ -131,11 +131,11 @@ type Service struct {
 type Backend struct {
 	Name string `json:"name"`
 	Node string `json:"node,omitempty"`
-	// Settings say how it differs from a ready endpoint.
+	// Settings lists how the backend differs from a ready endpoint.
 	Settings []string `json:"settings,omitempty"`
-	// In describes the EndpointSlice or Endpoints object that lists it.
+	// In describes the EndpointSlice or Endpoints object that lists the backend.
 	In string `json:"in,omitempty"`
 }
 
-// OverlappingBands names the evidence that a check filled the bands in the right order, except among concurrent requests.
+// OverlappingBands is the name of the evidence that a check records if addresses came from the bands in order, except among concurrent requests.
 const OverlappingBands = "overlap between the bands"

@@ -11,7 +11,7 @@ import (
 // listUnderCauses marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
 // This only structures the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
 func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
-	f := failures{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*extent{}}
+	f := failureIndex{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*requirementStats{}}
 	for i, r := range records {
 		for k := range r.Outcomes {
 			f.add(&r.Outcomes[k], r.ServiceCIDR, decisions[i][k].Verdict)
@@ -40,32 +40,31 @@ type requirementOnCIDR struct {
 	cidr string
 }
 
-// extent is how widely a requirement failed.
-type extent struct {
+type requirementStats struct {
 	failed, passed int
-	// settings are those that all its failed checks had in common.
+	// settings lists the settings that all failed checks of the requirement had in common.
 	settings []string
-	// results are the kinds of wrong result that its checks observed.
+	// results holds the kinds of wrong result that the requirement's checks observed.
 	results map[string]bool
 }
 
-type failures struct {
-	catalogue *spec.Catalogue
-	policy    Policy
-	on        map[requirementOnCIDR]bool // true if it failed, false if it passed, absent if undecided
-	extents   map[spec.ID]*extent
+type failureIndex struct {
+	catalogue    *spec.Catalogue
+	policy       Policy
+	failedOnCIDR map[requirementOnCIDR]bool // true if it failed, false if it passed, absent if undecided
+	stats        map[spec.ID]*requirementStats
 }
 
-func (f *failures) add(o *Outcome, cidr string, v Verdict) {
+func (f *failureIndex) add(o *Outcome, cidr string, v Verdict) {
 	failed := v == Failed && !o.Incidental
 	if !failed && v != Passed {
 		return
 	}
-	at, e := requirementOnCIDR{o.Requirement, cidr}, f.extents[o.Requirement]
-	f.on[at] = f.on[at] || failed
+	at, e := requirementOnCIDR{o.Requirement, cidr}, f.stats[o.Requirement]
+	f.failedOnCIDR[at] = f.failedOnCIDR[at] || failed
 	if e == nil {
-		e = &extent{results: map[string]bool{}}
-		f.extents[at.id] = e
+		e = &requirementStats{results: map[string]bool{}}
+		f.stats[at.id] = e
 	}
 	if !failed {
 		e.passed++
@@ -81,7 +80,7 @@ func (f *failures) add(o *Outcome, cidr string, v Verdict) {
 	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
 }
 
-// destinationAddedBy maps each setting that only adds a kind of address to a Service to that kind.
+// destinationAddedBy maps a setting whose only effect is to give a Service another address to the kind of that address.
 var destinationAddedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
 // failsWithout reports whether a case of traffic failed without using the protocol or the address that a setting adds.
@@ -93,10 +92,10 @@ func (o *Outcome) failsWithout(setting string) bool {
 	})
 }
 
-// explains reports whether a failed check used what is broken about the requirement base. It must have had every setting
-// that the failed checks of base share. If they share none, base must have failed at least as often as it passed.
-func (f *failures) explains(base spec.ID, o *Outcome) bool {
-	e := f.extents[base]
+// explains reports whether the failure of the requirement base can explain the outcome o. For that, o must have every setting that the failed checks
+// of base share. If they share none, base must have failed at least as often as it passed.
+func (f *failureIndex) explains(base spec.ID, o *Outcome) bool {
+	e := f.stats[base]
 	switch {
 	case e == nil || e.failed == 0:
 		return false
@@ -111,20 +110,20 @@ func (f *failures) explains(base spec.ID, o *Outcome) bool {
 }
 
 // sameResult reports whether an outcome has a wrong result that a check of a failed requirement also observed.
-func (f *failures) sameResult(base spec.ID, o *Outcome) bool {
-	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.extents[base].results[c.Observed] })
+func (f *failureIndex) sameResult(base spec.ID, o *Outcome) bool {
+	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].results[c.Observed] })
 }
 
-// reaches reports whether the bug of a failed requirement can have spread to one that builds on it. Either the requirements
-// between the two failed as well, or the outcome has the same wrong result. Within one area, it is enough that they did not pass.
-func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
+// canSpreadTo reports whether the failure of base can have spread to id, which builds on base. Either o has the same wrong result, or the requirements
+// between the two failed as well. If both are in the same area, it is enough that those in between did not pass.
+func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
 	if f.policy.IgnoreDistance || o.State != Violated || f.sameResult(base, o) {
 		return true
 	}
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area
 	for i := 0; i < len(connected); i++ {
 		for _, next := range f.catalogue.Get(connected[i]).BuildsOn {
-			if e := f.extents[next.ID]; (e == nil && sameArea || e != nil && e.failed > 0) && !slices.Contains(connected, next.ID) {
+			if e := f.stats[next.ID]; (e == nil && sameArea || e != nil && e.failed > 0) && !slices.Contains(connected, next.ID) {
 				connected = append(connected, next.ID)
 			}
 		}
@@ -132,7 +131,7 @@ func (f *failures) reaches(base, id spec.ID, o *Outcome) bool {
 	return slices.Contains(connected, base)
 }
 
-func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
+func (f *failureIndex) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
 	causes := f.failedFoundations(o.Requirement, r.ServiceCIDR, o)
 	for k, other := range r.Outcomes {
 		switch {
@@ -152,17 +151,17 @@ func (f *failures) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID
 }
 
 // failedFoundations returns the deepest requirements that id builds on and whose failure explains the outcome.
-func (f *failures) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
+func (f *failureIndex) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
-		here, tested := f.on[requirementOnCIDR{base, cidr}]
-		return !f.explains(base, o) || !f.reaches(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
+		here, tested := f.failedOnCIDR[requirementOnCIDR{base, cidr}]
+		return !f.explains(base, o) || !f.canSpreadTo(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })
 	})
 }
 
-// Level ranks a requirement by its level. MUST is the highest.
+// Level returns the rank of a requirement's level: 0 for MAY, 1 for SHOULD, 2 for MUST, and -1 for any other level or an unknown ID.
 func Level(catalogue *spec.Catalogue, id spec.ID) int {
 	if q := catalogue.Get(id); q != nil {
 		return slices.Index([]spec.Level{spec.May, spec.Should, spec.Must}, q.Level)

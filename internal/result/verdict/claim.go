@@ -7,14 +7,14 @@ import (
 )
 
 // Includes reports whether a requirement is inside the claim.
-func (c *Claim) Includes(q *spec.Requirement) bool { return c.lists(q) || c.Implies(q) }
+func (c *Claim) Includes(q *spec.Requirement) bool { return c.listsRequirement(q) || c.Implies(q) }
 
-// lists reports whether the profile and the feature of a requirement are themselves claimed.
-func (c *Claim) lists(q *spec.Requirement) bool {
-	return !c.excludes(q.Feature) && c.listsProfile(q.Profile)
+// listsRequirement reports whether the profile and the feature of a requirement are themselves claimed.
+func (c *Claim) listsRequirement(q *spec.Requirement) bool {
+	return !c.excludesFeature(q.Feature) && c.listsProfile(q.Profile)
 }
 
-func (c *Claim) excludes(feature string) bool {
+func (c *Claim) excludesFeature(feature string) bool {
 	return len(c.Features) > 0 && !slices.Contains(c.Features, feature)
 }
 
@@ -24,7 +24,7 @@ func (c *Claim) listsProfile(p spec.Profile) bool {
 
 // Implies reports whether a requirement is inside the claim only because a wider profile covers it.
 func (c *Claim) Implies(q *spec.Requirement) bool {
-	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludes(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
+	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludesFeature(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
 // Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is in none of the six behaviors.
@@ -34,7 +34,7 @@ func (c *Claim) Waives(q *spec.Requirement) bool {
 
 // ListsFeature reports whether a feature is itself claimed.
 func (c *Claim) ListsFeature(feature string) bool {
-	return !c.excludes(feature) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
+	return !c.excludesFeature(feature) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
 }
 
 // Allows reports whether checks may write Services that use a feature.
@@ -44,7 +44,7 @@ func (c *Claim) Allows(feature string, catalogue *spec.Catalogue) bool {
 	}
 	for i := range catalogue.Requirements {
 		if q := &catalogue.Requirements[i]; q.Feature == feature && slices.Contains(c.Profiles, q.AlsoIn) {
-			return !c.excludes(feature)
+			return !c.excludesFeature(feature)
 		}
 	}
 	return false

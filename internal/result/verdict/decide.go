@@ -78,13 +78,13 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			switch {
 			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
 			case d.Verdict == Excused:
-				r.exact, r.own = true, r.own || record.Deviations[d.Deviation].Own
+				r.hasFullEvidence, r.coveredByUserEntry = true, r.coveredByUserEntry || record.Deviations[d.Deviation].Own
 			case o.State == Violated:
 				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
 			case o.State == Held:
-				r.exact = true
+				r.hasFullEvidence = true
 			case o.State == Bounded, o.State == NoCase:
-				r.weak = true
+				r.hasWeakEvidence = true
 			default:
 				r.Incomplete = true
 			}
@@ -97,14 +97,14 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := byID[id]
-		r.Incomplete = r.Incomplete || r.weak && !r.exact
+		r.Incomplete = r.Incomplete || r.hasWeakEvidence && !r.hasFullEvidence
 		v.Requirements = append(v.Requirements, r)
 	}
 }
 
-// group decides a set of requirements. Only its MUSTs can keep it from passing. complete is false if evidence is missing
-// that the requirements themselves do not show.
-func (v *Verdicts) group(name string, complete bool, member func(*Requirement) bool) Group {
+// decideGroup returns the verdict of the requirements that satisfy member. Only a MUST requirement or a crash can keep the group from passing. The caller
+// sets complete to false if the run is incomplete in a way that those requirements do not record.
+func (v *Verdicts) decideGroup(name string, complete bool, member func(*Requirement) bool) Group {
 	g := Group{Name: name, Verdict: NotApplicable}
 	for _, r := range v.Requirements {
 		if !member(r) {
@@ -117,7 +117,7 @@ func (v *Verdicts) group(name string, complete bool, member func(*Requirement) b
 			counts = Failed
 		case must && !r.decided(), r.Verdict == NotApplicable:
 			counts = r.Verdict
-		case must && r.own:
+		case must && r.coveredByUserEntry:
 			counts = AsExpected
 		case r.decided():
 			counts = Passed
@@ -137,7 +137,7 @@ func (g *Group) withdrawPass() {
 	}
 }
 
-// decideBehaviors decides the six behaviors, and reports whether all their defining requirements were decided.
+// decideBehaviors computes the verdicts of the six behaviors. It reports whether all their defining requirements passed or failed.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
 	for _, b := range spec.Behaviors() {
@@ -151,7 +151,7 @@ func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 			}
 		}
 		defined := decided == len(b.DefinedBy)
-		g := v.group(b.Name, defined && !claim.Unfinished, func(r *Requirement) bool { return b.Includes(r.ID) })
+		g := v.decideGroup(b.Name, defined && !claim.Unfinished, func(r *Requirement) bool { return b.Includes(r.ID) })
 		if decided == 0 {
 			g.withdrawPass()
 		} else if excused == decided {
@@ -166,7 +166,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	parts, found := spec.ProfileDistribution.Parts(), 0
 	complete := behaviorsDecided && claim.CoversDistribution && !claim.Unfinished
 	for _, p := range catalogue.Profiles() {
-		g := v.group(string(p), !claim.Unfinished, func(r *Requirement) bool { return r.Profile == p })
+		g := v.decideGroup(string(p), !claim.Unfinished, func(r *Requirement) bool { return r.Profile == p })
 		if g.Verdict == NotApplicable || !claim.listsProfile(p) {
 			continue
 		}
@@ -182,7 +182,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 		return r.AlsoIn != "" && !claim.Includes(r.Requirement) && !slices.Contains(claim.Unserved, r.Feature)
 	})
 	if claim.Names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
-		g := v.group(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
+		g := v.decideGroup(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
 		g.Verdict = worse(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
 	}
@@ -190,7 +190,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 
 func (v *Verdicts) decideRun(claim *Claim) {
 	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.Names(spec.Profile(g.Name)) && g.Verdict != Passed })
-	v.Run = v.group("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
+	v.Run = v.decideGroup("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
 	if claim.Unfinished {
 		v.Run = worse(v.Run, Unknown)
 	}
@@ -199,7 +199,7 @@ func (v *Verdicts) decideRun(claim *Claim) {
 	}
 }
 
-// raiseObjections withdraws the pass of a run that lost checks to its own set-up, or that tested less than the policy requires.
+// raiseObjections changes a passing run to Unknown if its set-up failed for some checks, or if it tested less than the policy requires.
 func (v *Verdicts) raiseObjections(records []Record, policy Policy) {
 	var lost, untested []spec.ID
 	for i, r := range records {

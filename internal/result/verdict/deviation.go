@@ -10,13 +10,13 @@ type Deviation struct {
 	Requirement spec.ID
 	// Pattern describes the cases that it covers. An empty one covers every failure of the requirement.
 	Pattern bug.Pattern
-	// Own marks an entry of the user's list. A run that needs one is not conformant.
+	// Own is set for an entry from the user's expectations file. A run that relies on such an entry is not conformant.
 	Own bool
-	// Legacy replaces the pattern of an entry in an earlier format.
+	// Legacy, if not nil, is used instead of Pattern. It reports whether an entry in an earlier format covers the outcome.
 	Legacy func(*Outcome) bool
 }
 
-// Facts returns the facts of the passed cases if met is set, or else of the failed ones. A failure without cases is one wrong value.
+// Facts returns the facts of the passed cases if met is true, and otherwise of the failed ones. No failed cases count as one bug.WrongValue.
 func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	for i := range o.Observations {
 		if c := &o.Observations[i]; c.Met == met {

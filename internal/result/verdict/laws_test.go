@@ -11,17 +11,17 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// run is a random input of Decide.
-type run struct {
+// randomRun holds random arguments for Decide.
+type randomRun struct {
 	*rand.Rand
 	records []Record
 	claim   Claim
 }
 
-func (r *run) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
+func (r *randomRun) decide() *Verdicts { return Decide(r.records, r.claim, Policy{}, spec.Default()) }
 
-// some returns a random outcome. Half of the time, its requirement defines a behavior.
-func (r *run) some() (*Record, *Outcome) {
+// randomOutcome returns a random outcome. Half of the time, its requirement defines a behavior.
+func (r *randomRun) randomOutcome() (*Record, *Outcome) {
 	for defining := r.IntN(2) == 0; ; {
 		record := &r.records[r.IntN(len(r.records))]
 		o := &record.Outcomes[r.IntN(len(record.Outcomes))]
@@ -31,15 +31,15 @@ func (r *run) some() (*Record, *Outcome) {
 	}
 }
 
-func (r *run) spoil(o *Outcome, states ...State) {
+func (r *randomRun) setRandomState(o *Outcome, states ...State) {
 	o.State, o.Observations, o.Incidental = states[r.IntN(len(states))], []Case{{Facts: bug.Facts{Observed: bug.Accepted}}}, r.IntN(4) == 0
 }
 
-// forRuns tests a law on runs in which every requirement has two checks, and a few outcomes are not Held.
-func forRuns(t *testing.T, law func(t *testing.T, r *run)) {
+// forRandomRuns tests the property law on random runs in which every requirement has two checks, and some outcomes may not be Held.
+func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomRun)) {
 	all := spec.Default().Requirements
 	for seed := range effort.Samples(uint64(120)) {
-		r := &run{Rand: rand.New(rand.NewPCG(seed, 0)), claim: Claim{CoversDistribution: true}}
+		r := &randomRun{Rand: rand.New(rand.NewPCG(seed, 0)), claim: Claim{CoversDistribution: true}}
 		for _, cidr := range []string{"", "10.96.0.0/24"} {
 			for indexes := range slices.Chunk(r.Perm(len(all)), 3) {
 				record := Record{ServiceCIDR: cidr}
@@ -50,8 +50,8 @@ func forRuns(t *testing.T, law func(t *testing.T, r *run)) {
 			}
 		}
 		for range []int{0, 2, 60}[seed%3] {
-			_, o := r.some()
-			r.spoil(o, slices.Sorted(maps.Keys(verdictOf))...)
+			_, o := r.randomOutcome()
+			r.setRandomState(o, slices.Sorted(maps.Keys(verdictOf))...)
 		}
 		law(t, r)
 		if t.Failed() {
@@ -67,7 +67,7 @@ func (v *Verdicts) groupsOf(id spec.ID) []Group {
 	})
 }
 
-func (v *Verdicts) of(id spec.ID) *Requirement {
+func (v *Verdicts) requirementByID(id spec.ID) *Requirement {
 	return v.Requirements[slices.IndexFunc(v.Requirements, func(r *Requirement) bool { return r.ID == id })]
 }
 
@@ -85,11 +85,11 @@ func TestARunInWhichEverythingHoldsPasses(t *testing.T) {
 }
 
 func TestAFailedCaseNeverEndsAsAPass(t *testing.T) {
-	forRuns(t, func(t *testing.T, r *run) {
-		_, o := r.some()
-		r.spoil(o, Violated)
+	forRandomRuns(t, func(t *testing.T, r *randomRun) {
+		_, o := r.randomOutcome()
+		r.setRandomState(o, Violated)
 		v := r.decide()
-		if got := v.of(o.Requirement).Verdict; got != Failed && got != Blocked {
+		if got := v.requirementByID(o.Requirement).Verdict; got != Failed && got != Blocked {
 			t.Errorf("%s is %s", o.Requirement, got)
 		}
 		for _, g := range v.groupsOf(o.Requirement) {
@@ -104,7 +104,7 @@ func TestAFailedCaseNeverEndsAsAPass(t *testing.T) {
 }
 
 func TestNarrowingAClaimChangesNothingInsideIt(t *testing.T) {
-	forRuns(t, func(t *testing.T, r *run) {
+	forRandomRuns(t, func(t *testing.T, r *randomRun) {
 		wide, profiles := r.decide(), spec.Default().ClaimableProfiles()
 		r.claim.Profiles = []spec.Profile{profiles[r.IntN(2)], profiles[r.IntN(len(profiles))]}
 		for i, got := range r.decide().Requirements {
@@ -121,18 +121,18 @@ func TestNarrowingAClaimChangesNothingInsideIt(t *testing.T) {
 }
 
 func TestRemovingEvidenceNeverYieldsAnUnqualifiedPass(t *testing.T) {
-	forRuns(t, func(t *testing.T, r *run) {
-		record, o := r.some()
+	forRandomRuns(t, func(t *testing.T, r *randomRun) {
+		record, o := r.randomOutcome()
 		id := o.Requirement
 		switch r.IntN(4) {
 		case 0:
-			r.spoil(o, LeftOut, Inconclusive, NotReached)
+			r.setRandomState(o, LeftOut, Inconclusive, NotReached)
 		case 1:
 			record.Outcomes, r.claim.Missing = nil, []spec.ID{id}
 		case 2:
 			record.Outcomes, r.claim.Unfinished = nil, true
 		default:
-			r.replace(id, Inapplicable, false)
+			r.setAllOutcomes(id, Inapplicable, false)
 			o.State = Bounded
 		}
 		for _, g := range r.decide().groupsOf(id) {
@@ -143,7 +143,7 @@ func TestRemovingEvidenceNeverYieldsAnUnqualifiedPass(t *testing.T) {
 	})
 }
 
-func (r *run) replace(id spec.ID, state State, outOfScope bool) {
+func (r *randomRun) setAllOutcomes(id spec.ID, state State, outOfScope bool) {
 	for i, record := range r.records {
 		for k, o := range record.Outcomes {
 			if o.Requirement == id {
@@ -154,11 +154,11 @@ func (r *run) replace(id spec.ID, state State, outOfScope bool) {
 }
 
 func TestABehaviorPassesOnlyIfItsDefinitionWasDecided(t *testing.T) {
-	forRuns(t, func(t *testing.T, r *run) {
+	forRandomRuns(t, func(t *testing.T, r *randomRun) {
 		i := r.IntN(len(spec.Behaviors()))
 		defining := spec.Behaviors()[i].DefinedBy
 		for n, k := range r.Perm(len(defining)) {
-			r.replace(defining[k], []State{Inapplicable, LeftOut}[r.IntN(2)], true)
+			r.setAllOutcomes(defining[k], []State{Inapplicable, LeftOut}[r.IntN(2)], true)
 			v := r.decide()
 			if got := v.Behaviors[i].Verdict; got == Passed || got == InPart && n == len(defining)-1 {
 				t.Errorf("%s is %s without %d of %v", v.Behaviors[i].Name, got, n+1, defining)
@@ -171,12 +171,12 @@ func TestABehaviorPassesOnlyIfItsDefinitionWasDecided(t *testing.T) {
 }
 
 func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
-	forRuns(t, func(t *testing.T, r *run) {
-		record, o := r.some()
-		r.replace(o.Requirement, Held, false)
-		r.spoil(o, Violated)
+	forRandomRuns(t, func(t *testing.T, r *randomRun) {
+		record, o := r.randomOutcome()
+		r.setAllOutcomes(o.Requirement, Held, false)
+		r.setRandomState(o, Violated)
 		record.Deviations = []Deviation{{Requirement: o.Requirement, Pattern: bug.Pattern{Observed: bug.Accepted}}}
-		if got := r.decide().of(o.Requirement); got.Verdict != Excused {
+		if got := r.decide().requirementByID(o.Requirement); got.Verdict != Excused {
 			t.Errorf("the known failure is %s", got.Verdict)
 		}
 		switch r.IntN(4) {
@@ -187,9 +187,9 @@ func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
 		case 2:
 			record.Deviations[0].Requirement = "another"
 		default:
-			r.replace(o.Requirement, Violated, false) // in its other check too
+			r.setAllOutcomes(o.Requirement, Violated, false) // in its other check too
 		}
-		if got := r.decide().of(o.Requirement); !got.Broken {
+		if got := r.decide().requirementByID(o.Requirement); !got.Broken {
 			t.Errorf("another failure is %s", got.Verdict)
 		}
 	})

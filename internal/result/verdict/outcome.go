@@ -26,18 +26,18 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the human-readable message, for any state but Held. Only the symptom of a user's entry is matched against it.
+	// Evidence is the human-readable message, for any state but Held. It affects a verdict only through the symptom field of a user's entry.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
 	// Context says what the check had set up and done when it failed.
 	Context *Context `json:"context,omitempty"`
-	// Cases has a line for each case that failed, in the frozen wording that a symptom matches.
+	// Cases has a line for each failed case. The wording must not change, because the symptom patterns of old entries match it.
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".
 	TestedBy string `json:"testedBy,omitempty"`
-	// Incidental marks a failure that a check found while it tested something else. It may need a rare combination, so it is
-	// not taken for the cause of failures in other checks.
+	// Incidental marks a failure that a check found while testing something else. Such a failure may need a rare combination of settings, so it is
+	// never treated as the cause of failures in other checks.
 	Incidental bool `json:"incidental,omitempty"`
 	// SetUp marks a failure before the change that the check is about.
 	SetUp bool `json:"setUp,omitempty"`
@@ -64,9 +64,9 @@ type Claim struct {
 	Features []string
 	// Unserved lists the features that a profile only implies, and that the proxy does not implement.
 	Unserved []string
-	// Untestable are profiles whose subject the cluster lacks, such as DualStack on a single-stack cluster.
+	// Untestable lists the profiles that the cluster cannot support, such as DualStack on a single-stack cluster.
 	Untestable []spec.Profile
-	// CoversDistribution says that the claimed suites and features include all of that profile.
+	// CoversDistribution is set if the claimed suites and features include the whole distribution profile.
 	CoversDistribution bool
 	// Missing are requirements with a check that has no record: it was not selected, is in another shard, or never started.
 	Missing []spec.ID
@@ -80,7 +80,7 @@ type Claim struct {
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
-	// IgnoreSettings lets a failure block others that did not use what is broken. IgnoreDistance lets it block them however
-	// indirectly they build on it. Only old reports set these.
+	// IgnoreSettings lets a failure block other failures that do not share its settings. IgnoreDistance lets it block a requirement however
+	// indirectly that requirement builds on it. Both are set only for old reports.
 	IgnoreSettings, IgnoreDistance bool
 }

@@ -2,7 +2,7 @@ package verdict
 
 import "github.com/service-conformance/conformance/framework/spec"
 
-// Reason is a code for why an outcome has its state, where a decision depends on that. Outcome.Evidence has the message.
+// Reason is a machine-readable cause of an outcome's state. It is set where a verdict depends on the cause. Outcome.Evidence has the message.
 type Reason string
 
 // Reasons for Violated.
@@ -32,7 +32,7 @@ const (
 const (
 	OtherVersion  Reason = "other-version"
 	Unclaimed     Reason = "unclaimed"      // its feature or profile is not claimed, or admission control rejects it
-	UsesUnclaimed Reason = "uses-unclaimed" // the same, for a feature that the check only uses
+	UsesUnclaimed Reason = "uses-unclaimed" // the check uses another feature that is not claimed or is rejected
 	NoCapability  Reason = "no-capability"  // it is about another kind of implementation
 	Unsupported   Reason = "unsupported"    // the check found that the configuration or a declaration rules it out
 )
@@ -40,7 +40,7 @@ const (
 // Incomplete is the reason of the Objection that Policy.RequireComplete raises.
 const Incomplete Reason = "incomplete"
 
-// Objection is why a run does not pass although no MUST failed or stayed unknown.
+// Objection explains why a run does not pass although no MUST requirement failed or was inconclusive.
 type Objection struct {
 	// Reason is SetupFailed or Incomplete.
 	Reason       Reason    `json:"reason"`

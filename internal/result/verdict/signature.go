@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Signature is the text of a failed case, as the `cases` of an earlier baseline list it. Its wording is frozen.
+// Signature is the text of a failed case, as listed in the `cases` field of old baselines. Its wording must not change.
 type Signature struct {
 	Settings    string `json:"settings,omitempty"`
 	Step        string `json:"step,omitempty"`
@@ -28,7 +28,7 @@ func (o *Outcome) Signatures() (all []Signature) {
 		}
 		mask := Mask
 		if o.Varies {
-			mask = func(text string) string { return numbers.ReplaceAllString(Mask(text), "*") }
+			mask = func(text string) string { return numbersPattern.ReplaceAllString(Mask(text), "*") }
 		}
 		s := Signature{
 			Step: mask(c.Step), Subject: mask(c.Subject), Request: mask(c.Request), Client: c.Client.Kind,
@@ -45,7 +45,7 @@ func (o *Outcome) Signatures() (all []Signature) {
 	return all
 }
 
-// signature leaves out how often each result of traffic occurred, and which backend answered.
+// signature returns the observation as text for a Signature. It omits how often each result occurred, and which backend answered.
 func (o *Observation) signature(mask func(string) string) string {
 	var parts []string
 	for _, t := range o.Results {
@@ -62,9 +62,9 @@ func (o *Observation) signature(mask func(string) string) string {
 }
 
 // Mask replaces with "*" what the run or the server chooses: namespaces, UIDs, times, resource versions, addresses and node ports.
-func Mask(text string) string { return runSpecific.ReplaceAllString(text, "*") }
+func Mask(text string) string { return runSpecificPattern.ReplaceAllString(text, "*") }
 
-var runSpecific = regexp.MustCompile(strings.Join([]string{
+var runSpecificPattern = regexp.MustCompile(strings.Join([]string{
 	`conformance-[a-z0-9-]+`,
 	`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
 	`\d{4}-\d\d-\d\d[T ][0-9:.]+Z?`,
@@ -75,5 +75,5 @@ var runSpecific = regexp.MustCompile(strings.Join([]string{
 	`\b\d+(?:\.\d+)?(?:ms|µs|s|m\d+(?:\.\d+)?s)\b`,
 }, "|"))
 
-// numbers matches a number or a list of them, with those that are already masked.
-var numbers = regexp.MustCompile(`[\d*]+(?:[., ]+[\d*]+)*`)
+// numbersPattern matches a number or a list of them, with those that are already masked.
+var numbersPattern = regexp.MustCompile(`[\d*]+(?:[., ]+[\d*]+)*`)

@@ -73,12 +73,12 @@ type Requirement struct {
 	Verdict Verdict
 	// Broken is set if a case failed that no known deviation covers, whether the verdict is Failed or Blocked.
 	Broken bool
-	// Incomplete says that evidence is missing that one ordinary cluster could give.
+	// Incomplete is set if the requirement was not fully tested, although one ordinary cluster could test it.
 	Incomplete bool
-	// Checks counts its records, and LeftOut those that did not test it.
+	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
 	Checks, LeftOut int
 
-	exact, weak, own, crashed bool
+	hasFullEvidence, hasWeakEvidence, coveredByUserEntry, crashed bool
 }
 
 func (r *Requirement) decided() bool { return r.Verdict == Passed || r.Verdict == Excused || r.Broken }
