@@ -102,7 +102,6 @@ func (st *Stage) Explore(ctx context.Context) {
 	st.conclude(ctx, scenarios, len(scenarios), 0, findings)
 }
 
-// lacksBackend reports whether a scenario uses a pod that the stage has not started.
 func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
 	for number := range tb.env.BackendsOf([]scenario.Scenario{s}, tb.net.HostPort) {
 		if tb.env.Backends[number].Name == "" {

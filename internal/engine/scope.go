@@ -68,7 +68,6 @@ func (sc *scope) restricted(r candidate.Restriction) bool {
 // SupportsAll reports whether scenarios can rely on the requirements.
 func (sc *scope) SupportsAll(ids []spec.ID) bool { return sc.supports(ids...) }
 
-// hasClient reports whether the environment has this kind of external client.
 func (sc *scope) hasClient(from scenario.From) bool {
 	return len(sc.env.Externals) > 0 && (sc.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && sc.net.Has(spec.ExternalClient))
 }

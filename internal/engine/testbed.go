@@ -43,7 +43,6 @@ func (tb *testbed) describeCluster() {
 	}
 }
 
-// maxBatchSize is the number of scenarios that run side by side.
 func (tb *testbed) maxBatchSize() int {
 	if tb.env.AwaitIngress != nil {
 		return ProvisionedWidth

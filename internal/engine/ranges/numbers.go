@@ -113,19 +113,16 @@ func (f *Filled) ExpectFormula() {
 	check.Deciding(func() { f.expectCompleteIn(check.Upper) }, spec.AllocDynamicSkipsStatic)
 }
 
-// expectSize asserts that the CIDR has the documented number of usable addresses.
 func (f *Filled) expectSize(n Numbers) {
 	ginkgo.GinkgoHelper()
 	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
 }
 
-// expectLast asserts that the highest allocated address is the documented one.
 func (f *Filled) expectLast(n Numbers) {
 	ginkgo.GinkgoHelper()
 	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.alreadyInUse)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
 }
 
-// expectBands asserts that the bands have the documented sizes and boundary.
 func (f *Filled) expectBands(n Numbers) {
 	ginkgo.GinkgoHelper()
 	all, end := f.All(), netip.MustParseAddr(n.LowerEnd)

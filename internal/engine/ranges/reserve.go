@@ -89,7 +89,6 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeAtEachEnd, freeInMiddle)
 }
 
-// reserve creates an IPAddress object for each address.
 func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []netip.Addr) error {
 	creating, ctx := errgroup.WithContext(ctx)
 	creating.SetLimit(fillClients)

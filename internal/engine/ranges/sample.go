@@ -113,7 +113,6 @@ func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd
 	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(afterDynamicCreates, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }
 
-// distinct returns addrs without duplicates, in their original order.
 func distinct(addrs []netip.Addr) (different []netip.Addr) {
 	seen := map[netip.Addr]bool{}
 	for _, addr := range addrs {

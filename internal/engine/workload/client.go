@@ -253,7 +253,6 @@ func (c *client) create(ctx context.Context, f *state, wanted string) {
 	c.names = append(c.names, own.name)
 }
 
-// change updates a Service to state f.
 func (c *client) change(ctx context.Context, own *ownedService, f *state, wanted string) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), mergePatchType, specPatch(f.specJSON(own.holds, wanted)))

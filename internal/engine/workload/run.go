@@ -161,7 +161,6 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 	}
 }
 
-// restart kills the first server and starts it again.
 func (s *Run) restart(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	s.mu.Lock()
@@ -180,7 +179,6 @@ func (s *Run) wasDown(from, to time.Duration) bool {
 	return slices.ContainsFunc(s.outages, func(w window) bool { return w.from <= to && from <= w.to })
 }
 
-// downTime returns how long the first server has been down in total.
 func (s *Run) downTime() (sum time.Duration) {
 	now := s.now()
 	s.mu.Lock()

@@ -104,7 +104,6 @@ func (s *Run) withoutReadsDuringRelease() *history.History {
 	return &h
 }
 
-// deletesService reports whether an operation deletes a Service.
 func deletesService(o *history.Operation, name string) bool {
 	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == serviceRegister(name) && e.To == history.Free })
 }
@@ -162,7 +161,6 @@ func describeListed(o *history.Operation, register string) string {
 	return ""
 }
 
-// summarizeResponses summarizes the kinds of response for the report.
 func (s *Run) summarizeResponses() string {
 	var conflicts, given int
 	for i := range s.history.Operations {

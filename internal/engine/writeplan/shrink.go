@@ -133,7 +133,6 @@ func (t *trial) dropExplainedBy(simpler *trial) {
 	t.explained = t.explained || len(t.found) < before
 }
 
-// highestLevel returns the highest level among the requirements that a violation breaks.
 func highestLevel(v check.Violation) (highest int) {
 	for _, id := range v.Breaks {
 		highest = max(highest, bug.Level(id))
