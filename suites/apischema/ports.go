@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// portsOf creates a Service that has exactly these ports.
-func portsOf(ctx context.Context, cp *check.ControlPlane, ports ...corev1.ServicePort) check.Response {
+// createWithPorts creates a Service that has exactly these ports.
+func createWithPorts(ctx context.Context, cp *check.ControlPlane, ports ...corev1.ServicePort) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Create(ctx, check.Service(cp.Name("ports"), check.WithPorts(ports...)))
 }
@@ -69,7 +69,7 @@ func portWithAppProtocol(appProtocol string) corev1.ServicePort {
 func expectAppProtocolsKept(ctx context.Context, cp *check.ControlPlane, appProtocols ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range appProtocols {
-		a := portsOf(ctx, cp, portWithAppProtocol(p))
+		a := createWithPorts(ctx, cp, portWithAppProtocol(p))
 		Expect(a).To(check.BeAccepted(), "appProtocol %q", p)
 		Expect(check.Field(a.Service, "spec.ports[0].appProtocol")).To(HaveValue(Equal(p)), "appProtocol %q", p)
 	}
@@ -114,14 +114,14 @@ var _ = ginkgo.Describe("ports", func() {
 
 	check.It(spec.APIPortsDistinct, "rejects two ports with the same number and protocol", func(ctx context.Context, cp *check.ControlPlane) {
 		twice := []corev1.ServicePort{check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolTCP, 53, 0)}
-		Expect(portsOf(ctx, cp, twice...)).To(check.BeInvalid("spec.ports[1]"), "on create")
+		Expect(createWithPorts(ctx, cp, twice...)).To(check.BeInvalid("spec.ports[1]"), "on create")
 		svc := cp.Arrange(ctx, check.Service("once"))
 		svc.Spec.Ports = append(twice[:1:1], check.Port("b", "", 53, 0)) // TCP by default
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid("spec.ports[1]"), "on update")
 	})
 
 	check.It(spec.APIPortsDistinct, "accepts ports with the same number and different protocols", func(ctx context.Context, cp *check.ControlPlane) {
-		a := portsOf(ctx, cp, check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolUDP, 53, 0), check.Port("c", corev1.ProtocolSCTP, 53, 0))
+		a := createWithPorts(ctx, cp, check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolUDP, 53, 0), check.Port("c", corev1.ProtocolSCTP, 53, 0))
 		Expect(a).To(check.BeAccepted())
 	})
 
@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("ports", func() {
 
 	check.It(spec.APIPortValues, "accepts the port numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, port := range []int32{1, 65535} {
-			a := portsOf(ctx, cp, corev1.ServicePort{Port: port})
+			a := createWithPorts(ctx, cp, corev1.ServicePort{Port: port})
 			Expect(a).To(check.BeAccepted(), "port %d", port)
 			Expect(check.Field(a.Service, "spec.ports[0].port")).To(Equal(port))
 		}
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("ports", func() {
 	check.It(spec.APIPortValues, "rejects a port number outside 1 to 65535 or given as a string", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(createWithJSONPorts(ctx, cp, `[{"port":"80"}]`)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), `port "80"`)
 		for _, port := range []int32{-1, 0, 65536} {
-			Expect(portsOf(ctx, cp, corev1.ServicePort{Port: port})).To(check.BeInvalid("spec.ports[0].port"), "port %d", port)
+			Expect(createWithPorts(ctx, cp, corev1.ServicePort{Port: port})).To(check.BeInvalid("spec.ports[0].port"), "port %d", port)
 		}
 	})
 })
@@ -148,7 +148,7 @@ var _ = ginkgo.Describe("ports", func() {
 var _ = ginkgo.Describe("the protocol of a port", func() {
 	check.It(spec.APIPortProtocolValues, "accepts TCP, UDP and SCTP as the protocol of a port", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP} {
-			a := portsOf(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})
+			a := createWithPorts(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})
 			Expect(a).To(check.BeAccepted(), "protocol %s", p)
 			Expect(check.Field(a.Service, "spec.ports[0].protocol")).To(Equal(p))
 		}
@@ -156,7 +156,7 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 
 	check.It(spec.APIPortProtocolValues, "rejects a port protocol other than TCP, UDP or SCTP", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []corev1.Protocol{"tcp", "udp", "ICMP", "HTTP"} {
-			Expect(portsOf(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})).To(check.BeInvalid("spec.ports[0].protocol"), "protocol %s", p)
+			Expect(createWithPorts(ctx, cp, corev1.ServicePort{Protocol: p, Port: 80})).To(check.BeInvalid("spec.ports[0].protocol"), "protocol %s", p)
 		}
 	})
 
@@ -172,18 +172,18 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 var _ = ginkgo.Describe("the name of a port", func() {
 	check.It(spec.APIPortNameSyntax, "accepts a port name that is a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "a-b", "1a", "80", strings.Repeat("a", 63)} {
-			Expect(portsOf(ctx, cp, portsNamed(name)...)).To(check.BeAccepted(), "name %q", name)
+			Expect(createWithPorts(ctx, cp, portsNamed(name)...)).To(check.BeAccepted(), "name %q", name)
 		}
 	})
 
 	check.It(spec.APIPortNameSyntax, "rejects a port name that is not a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"A", "a_b", "a.b", "a b", "-a", "a-", strings.Repeat("a", 64)} {
-			Expect(portsOf(ctx, cp, portsNamed(name)...)).To(check.BeInvalid("spec.ports[0].name"), "name %q", name)
+			Expect(createWithPorts(ctx, cp, portsNamed(name)...)).To(check.BeInvalid("spec.ports[0].name"), "name %q", name)
 		}
 	})
 
 	check.It(spec.APIPortNamesUnique, "rejects two ports with the same name", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(portsOf(ctx, cp, portsNamed("a", "b", "a")...)).To(check.BeInvalid("spec.ports[2].name"))
+		Expect(createWithPorts(ctx, cp, portsNamed("a", "b", "a")...)).To(check.BeInvalid("spec.ports[2].name"))
 	})
 
 	check.It(spec.APIPortNameOptional, "accepts an unnamed port when it is the only port", func(ctx context.Context, cp *check.ControlPlane) {
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("the name of a port", func() {
 var _ = ginkgo.Describe("targetPort", func() {
 	check.It(spec.APITargetPortKinds, "stores targetPort as the number or name that was sent", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, target := range []intstr.IntOrString{intstr.FromInt32(8080), intstr.FromString("http")} {
-			a := portsOf(ctx, cp, portWithTarget(target))
+			a := createWithPorts(ctx, cp, portWithTarget(target))
 			Expect(a).To(check.BeAccepted(), "targetPort %v", target)
 			Expect(check.Field(a.Service, "spec.ports[0].targetPort")).To(Equal(target))
 		}
@@ -214,25 +214,25 @@ var _ = ginkgo.Describe("targetPort", func() {
 
 	check.It(spec.APITargetPortNumber, "accepts the targetPort numbers 1 and 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{1, 65535} {
-			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeAccepted(), "targetPort %d", n)
+			Expect(createWithPorts(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeAccepted(), "targetPort %d", n)
 		}
 	})
 
 	check.It(spec.APITargetPortNumber, "rejects a targetPort number that is negative or above 65535", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, n := range []int32{-1, 65536} {
-			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %d", n)
+			Expect(createWithPorts(ctx, cp, portWithTarget(intstr.FromInt32(n)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %d", n)
 		}
 	})
 
 	check.It(spec.APITargetPortName, "accepts a targetPort name that is a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "http", "1a", "a-1-b", strings.Repeat("a", 15)} {
-			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeAccepted(), "targetPort %q", name)
+			Expect(createWithPorts(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeAccepted(), "targetPort %q", name)
 		}
 	})
 
 	check.It(spec.APITargetPortName, "rejects a targetPort name that is not a valid IANA service name", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"HTTP", "80", "a--b", "-a", "a-", "a_b", "a.b", strings.Repeat("a", 16)} {
-			Expect(portsOf(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %q", name)
+			Expect(createWithPorts(ctx, cp, portWithTarget(intstr.FromString(name)))).To(check.BeInvalid("spec.ports[0].targetPort"), "targetPort %q", name)
 		}
 	})
 
@@ -259,7 +259,7 @@ var _ = ginkgo.Describe("appProtocol", func() {
 
 	check.It(spec.APIAppProtocolSyntax, "rejects an appProtocol that does not have the syntax of a label key", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []string{"", "a b", "http*", "-a", "/x", "a/", "a/b/c", "Upper.com/x", strings.Repeat("a", 64), domainOfLength(254) + "/x"} {
-			Expect(portsOf(ctx, cp, portWithAppProtocol(p))).To(check.BeInvalid("spec.ports[0].appProtocol"), "appProtocol %q", p)
+			Expect(createWithPorts(ctx, cp, portWithAppProtocol(p))).To(check.BeInvalid("spec.ports[0].appProtocol"), "appProtocol %q", p)
 		}
 	})
 
