@@ -13,9 +13,9 @@ import (
 
 type specIDs = []spec.ID
 
-// documentedCIDRs lists Service CIDRs with their expected sizes and bands: the three examples of the Kubernetes page "Service ClusterIP
+// documentedCIDRSizes lists Service CIDRs with their expected sizes and bands: the three examples of the Kubernetes page "Service ClusterIP
 // allocation", and one CIDR for each step of that page's formula for the size of the lower band, min(max(16, size/16), 256).
-var documentedCIDRs = []ranges.Numbers{
+var documentedCIDRSizes = []ranges.Numbers{
 	{CIDR: "10.96.0.0/30", Usable: 2, OfSize: specIDs{spec.AllocRangeIPv430}},
 	{CIDR: "10.96.0.0/29", Usable: 6, OfSize: specIDs{spec.AllocRangeIPv429}},
 	{CIDR: "10.96.0.0/28", Usable: 14, OfSize: specIDs{spec.AllocRangeIPv428}},
@@ -54,12 +54,12 @@ func declareFillCheck(want ranges.Numbers) {
 
 // The slowest check has its own Describe so that it can start first. Ginkgo can reorder only whole containers.
 var _ = ginkgo.Describe("the longest fill", func() {
-	declareFillCheck(documentedCIDRs[slices.IndexFunc(documentedCIDRs, ranges.Numbers.StartsEarly)])
+	declareFillCheck(documentedCIDRSizes[slices.IndexFunc(documentedCIDRSizes, ranges.Numbers.StartsEarly)])
 })
 
 var _ = ginkgo.Describe("bands", func() {
 	declareBandEdgeCheck() // declared next to the checks that fill a CIDR, so that they reuse its API servers
-	for _, want := range documentedCIDRs {
+	for _, want := range documentedCIDRSizes {
 		if !want.StartsEarly() {
 			declareFillCheck(want)
 		}
@@ -76,11 +76,11 @@ var _ = ginkgo.Describe("bands", func() {
 		})
 })
 
-func documentedNumbersFor(cidr string) (n ranges.Numbers) {
-	if i := slices.IndexFunc(documentedCIDRs, func(n ranges.Numbers) bool { return n.CIDR == cidr }); i >= 0 {
-		n = documentedCIDRs[i]
+func documentedSizesOf(cidr string) (n ranges.Numbers) {
+	if i := slices.IndexFunc(documentedCIDRSizes, func(n ranges.Numbers) bool { return n.CIDR == cidr }); i >= 0 {
+		n = documentedCIDRSizes[i]
 	}
 	return n
 }
 
-func isDocumentedCIDR(cidr string) bool { return documentedNumbersFor(cidr).CIDR != "" }
+func isDocumentedCIDR(cidr string) bool { return documentedSizesOf(cidr).CIDR != "" }

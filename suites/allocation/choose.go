@@ -37,7 +37,7 @@ func freeClusterIP(ctx context.Context, cp *check.ControlPlane) string {
 // clusterIPAttempts is how many times a free cluster IP is requested before giving up. Another client may hold the IP briefly.
 const clusterIPAttempts = 3
 
-// requestIfFree calls request, which must ask for address, and retries if it is rejected. free is false if another Service has address.
+// requestIfFree sends a request for the given IP, and retries after a rejection. free is false if another Service has the IP.
 func requestIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix, address netip.Addr, request func() check.Response) (response check.Response, free bool) {
 	ginkgo.GinkgoHelper()
 	for range clusterIPAttempts {
@@ -67,8 +67,8 @@ func expectAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.A
 	Expect(ranges.ClusterIPOf(a)).To(Equal(addr))
 }
 
-// ofTypeUnprovisioned sets the Service type. For type LoadBalancer it also sets a loadBalancerClass that no controller provisions.
-func ofTypeUnprovisioned(t corev1.ServiceType) check.ServiceOption {
+// withUnprovisionedType sets the Service type. For type LoadBalancer it also sets a loadBalancerClass that no controller provisions.
+func withUnprovisionedType(t corev1.ServiceType) check.ServiceOption {
 	return func(s *corev1.Service) {
 		s.Spec.Type = t
 		if t == corev1.ServiceTypeLoadBalancer {

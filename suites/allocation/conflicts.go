@@ -21,8 +21,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// concurrentClients is the number of clients that compete in the checks of concurrent allocation.
-const concurrentClients = 32
+// concurrentClientCount is the number of clients that compete in the checks of concurrent allocation.
+const concurrentClientCount = 32
 
 var _ = ginkgo.Describe("conflicts", func() {
 	check.It(spec.AllocDuplicateRefused, "rejects a clusterIP that is statically assigned to a Service in any namespace",
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first := cp.Arrange(ctx, check.Service("first"))
 			for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
-				expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, ofTypeUnprovisioned(t))
+				expectIPInUseRejected(ctx, cp, first.Spec.ClusterIP, withUnprovisionedType(t))
 			}
 		})
 
@@ -166,7 +166,7 @@ func allocateAllButOneIP(ctx context.Context, cp *check.ControlPlane) string {
 	return free[left]
 }
 
-// raceForLastIP has 32 clients compete for the last free cluster IP, asserts that exactly one wins, and returns its Service.
+// raceForLastIP has 32 clients compete for the last free cluster IP, asserts that exactly one wins, and returns the winner's Service.
 // A client that gets the network or broadcast address is not counted as a winner, but fails a separate requirement.
 func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service, wantRejection OmegaMatcher) *corev1.Service {
 	ginkgo.GinkgoHelper()
@@ -186,13 +186,13 @@ func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i i
 // createConcurrently has each of the concurrent clients create one Service, and returns the responses.
 func createConcurrently(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
 	ginkgo.GinkgoHelper()
-	responses := make([]check.Response, concurrentClients)
-	check.Concurrently(concurrentClients, func(i int) { responses[i] = cp.Create(ctx, service(i)) })
+	responses := make([]check.Response, concurrentClientCount)
+	check.Concurrently(concurrentClientCount, func(i int) { responses[i] = cp.Create(ctx, service(i)) })
 	return responses
 }
 
-// raceUpdatesForValue sends patch, which requests one cluster IP or node port, to several Services at once, and asserts that at most one gets it.
-// It returns an accepted response if there is one. All may be rejected, because kube-apiserver can leak the value when it retries.
+// raceUpdatesForValue patches several Services at once to request the same cluster IP or node port, and asserts that at most one succeeds.
+// It returns a successful response, if any. All patches may be rejected, because kube-apiserver can leak the IP or port when it retries.
 func raceUpdatesForValue(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	const clients = 6
@@ -223,7 +223,7 @@ func expectOneAccepted(responses []check.Response, wantRejection OmegaMatcher) *
 		}
 	}
 	created := acceptedServices(responses)
-	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", concurrentClients).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", concurrentClients)
+	Expect(created, check.As("accepted creates").After("%d clients created Services that request the same value, at the same time", concurrentClientCount).Expected("1").Observed("%d", len(created))).To(HaveLen(1), "Services created by %d concurrent clients", concurrentClientCount)
 	return created[0]
 }
 
@@ -247,7 +247,7 @@ func expectAllocationError(a check.Response) {
 	Expect(slices.ContainsFunc(allocationKeywords, func(word string) bool { return strings.Contains(message, word) }), check.As("the message of the rejection").Got(a).Expected("a message about the allocation of an IP address").Observed("%q", a.Status.Message)).To(BeTrue(), "the error message mentions IP address allocation: %q", a.Status.Message)
 }
 
-// nextAddedService returns the Service of the next ADDED event. While it waits, it asserts that each response on created is a success.
+// nextAddedService returns the Service of the next ADDED event. While it waits, it asserts that each response on the channel is a success.
 func nextAddedService(ctx context.Context, events *rewatch.Watch, created <-chan check.Response) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	for {
@@ -271,10 +271,10 @@ func nextAddedService(ctx context.Context, events *rewatch.Watch, created <-chan
 	}
 }
 
-const churnSteps = 48
+const churnStepCount = 48
 
 // expectUniqueDuringChurn randomly creates Services, deletes them and changes them to ExternalName. A create may
-// request a free cluster IP, one in use, or none. After every step it asserts that no address belongs to two Services.
+// request a free cluster IP, a used IP, or no IP. After every step it asserts that no address belongs to two Services.
 func expectUniqueDuringChurn(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
 	ginkgo.GinkgoHelper()
 	type key struct{ namespace, name string }
@@ -289,7 +289,7 @@ func expectUniqueDuringChurn(ctx context.Context, cp *check.ControlPlane, namesp
 		holds[k], owner[ip] = ip, k
 	}
 	var keys []key
-	for range churnSteps {
+	for range churnStepCount {
 		random := cp.Rand()
 		if len(keys) < 4 || random.IntN(2) == 0 {
 			k := key{namespaces[random.IntN(len(namespaces))], cp.Name("unique")}

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// timeoutSteps is how many client timeouts one sweep tries. They range from almost zero to 1.5 times the duration of an update.
-	timeoutSteps = 24
-	// The sweep is repeated up to maxSweeps times, until at least enoughDisconnects updates have been interrupted. If the server
+	// timeoutsPerSweep is how many client timeouts one sweep tries. They range from almost zero to 1.5 times the duration of an update.
+	timeoutsPerSweep = 24
+	// The sweep is repeated up to maxSweeps times, until at least wantedDisconnects updates have been interrupted. If the server
 	// always responds before the client times out, the check passes.
-	maxSweeps, enoughDisconnects = 8, 3
+	maxSweeps, wantedDisconnects = 8, 3
 )
 
 var _ = ginkgo.Describe("updates whose client goes away", func() {
@@ -41,14 +41,14 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 	var updateTime time.Duration // the duration of the fastest complete update
 	var services []*corev1.Service
 	started := time.Now()
-	for i := 0; disconnects < enoughDisconnects && i <= timeoutSteps*maxSweeps || i <= timeoutSteps && time.Since(started) < roundsBudget; i++ {
+	for i := 0; disconnects < wantedDisconnects && i <= timeoutsPerSweep*maxSweeps || i <= timeoutsPerSweep && time.Since(started) < roundsTimeBudget; i++ {
 		if len(services) == 0 {
 			services = u.createServices(ctx, cp)
 		}
 		before := services[0]
 		services = services[1:]
 		w := u.chooseValue(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
-		timeout := updateTime * time.Duration(1+i%timeoutSteps) * 3 / 2 / timeoutSteps
+		timeout := updateTime * time.Duration(1+i%timeoutsPerSweep) * 3 / 2 / timeoutsPerSweep
 		requestCtx, cancel := context.WithTimeout(ctx, timeout)
 		if i == 0 {
 			cancel()
@@ -90,8 +90,8 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, disconnects)
 }
 
-// createServices returns Services to update. An update that allocates a cluster IP must wait until the second of the Service's
-// creation has passed, so such Services are created in batches that share one wait.
+// createServices returns Services to update. An update that allocates a cluster IP must not happen in the same clock second as the Service's
+// creation. For those updates, the Services are created in batches, so that one wait covers a whole batch.
 func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
 	const batch = 5
 	for range batch {
@@ -190,5 +190,5 @@ func (w *requestedValue) competingService(cp *check.ControlPlane) *corev1.Servic
 	if w.ip != "" {
 		return check.Service(cp.Name("next"), check.WithClusterIP(w.ip), check.WithFamilies(w.family))
 	}
-	return check.Service(cp.Name("next"), onNodePort(int(w.port)))
+	return check.Service(cp.Name("next"), requestingNodePort(int(w.port)))
 }

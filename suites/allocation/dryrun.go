@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			ip := freeClusterIP(ctx, cp)
-			svc := check.Service("tried", check.WithClusterIP(ip), onNodePort(port))
+			svc := check.Service("tried", check.WithClusterIP(ip), requestingNodePort(port))
 			Expect(retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })).To(check.BeAccepted())
 			Expect(check.StatusCode(cp.Get(ctx, "tried"))).To(Equal(404), "the status code of a GET for a Service created in a dry run")
 			Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
@@ -31,13 +31,13 @@ var _ = ginkgo.Describe("dry run", func() {
 			var port int
 			if cp.Claims(spec.FeatureNodePort) {
 				port, _ = cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
-					return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())
+					return cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())
 				})
 			}
 			_, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 				svc := check.Service("tried", check.WithClusterIP(ip))
 				if port != 0 {
-					onNodePort(port)(svc)
+					requestingNodePort(port)(svc)
 				}
 				dryRun := retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc, check.DryRun()) })
 				if !dryRun.Accepted() {
@@ -84,14 +84,14 @@ var _ = ginkgo.Describe("dry run", func() {
 			svc := createWithStaticNodePort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 
 			cp.Arrange(ctx, check.Service("internal"))
 			// Ignore the response to the dry run, which is tested elsewhere. The port must stay free whether or not it was accepted.
 			free, _ := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
 				return cp.MergePatch(ctx, "internal", fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port), check.DryRun())
 			})
-			Expect(cp.Create(ctx, check.Service("next", onNodePort(free)))).To(check.BeAccepted(), "requesting the node port that only a dry run has requested")
+			Expect(cp.Create(ctx, check.Service("next", requestingNodePort(free)))).To(check.BeAccepted(), "requesting the node port that only a dry run has requested")
 		})
 
 	check.It(spec.AllocDryRunDeleteKeepsAddress, "keeps the Service, its cluster IP and its node port on a dry-run delete",
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("dry run", func() {
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
 			expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocDryRunOutOfRangeRefused, "rejects a dry-run create with a clusterIP outside the Service CIDR",
@@ -118,15 +118,17 @@ var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
-			Expect(retryAcrossServers(Not(check.BeAccepted()), func() check.Response { return cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun()) })).To(check.BeRefusedNodePort())
+			Expect(retryAcrossServers(Not(check.BeAccepted()), func() check.Response {
+				return cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())
+			})).To(check.BeRefusedNodePort())
 		})
 
-	// Clusters with several kube-apiservers are known to fail this check. The check above passes on them, as one rejection is enough there.
+	// Clusters with several kube-apiservers are known to fail this check. They pass the previous check, which needs only one rejection.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
 			for range 2 * maxAPIServers {
-				Expect(cp.Create(ctx, check.Service("tried", onNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
+				Expect(cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
 			}
 		})
 
@@ -134,6 +136,6 @@ var _ = ginkgo.Describe("dry run", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			first, last := cp.NodePorts()
 			outside := cmp.Or(first-1, last+1) // if the range starts at 1, use the port above it, because nodePort 0 means unset
-			Expect(cp.Create(ctx, check.Service("tried", onNodePort(outside)), check.DryRun())).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("tried", requestingNodePort(outside)), check.DryRun())).To(check.BeRefusedNodePort())
 		})
 })

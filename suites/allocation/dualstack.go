@@ -15,21 +15,21 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// To provoke a race, each of raceClients clients makes raceRounds attempts. A bug that shows in half of the attempts is then
+// To provoke a race, each of raceClientCount clients makes raceRounds attempts. A bug that shows in half of the attempts is then
 // missed with a probability of 2^-24.
 const (
-	raceClients = 4
-	raceRounds  = 6
+	raceClientCount = 4
+	raceRounds      = 6
 )
 
 // expectUpdateReservesIP asserts that no other Service can get a cluster IP that an update has allocated. It requests the IP
 // right after the update, while a controller may still be acting on the old version of the Service, and again a little later.
 func expectUpdateReservesIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, update func(ctx context.Context, request string) check.Response, gained func(check.Response) string) {
 	ginkgo.GinkgoHelper()
-	cp.RaceRepairLoop(ctx, family, raceClients*raceRounds, func(ctx context.Context, requests []string) {
-		ips := make([][]string, raceClients)
-		check.Concurrently(raceClients, func(client int) {
-			for i := client; i < len(requests); i += raceClients {
+	cp.RaceRepairLoop(ctx, family, raceClientCount*raceRounds, func(ctx context.Context, requests []string) {
+		ips := make([][]string, raceClientCount)
+		check.Concurrently(raceClientCount, func(client int) {
+			for i := client; i < len(requests); i += raceClientCount {
 				a := update(ctx, requests[i])
 				if requests[i] != "" && !a.Accepted() { // a rejected request for a specific IP is tested elsewhere
 					continue
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 	check.It(spec.AllocDualStackEachFamily, "rejects dual-stack Services but accepts IPv6 ones when the IPv4 Service CIDR is exhausted", check.Exclusive(), check.Needs(spec.DualStack), check.OnServiceCIDR("10.96.0.0/29,fd00:10:96::/124"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			dual := check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
-			for range 5 { // the primary range has five addresses besides that of the Service "kubernetes"
+			for range 5 { // the primary CIDR has five free addresses; Service "kubernetes" has the sixth
 				cp.Arrange(ctx, check.Service(cp.Name("dual"), dual))
 			}
 			Expect(cp.Create(ctx, check.Service("late", dual))).To(check.BeExhausted())
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ips := []string{freeClusterIP(ctx, cp), cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()}
 			both := []check.ServiceOption{check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack), check.WithClusterIPs(ips...)}
-			Expect(cp.Create(ctx, check.Service("refused", append(both, onNodePort(80))...))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("refused", append(both, requestingNodePort(80))...))).To(check.BeRefusedNodePort())
 			Expect(cp.Create(ctx, check.Service("next", both...))).To(check.BeAccepted())
 		})
 
@@ -120,8 +120,8 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		})
 })
 
-// allocationOrderTrials is how many times a create with one free and one used IP is tried. A leak needs the server to allocate the free
-// IP first. Even in random order that happens in at least one of eight creates, so these trials almost surely include it.
+// allocationOrderTrials is how many times a create with one free and one used IP is tried. A leak occurs only if the server allocates the free
+// IP first. Even in random order that happens in at least one of eight creates, so it almost surely happens in some trial.
 var allocationOrderTrials = check.TrialsUntil(1. / 8)
 
 // expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free.

@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("allocates a cluster IP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				a := cp.Create(ctx, check.Service("typed", ofTypeUnprovisioned(t)))
+				a := cp.Create(ctx, check.Service("typed", withUnprovisionedType(t)))
 				if !a.Accepted() { // whether the type is supported is tested elsewhere
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}

@@ -13,28 +13,28 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// workedExample is one of the three example CIDRs of the Kubernetes page "Service ClusterIP allocation", with the requirements to test.
-type workedExample struct {
+// documentedExample is one of the three example CIDRs of the Kubernetes page "Service ClusterIP allocation", with the requirements to test.
+type documentedExample struct {
 	ranges.Numbers
-	bandStartID spec.ID   // the requirement that the static band starts at firstAddress
-	bandEndID   spec.ID   // the requirement that it ends at LowerEnd; empty if that takes too many requests to verify
-	cidrEndIDs  []spec.ID // the requirements that are tested by requesting the CIDR's last address and the one after it
+	bandStartID spec.ID   // the requirement that the static band starts at firstUsableIP
+	bandEndID   spec.ID   // the requirement that the static band ends at LowerEnd; empty if that takes too many requests to verify
+	cidrEndIDs  []spec.ID // the requirements that are tested by requesting the CIDR's last address and the next address
 }
 
-const firstAddress = "10.96.0.1"
+const firstUsableIP = "10.96.0.1"
 
-var workedExamples = []workedExample{
-	{documentedNumbersFor("10.96.0.0/24"), spec.AllocExample24StaticStart, spec.AllocExample24StaticEnd, specIDs{spec.AllocExample24RangeEnd}},
-	{documentedNumbersFor("10.96.0.0/20"), spec.AllocExample20StaticStart, spec.AllocExample20StaticEnd, specIDs{spec.AllocExample20RangeEnd, spec.AllocExample20Size}},
-	{documentedNumbersFor("10.96.0.0/16"), spec.AllocExample16StaticStart, "", specIDs{spec.AllocExample16RangeEnd, spec.AllocExample16Size}},
+var documentedExamples = []documentedExample{
+	{documentedSizesOf("10.96.0.0/24"), spec.AllocExample24StaticStart, spec.AllocExample24StaticEnd, specIDs{spec.AllocExample24RangeEnd}},
+	{documentedSizesOf("10.96.0.0/20"), spec.AllocExample20StaticStart, spec.AllocExample20StaticEnd, specIDs{spec.AllocExample20RangeEnd, spec.AllocExample20Size}},
+	{documentedSizesOf("10.96.0.0/16"), spec.AllocExample16StaticStart, "", specIDs{spec.AllocExample16RangeEnd, spec.AllocExample16Size}},
 }
 
 var _ = ginkgo.Describe("worked examples", func() {
-	for i := range workedExamples {
-		e := &workedExamples[i]
-		title := "treats " + firstAddress + " to " + e.LowerEnd + " as the static band of " + e.CIDR + ", which ends at " + e.Last
+	for i := range documentedExamples {
+		e := &documentedExamples[i]
+		title := "treats " + firstUsableIP + " to " + e.LowerEnd + " as the static band of " + e.CIDR + ", which ends at " + e.Last
 		if e.bandEndID == "" {
-			title = "treats " + firstAddress + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
+			title = "treats " + firstUsableIP + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
 		}
 		args := []any{check.PreferExclusive(), check.Also(e.otherRequirements()...), check.OnServiceCIDR(e.CIDR)}
 		if e.bandStartID == spec.AllocExample20StaticStart { // quick runs may skip the /20, which adds little to the /24 and the /16
@@ -50,17 +50,17 @@ var _ = ginkgo.Describe("worked examples", func() {
 })
 
 // otherRequirements returns the requirements that the check of this example tests besides bandStartID.
-func (e *workedExample) otherRequirements() []spec.ID {
+func (e *documentedExample) otherRequirements() []spec.ID {
 	if e.bandEndID == "" {
 		return e.cidrEndIDs
 	}
 	return append([]spec.ID{e.bandEndID}, e.cidrEndIDs...)
 }
 
-// expectBoundaries tests the limits of the example's CIDR. Its last address and both addresses at the band edge can be requested,
+// expectBoundaries tests the limits of the example's CIDR. The CIDR's last address and both addresses at the band edge can be requested,
 // dynamic allocation uses the upper band, Service "kubernetes" has the first address, and the addresses just outside are rejected.
-func (e *workedExample) expectBoundaries(ctx context.Context, cp *check.ControlPlane) {
-	end, last, start := netip.MustParseAddr(e.LowerEnd), netip.MustParseAddr(e.Last), netip.MustParseAddr(firstAddress)
+func (e *documentedExample) expectBoundaries(ctx context.Context, cp *check.ControlPlane) {
+	end, last, start := netip.MustParseAddr(e.LowerEnd), netip.MustParseAddr(e.Last), netip.MustParseAddr(firstUsableIP)
 	check.Deciding(func() {
 		expectAllocatable(ctx, cp, last) // request it first, before dynamic allocation can take it
 		expectIPRejected(ctx, cp, last.Next())
@@ -79,8 +79,8 @@ func (e *workedExample) expectBoundaries(ctx context.Context, cp *check.ControlP
 	check.Deciding(func() {
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
 		check.Must(err)
-		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstAddress))
-		check.Probing(spec.AllocDuplicateRefused, func() { expectIPInUseRejected(ctx, cp, firstAddress) })
+		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstUsableIP))
+		check.Probing(spec.AllocDuplicateRefused, func() { expectIPInUseRejected(ctx, cp, firstUsableIP) })
 		expectIPRejected(ctx, cp, start.Prev())
 	}, e.bandStartID)
 }

@@ -15,7 +15,7 @@ import (
 // smallCIDR has five free addresses, as Service "kubernetes" takes the sixth. It is too small to be split into bands.
 const smallCIDR = "10.96.0.0/29"
 
-// disposableCIDR is only for checks that delete the default ServiceCIDR. Kubernetes 1.33 then leaks addresses that other checks would need.
+// disposableCIDR is reserved for checks that delete the default ServiceCIDR, because Kubernetes 1.33 leaks addresses after that deletion.
 const disposableCIDR = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {

@@ -36,7 +36,7 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 	for part := range slices.Chunk(upper, portsPerService) {
 		ports = append(ports, ranges.NodePorts(cp.Arrange(ctx, serviceWithPorts(len(part))))...)
 	}
-	expectWholeUpperBand(ctx, cp, ports, upper)
+	expectUpperBandFilled(ctx, cp, ports, upper)
 
 	// Fill the lower band one port at a time, so that the create that is finally rejected has allocated nothing that could leak.
 	var last, late *corev1.Service
@@ -55,7 +55,7 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 			if slices.Contains(ports, port) || refusal.Accepted() {
 				continue
 			}
-			a := cp.Create(ctx, check.Service("skipped", check.Unserved(), onNodePort(port)))
+			a := cp.Create(ctx, check.Service("skipped", check.Unserved(), requestingNodePort(port)))
 			if a.Accepted() { // a rejection means that the port has leaked
 				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
 				Expect(cp.Create(ctx, serviceWithPorts(1))).To(check.BeAccepted(), "node port %d is free", port)
@@ -90,16 +90,16 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 	}, spec.AllocNodePortRefusedCreateLeaksNothing)
 }
 
-// expectWholeUpperBand asserts that ports, which were allocated dynamically, are distinct and in upper. A port of the lower band is
-// allowed if no upper port can still be requested: failed requests may have leaked some, which is tested elsewhere.
-func expectWholeUpperBand(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
+// expectUpperBandFilled asserts that the dynamically allocated ports are distinct and in the upper band. A lower-band port is
+// allowed only if no upper-band port is still free, because failed requests may have leaked ports. Other checks test for leaks.
+func expectUpperBandFilled(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))
 	Expect(slices.Compact(slices.Clone(sorted)), check.As("distinct node ports").After(ranges.AfterPorts, len(ports)).Expected("%d", len(ports)).Observed("%d", len(slices.Compact(slices.Clone(sorted))))).To(HaveLen(len(ports)), "distinct node ports allocated")
 	other := slices.DeleteFunc(sorted, func(port int) bool { return slices.Contains(upper, port) })
 	var free []int
 	for _, port := range upper {
-		if len(other) > 0 && !slices.Contains(ports, port) && cp.Create(ctx, check.Service(cp.Name("named"), check.Unserved(), onNodePort(port))).Accepted() {
+		if len(other) > 0 && !slices.Contains(ports, port) && cp.Create(ctx, check.Service(cp.Name("named"), check.Unserved(), requestingNodePort(port))).Accepted() {
 			free = append(free, port)
 		}
 	}

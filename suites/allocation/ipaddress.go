@@ -23,8 +23,8 @@ import (
 const (
 	// repairTimeout is how long the server may take to repair a missing or stale IPAddress.
 	repairTimeout = 30 * time.Second
-	// defaultRestoreTimeout is how long the default ServiceCIDR may be missing. kube-apiserver checks it every 10 seconds.
-	defaultRestoreTimeout = 30 * time.Second
+	// defaultCIDRRestoreTimeout is how long the default ServiceCIDR may be missing. kube-apiserver looks for it every 10 seconds.
+	defaultCIDRRestoreTimeout = 30 * time.Second
 )
 
 var _ = ginkgo.Describe("IPAddress", func() {
@@ -109,7 +109,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("web"))
 			claimed, reserved := unusedAddressNear(svc, 3), unusedAddressNear(svc, 4)
-			createIPAddress(ctx, cp, claimed, managedFor(svc, managedByLabelOf(ctx, cp, svc)))
+			createIPAddress(ctx, cp, claimed, withServiceParent(svc, managedByLabelOf(ctx, cp, svc)))
 			createIPAddress(ctx, cp, reserved, ranges.Foreign())
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repairTimeout, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+claimed, "", nil))).To(Equal(404))
@@ -123,7 +123,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := freeClusterIP(ctx, cp)
 			manager := managedByLabelOf(ctx, cp, cp.Arrange(ctx, check.Service("some")))
-			createIPAddress(ctx, cp, ip, managedFor(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
+			createIPAddress(ctx, cp, ip, withServiceParent(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: cp.Namespace(), Name: "none"}}, manager))
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		})
 })
 
-// skipUnlessMayCreate skips the check if the cluster rejects a dry-run POST of the valid object to path. On real clusters, RBAC or an
+// skipUnlessMayCreate skips the check if the cluster rejects a dry-run POST of a valid object to the given path. On real clusters, RBAC or an
 // admission policy often restricts creating IPAddresses and ServiceCIDRs.
 func skipUnlessMayCreate(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
 	ginkgo.GinkgoHelper()
@@ -200,8 +200,8 @@ func ipAddressJSON(name string, mutators ...func(*networkingv1.IPAddress)) []byt
 	return body
 }
 
-// managedFor returns a function that makes an IPAddress look as if the controller named manager had created it for svc.
-func managedFor(svc *corev1.Service, manager string) func(*networkingv1.IPAddress) {
+// withServiceParent returns a function that makes an IPAddress look as if the given managed-by controller had created it for svc.
+func withServiceParent(svc *corev1.Service, manager string) func(*networkingv1.IPAddress) {
 	return func(ip *networkingv1.IPAddress) {
 		ip.Labels = map[string]string{networkingv1.LabelIPAddressFamily: string(familyOf(ip.Name)), networkingv1.LabelManagedBy: manager}
 		ip.Spec.ParentRef = &networkingv1.ParentReference{Resource: "services", Namespace: svc.Namespace, Name: svc.Name}

@@ -42,12 +42,14 @@ func exhaustSmallPortRange(ctx context.Context, cp *check.ControlPlane) (taken [
 	return taken
 }
 
-// countLeakedPorts returns how many of ports are missing from got. It returns 0 if a leak cannot explain them, because there are
-// more than maxLeakedPorts, or because one of them can still be requested.
+// countLeakedPorts returns how many of the given ports are missing from the slice got. It returns 0 if a leak cannot be the cause, because
+// more than maxLeakedPorts are missing, or because a missing port can still be requested.
 func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) int {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return slices.Contains(got, p) })
-	if len(missing) > maxLeakedPorts || slices.ContainsFunc(missing, func(p int) bool { return cp.Create(ctx, check.Service(cp.Name("missing"), onNodePort(p))).Accepted() }) {
+	if len(missing) > maxLeakedPorts || slices.ContainsFunc(missing, func(p int) bool {
+		return cp.Create(ctx, check.Service(cp.Name("missing"), requestingNodePort(p))).Accepted()
+	}) {
 		return 0
 	}
 	if len(missing) > 0 {
@@ -56,7 +58,7 @@ func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []
 	return len(missing)
 }
 
-// withoutLeakedPorts returns ports unchanged if leaked is 0. Otherwise it returns only those of ports that are also in got.
+// withoutLeakedPorts returns the ports that are in both slices. If the leaked count is 0, it returns the first slice unchanged.
 func withoutLeakedPorts(ports, got []int, leaked int) []int {
 	if leaked == 0 {
 		return ports
@@ -108,7 +110,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 	check.It(spec.AllocNodePortStaticAnyBand, "assigns a requested nodePort at either end of either band and does not allocate it again", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, port := range []int{30000, 30015, 30016, 30063} {
-				a := cp.Create(ctx, check.Service(cp.Name("static"), onNodePort(port)))
+				a := cp.Create(ctx, check.Service(cp.Name("static"), requestingNodePort(port)))
 				Expect(a).To(check.BeAccepted())
 				Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
 			}
@@ -144,7 +146,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			ip := freeClusterIP(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("greedy", ranges.WithNodePorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
 			a := cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(64), check.WithClusterIP(ip)))
-			if !a.Accepted() { // the leak may be older, so retest: free two ports, request three, and expect the two to stay free
+			if !a.Accepted() { // the ports may have leaked before this check, so retest: free two ports, request three, and expect the two to stay free
 				two := cp.Arrange(ctx, check.Service("two", ranges.WithNodePorts(2)))
 				exhaustSmallPortRange(ctx, cp)
 				Expect(cp.Delete(ctx, two.Name)).To(check.BeAccepted())
@@ -161,23 +163,23 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := createWithStaticNodePort(ctx, cp)
 			port := ranges.NodePorts(svc)[0]
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
 			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), staticReuseTimeout, func(g Gomega) {
-				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
+				g.Expect(cp.Create(ctx, check.Service("again", requestingNodePort(port)))).To(check.BeAccepted())
 			})
 		})
 
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a nodePort that 32 clients request concurrently to exactly one of them", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(30031)) }), check.BeRefusedNodePort())
+			expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), requestingNodePort(30031)) }), check.BeRefusedNodePort())
 		})
 
 	check.It(spec.AllocNodePortConcurrentDynamic, "allocates distinct node ports to 32 Services created concurrently",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.NeedNodePorts(ctx, concurrentClients)
-			responses := make([]check.Response, concurrentClients)
-			check.Concurrently(concurrentClients, func(i int) { responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
+			cp.NeedNodePorts(ctx, concurrentClientCount)
+			responses := make([]check.Response, concurrentClientCount)
+			check.Concurrently(concurrentClientCount, func(i int) { responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), ranges.WithNodePorts(1))) })
 			first, last := cp.NodePorts()
 			var seen []int
 			for _, a := range responses {
@@ -190,8 +192,8 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 		})
 })
 
-// onNodePort returns an option that sets the type to NodePort and requests port as the first node port.
-func onNodePort(port int) check.ServiceOption {
+// requestingNodePort returns an option that sets the type to NodePort and requests port as the first node port.
+func requestingNodePort(port int) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		s.Spec.Type = corev1.ServiceTypeNodePort
 		s.Spec.Ports[0].NodePort = int32(min(port, math.MaxInt32))
@@ -213,7 +215,7 @@ func createWithStaticNodePort(ctx context.Context, cp *check.ControlPlane) *core
 	var a check.Response
 	for range nodePortAttempts {
 		port := last - cp.Rand().IntN((last-first)/2+1) // pick from the upper half of the range, which is in the dynamic band
-		a = cp.Create(ctx, check.Service(cp.Name("chosen"), onNodePort(port)))
+		a = cp.Create(ctx, check.Service(cp.Name("chosen"), requestingNodePort(port)))
 		if a.Accepted() {
 			return a.Service
 		}

@@ -12,13 +12,13 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// invalidCreates are ways to get the create of a Service rejected for a reason other than its cluster IP.
-var invalidCreates = []struct {
+// invalidCreateCases lists Service changes that make a create fail for a reason other than its cluster IP.
+var invalidCreateCases = []struct {
 	name          string
 	mutate        check.ServiceOption
 	wantRejection func() OmegaMatcher
 }{
-	{"a node port that is out of range", onNodePort(80), check.BeRefusedNodePort},
+	{"a node port that is out of range", requestingNodePort(80), check.BeRefusedNodePort},
 	{"an invalid port", check.WithPorts(check.Port("", corev1.ProtocolTCP, 70000, 0)), check.BeRefused},
 	{"an unsupported sessionAffinity value", check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = "Never" }), check.BeRefused},
 	{"an invalid name", check.With(func(s *corev1.Service) { s.Name = "-" + s.Name }), check.BeRefused},
@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 	check.It(spec.AllocRefusedCreateLeaksNothing, "leaves the requested clusterIP free when a create is rejected",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
-			for _, r := range invalidCreates {
+			for _, r := range invalidCreateCases {
 				_, a := cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
 					Expect(cp.Create(ctx, check.Service(cp.Name("refused"), check.WithClusterIP(ip), r.mutate))).To(r.wantRejection(), r.name)
 					return cp.Create(ctx, check.Service(cp.Name("next"), check.WithClusterIP(ip)))
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("refused creates", func() {
 	check.It(spec.AllocRefusedCreateLeaksNothing, "leaks no dynamically allocated cluster IP when a create is rejected", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("exists"))
-			for _, r := range invalidCreates {
+			for _, r := range invalidCreateCases {
 				// Retry, because the CIDR looks full to a server that has not yet seen the earlier rejected creates release their addresses.
 				svc := check.Service(cp.Name("refused"), r.mutate)
 				Expect(retryAcrossServers(Or(check.BeAccepted(), r.wantRejection()), func() check.Response { return cp.Create(ctx, svc) })).To(r.wantRejection(), r.name)

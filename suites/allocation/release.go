@@ -24,7 +24,7 @@ const (
 	dynamicReuseTimeout = ranges.ReuseLag
 )
 
-// releaseCheckArgs returns the check.It arguments for a check that applies change to each of kinds, to release its requested IPs and ports.
+// releaseCheckArgs returns the check.It arguments for a check that the given change releases the IPs and ports of each kind of Service.
 func releaseCheckArgs(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 	var cases []plan.Case
 	for _, k := range kinds {
@@ -107,7 +107,7 @@ var _ = ginkgo.Describe("release", func() {
 
 const holdFinalizer = "conformance.example.org/hold"
 
-// expectReleased asserts that ip can be requested again. oldUID is the UID of the IPAddress object that ip had, or empty if it had none.
+// expectReleased asserts that ip can be requested again. oldUID identifies the previous IPAddress object for ip, and is empty if none existed.
 func expectReleased(ctx context.Context, cp *check.ControlPlane, ip string, oldUID types.UID) {
 	ginkgo.GinkgoHelper()
 	takenAgain := false

@@ -33,11 +33,11 @@ var _ = ginkgo.Describe("restart", func() {
 
 	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps node ports allocated across an API server restart", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			cp.Arrange(ctx, check.Service("static", onNodePort(30063)))
+			cp.Arrange(ctx, check.Service("static", requestingNodePort(30063)))
 			dynamic := cp.Arrange(ctx, check.Service("dynamic", ranges.WithNodePorts(62)))
 			cp.Restart(ctx)
 			for _, port := range []int{30063, ranges.NodePorts(dynamic)[0]} {
-				Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
+				Expect(cp.Create(ctx, check.Service(cp.Name("duplicate"), requestingNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
 			Expect(cp.Create(ctx, check.Service("last", ranges.WithNodePorts(1)))).To(check.BeAccepted())
 			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("restart", func() {
 })
 
 const (
-	creatingClients = 4
+	creatingClientCount = 4
 	// createsPerPhase is how many Services are created before the disruption, and again after it.
 	createsPerPhase     = 40
 	createRetryInterval = 20 * time.Millisecond
@@ -127,7 +127,7 @@ func createServicesDuring(ctx context.Context, cp *check.ControlPlane, disrupt f
 	}
 	go func() {
 		defer close(stopped)
-		check.Guarded(func() { check.Concurrently(creatingClients, createLoop) })
+		check.Guarded(func() { check.Concurrently(creatingClientCount, createLoop) })
 	}()
 	select {
 	case <-firstPhaseDone:

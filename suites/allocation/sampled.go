@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				check.DoesNotBind("the node port range %d-%d is too small to be split into bands", first, last)
 			}
 			port, a := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
-				return cp.Create(ctx, check.Service("lower", onNodePort(port)))
+				return cp.Create(ctx, check.Service("lower", requestingNodePort(port)))
 			})
 			Expect(a).To(check.BeAccepted())
 			Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
@@ -81,18 +81,18 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port of the lower band for reuse when its Service is deleted",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
-			Expect(cp.Create(ctx, check.Service("first", onNodePort(port)))).To(check.BeAccepted())
-			Expect(cp.Create(ctx, check.Service("duplicate", onNodePort(port)))).To(check.BeRefusedNodePort())
+			Expect(cp.Create(ctx, check.Service("first", requestingNodePort(port)))).To(check.BeAccepted())
+			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, "first")).To(check.BeAccepted())
 			check.Converge(ctx, fmt.Sprintf("reuse of node port %d", port), staticReuseTimeout, func(g Gomega) {
-				g.Expect(cp.Create(ctx, check.Service("again", onNodePort(port)))).To(check.BeAccepted())
+				g.Expect(cp.Create(ctx, check.Service("again", requestingNodePort(port)))).To(check.BeAccepted())
 			})
 		})
 
 	check.It(spec.AllocNodePortConcurrentStatic, "assigns a lower-band nodePort that 32 clients request concurrently to exactly one of them",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
-			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), onNodePort(port)) }), check.BeRefusedNodePort())
+			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), requestingNodePort(port)) }), check.BeRefusedNodePort())
 			cp.Delete(ctx, winner.Name) // free the port for the second race; the server may have leaked all the others
 			raceUpdatesForValue(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})

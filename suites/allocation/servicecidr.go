@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 			check.Must(err)
 			forceDeleteDefaultServiceCIDR(ctx, cidrs)
-			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultRestoreTimeout, func(g Gomega) {
+			check.Converge(ctx, "re-creation of the default ServiceCIDR", defaultCIDRRestoreTimeout, func(g Gomega) {
 				cidr, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 				g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 				g.Expect(check.Field(cidr, "spec.cidrs")).To(Equal(old.Spec.CIDRs))
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			a := cp.Do(ctx, "PATCH", check.ServiceCIDRs+"/kubernetes", "application/merge-patch+json", fmt.Appendf(nil, `{"spec":{"cidrs":[%q,%q]}}`, wider[0], wider[1]))
 			if a.Accepted() {
 				ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { forceDeleteDefaultServiceCIDR(ctx, cidrs) }) // the server re-creates it with the configured CIDRs
-				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultRestoreTimeout, func(g Gomega) {
+				check.Converge(ctx, "the modified default ServiceCIDR is reverted or not Ready", defaultCIDRRestoreTimeout, func(g Gomega) {
 					now, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
 					g.Expect(check.Responded(err)).NotTo(HaveOccurred())
 					ready := meta.IsStatusConditionTrue(now.Status.Conditions, networkingv1.ServiceCIDRConditionReady)
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				}
 				_, err = cidrs.Patch(ctx, "kubernetes", types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`), metav1.PatchOptions{})
 				Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
-				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultRestoreTimeout, func(g Gomega) {
+				check.Converge(ctx, "allocation from the re-created default ServiceCIDR", defaultCIDRRestoreTimeout, func(g Gomega) {
 					g.Expect(cp.Create(ctx, check.Service(cp.Name("later")))).To(check.BeAccepted())
 				})
 			}, spec.AllocNoRangeNoAddress)
@@ -108,7 +108,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			check.Deciding(func() {
 				for addr := b.First; addr.Compare(b.Last) <= 0; addr = addr.Next() {
 					if !used[addr] && !released[addr] {
-						a := createOnAnyServer(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
+						a := createWithRetries(ctx, cp, check.Service(cp.Name("free"), check.WithClusterIP(addr.String())))
 						Expect(a).To(check.BeAccepted(), "%s must be free: no Service uses it after the rejected creates", addr)
 					}
 				}
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, second.String())
 			dynamic := createOnceCIDRIsUsable(ctx, cp, check.Service("dynamic"))
 			Expect(ranges.ClusterIPOf(dynamic)).To(check.BeInRange(second))
-			Expect(createOnAnyServer(ctx, cp, check.Service("static", check.WithClusterIP(firstIPOtherThanAssigned(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
+			Expect(createWithRetries(ctx, cp, check.Service("static", check.WithClusterIP(firstIPOtherThanAssigned(dynamic, "10.97.0.7", "10.97.0.8"))))).To(check.BeAccepted())
 		})
 
 	check.It(spec.AllocServiceCIDROwnBands, "allocates the upper band of an added ServiceCIDR before its lower band", check.Exclusive(), check.OnServiceCIDR(smallCIDR), check.Aside(spec.AllocLowerBandAfterUpper),
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			expectAllocations := func(band check.Band, from, to int64) {
 				ginkgo.GinkgoHelper()
 				for i := from; i < to; i++ {
-					a := createOnAnyServer(ctx, cp, check.Service(cp.Name("dynamic")))
+					a := createWithRetries(ctx, cp, check.Service(cp.Name("dynamic")))
 					Expect(a).To(check.BeAccepted())
 					ip := ranges.ClusterIP(a)
 					check.Deciding(func() {
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			used := cp.AddressesInUse(ctx, cp.CIDR())
 			used[netip.MustParseAddr("10.96.0.30")] = true
 			for range 30 - len(used) {
-				var addr netip.Addr // a failure to allocate counts against a different requirement, hence Deciding
+				var addr netip.Addr // check.Deciding below attributes a failure to allocate to a different requirement
 				check.Deciding(func() { addr = ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
 				Expect(used[addr], ranges.HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
@@ -177,7 +177,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			exhaustServiceCIDR(ctx, cp)
 			cp.AddServiceCIDR(ctx, "10.97.0.0/30")
 			first := createOnceCIDRIsUsable(ctx, cp, check.Service("first"))
-			second := createOnAnyServer(ctx, cp, check.Service("second"))
+			second := createWithRetries(ctx, cp, check.Service("second"))
 			Expect([]netip.Addr{ranges.ClusterIP(first), ranges.ClusterIP(second)}, check.As("the cluster IPs of two Services, allocated from the added ServiceCIDR")).To(ConsistOf(netip.MustParseAddr("10.97.0.1"), netip.MustParseAddr("10.97.0.2")))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.0", "10.97.0.3"} {
@@ -192,7 +192,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.7/32")
 			cp.AddServiceCIDR(ctx, "10.97.0.8/30")
 			Expect(ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service("first"))).String(), check.As("the cluster IP of the first Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"), "an address in the /30 that was added last")
-			Expect(ranges.ClusterIP(createOnAnyServer(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
+			Expect(ranges.ClusterIP(createWithRetries(ctx, cp, check.Service("second"))).String(), check.As("the cluster IP of the second Service after a /30 was added")).To(BeElementOf("10.97.0.9", "10.97.0.10"))
 			Expect(cp.Create(ctx, check.Service("third"))).To(check.BeExhausted())
 			for _, ip := range []string{"10.97.0.2", "10.97.0.3", "10.97.0.7"} {
 				expectIPRejected(ctx, cp, netip.MustParseAddr(ip))
@@ -253,7 +253,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 			Expect(a).To(check.BeAccepted(), "a dry run with cluster IP %q", ip)
 			for _, ip := range []string{first, "10.97.0.8"} {
-				Expect(createOnAnyServer(ctx, cp, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
+				Expect(createWithRetries(ctx, cp, check.Service(cp.Name("made"), check.WithClusterIP(ip)))).To(check.BeAccepted())
 			}
 		})
 
@@ -271,7 +271,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				}
 				g.Expect(a).To(check.BeRefused())
 			})
-			for range check.TrialsUntil(minCIDRShare) {
+			for range check.TrialsUntil(minCIDRPickProbability) {
 				Expect(cp.Create(ctx, check.Service("tried"), check.DryRun())).To(check.BeAccepted(), "a dry run without a cluster IP")
 			}
 			Expect(cp.Create(ctx, check.Service("made"))).To(check.BeAccepted())
@@ -345,7 +345,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		})
 })
 
-// forceDeleteDefaultServiceCIDR deletes the default ServiceCIDR and removes its finalizer, which Service "kubernetes" would keep in place.
+// forceDeleteDefaultServiceCIDR deletes the default ServiceCIDR and removes its finalizer, which stays while Service "kubernetes" exists.
 func forceDeleteDefaultServiceCIDR(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
@@ -353,11 +353,11 @@ func forceDeleteDefaultServiceCIDR(ctx context.Context, cidrs apiclient.WithStat
 	Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 }
 
-// minCIDRShare is the lowest probability that a server picks a particular one of two ServiceCIDRs. It may take the first entry of
+// minCIDRPickProbability is the lowest probability that a server picks a particular one of two ServiceCIDRs. The server may take the first entry of
 // a Go map, and map iteration starts at a random one of eight slots.
-const minCIDRShare = 1.0 / 8
+const minCIDRPickProbability = 1.0 / 8
 
-// awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that adds its finalizer has seen it.
+// awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that adds finalizers has seen the ServiceCIDR.
 func awaitServiceCIDRReady(ctx context.Context, cp *check.ControlPlane, name string) {
 	ginkgo.GinkgoHelper()
 	check.Converge(ctx, "readiness of the ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
@@ -378,8 +378,8 @@ func createOnceCIDRIsUsable(ctx context.Context, cp *check.ControlPlane, svc *co
 	return a
 }
 
-// createOnAnyServer creates svc, and retries a rejection, because some API servers may not know a newly added ServiceCIDR yet.
-func createOnAnyServer(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
+// createWithRetries creates svc, and retries a rejection, because some API servers may not know a newly added ServiceCIDR yet.
+func createWithRetries(ctx context.Context, cp *check.ControlPlane, svc *corev1.Service) check.Response {
 	ginkgo.GinkgoHelper()
 	return retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
 }

@@ -23,33 +23,33 @@ type releasingUpdate struct {
 	// guessFreeValue returns a value that is probably free, given the previous round's value. Unlike findFreeValue, it sends no request.
 	guessFreeValue    func(cp *check.ControlPlane, last string) string
 	lastValue         string
-	ownerOptions      func(cp *check.ControlPlane, value string) []check.ServiceOption // for the Service that releases value
-	competitorOptions func(cp *check.ControlPlane, value string) []check.ServiceOption // for the Services that then request it
+	ownerOptions      func(cp *check.ControlPlane, value string) []check.ServiceOption // configures the Service that releases the IP or port
+	competitorOptions func(cp *check.ControlPlane, value string) []check.ServiceOption // configures the Services that then request the IP or port
 	patch             string                                                           // the spec fields to patch, as JSON without braces
-	// removesFinalizer means that the Service is deleted first, and that the update removes its last finalizer instead of applying patch.
+	// removesFinalizer means that the Service is deleted first, and that the update removes its last finalizer instead of patching the spec.
 	removesFinalizer bool
 }
 
 const (
-	concurrentUpdaters = 4
+	concurrentUpdaterCount = 4
 	// updateRounds is the number of rounds. A bug that shows in one of ten rounds is then missed in one of 500 runs.
 	updateRounds = 60
 	// knownDeviationRounds is the smaller number of rounds that is used if the server is already known to have this race.
 	knownDeviationRounds = 4
-	// roundsBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
-	roundsBudget = 20 * time.Second
+	// roundsTimeBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
+	roundsTimeBudget = 20 * time.Second
 )
 
-// roundsTimeout leaves time for all rounds, which take several seconds each while other checks keep a small cluster busy.
+// roundsTimeout leaves a check time for all rounds of concurrent updates. On a small, busy cluster, each round takes several seconds.
 var roundsTimeout = check.Timeout(5 * time.Minute)
 
 // These are the updates that the checks send concurrently.
 var (
-	releaseByExternalName = releasingUpdate{
+	updateReleasingClusterIP = releasingUpdate{
 		valueName: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: clusterIPOptions, competitorOptions: clusterIPOptions,
 		guessFreeValue: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
-	releaseBySingleStack = releasingUpdate{
+	updateReleasingSecondaryIP = releasingUpdate{
 		valueName: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
 		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()
@@ -66,7 +66,7 @@ var (
 			return []check.ServiceOption{check.WithClusterIP(value), check.WithFamilies(cp.OtherFamily())}
 		},
 	}
-	releaseByClusterIPType = releasingUpdate{
+	updateReleasingNodePort = releasingUpdate{
 		valueName: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
 		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
@@ -84,15 +84,15 @@ func nodePortOptions(_ *check.ControlPlane, value string) []check.ServiceOption 
 	var port int
 	_, err := fmt.Sscan(value, &port)
 	check.Must(err)
-	return []check.ServiceOption{onNodePort(port)}
+	return []check.ServiceOption{requestingNodePort(port)}
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByExternalName.valueName+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, releaseByExternalName.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseBySingleStack.valueName+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, releaseBySingleStack.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+releaseByClusterIPType.valueName+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, releaseByExternalName.withFinalizerRemoval().expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, releaseByClusterIPType.withFinalizerRemoval().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingClusterIP.valueName+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, updateReleasingClusterIP.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingSecondaryIP.valueName+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, updateReleasingSecondaryIP.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingNodePort.valueName+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, updateReleasingNodePort.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, updateReleasingClusterIP.withFinalizerRemoval().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, updateReleasingNodePort.withFinalizerRemoval().expectReleasedOnce)
 })
 
 // withFinalizerRemoval returns a copy of r that releases the same value by removing the last finalizer of a deleted Service.
@@ -103,8 +103,8 @@ func (r releasingUpdate) withFinalizerRemoval() releasingUpdate {
 
 const singleUpdaterRounds = 16
 
-// runRound sends the update from several clients at once, while a second Service keeps requesting the released value. If it gets the
-// value, a third Service requests it too. runRound returns the response for the third Service, or nil, and a description of the steps.
+// runRound sends the update from several clients at once, while a second Service keeps requesting the released IP or port. If that
+// succeeds, a third Service requests it too. runRound returns the response for the third Service, or nil, and a description of the steps.
 func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, description string) {
 	var names []string
 	create := func(prefix string, options []check.ServiceOption) check.Response {
@@ -122,7 +122,7 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 		}
 		return create("owner", options).Accepted()
 	}
-	// Only a single updater may use a guessed value. Several may release it twice, so they need one that is never allocated dynamically.
+	// Guess a value only with a single updater. Concurrent updaters may release it twice, so they need a value that is never allocated dynamically.
 	created := (clients == 1 && r.lastValue != "" && take(r.guessFreeValue(cp, r.lastValue))) || take(r.findFreeValue(ctx, cp))
 	if !created {
 		return nil, "" // another client has taken the value in the meantime
@@ -161,7 +161,7 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 }
 
 // expectReleasedOnce asserts that a released value is not released again once another Service has it. kube-apiserver is known to do so
-// when it retries an update after a conflict. Rounds with a single updater tell that race from a server that always releases twice.
+// when it retries an update after a conflict. Rounds with a single updater distinguish that race from always releasing twice.
 func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.ControlPlane) {
 	singleRounds, duplicates := 0, 0
 	runSingleRound := func() {
@@ -174,7 +174,7 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 			}
 		}
 	}
-	for singleRounds-duplicates < singleUpdaterRounds/2 { // stop once half have passed: a majority can then no longer fail
+	for singleRounds-duplicates < singleUpdaterRounds/2 { // stop once half of the rounds have passed, because a majority can then no longer fail
 		runSingleRound()
 	}
 	conclusive, tried, updates := 0, 0, "updates"
@@ -183,11 +183,11 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 	}
 	// If the server is known to have this race, a few rounds are enough, unless slow checks were requested.
 	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
-	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsBudget && (!brief || conclusive < knownDeviationRounds)); tried++ {
-		third, description := r.runRound(ctx, cp, concurrentUpdaters)
+	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsTimeBudget && (!brief || conclusive < knownDeviationRounds)); tried++ {
+		third, description := r.runRound(ctx, cp, concurrentUpdaterCount)
 		if third != nil {
 			conclusive++
-			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", concurrentUpdaters, updates, description)
+			Expect(*third).To(check.BeRefusedNodePort(), "%d concurrent %s %s", concurrentUpdaterCount, updates, description)
 		}
 	}
 	for singleRounds < singleUpdaterRounds && duplicates == 0 && !brief {

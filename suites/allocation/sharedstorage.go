@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			second := first.Another(ctx, nil)
 			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
-				// Look up a free address each time. The previous one may not be released yet, and dynamic allocation may have taken any fixed one.
+				// Look up a free address each time. The last address may not be released yet, and a hard-coded address may have been allocated.
 				static := s.here.Arrange(ctx, check.Service(s.here.Name("static"), check.WithClusterIP(freeClusterIP(ctx, s.here))))
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic")))
 				for _, svc := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
@@ -37,8 +37,8 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 		func(ctx context.Context, first *check.ControlPlane) {
 			servers := []*check.ControlPlane{first, first.Another(ctx, nil)}
 			for _, ip := range []string{"10.96.0.6", "10.96.0.7", "10.96.0.8"} {
-				responses := make([]check.Response, concurrentClients)
-				check.Concurrently(concurrentClients, func(i int) {
+				responses := make([]check.Response, concurrentClientCount)
+				check.Concurrently(concurrentClientCount, func(i int) {
 					cp := servers[i%2]
 					responses[i] = cp.Create(ctx, check.Service(cp.Name("racer"), check.WithClusterIP(ip)))
 				})
@@ -91,7 +91,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic"), ranges.WithNodePorts(1)))
 				port := ranges.NodePorts(dynamic)[0]
-				Expect(s.there.Create(ctx, check.Service(s.there.Name("duplicate"), onNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
+				Expect(s.there.Create(ctx, check.Service(s.there.Name("duplicate"), requestingNodePort(port)))).To(check.BeRefusedNodePort(), "node port %d is in use", port)
 			}
 			servers := []*check.ControlPlane{first, second}
 			const clients = 16
@@ -127,7 +127,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 })
 
 // expectBothServersAccepted takes the responses to creates that alternated between two API servers, and returns the new Services.
-// A create may lose a race, but each server must accept most of its requests. Otherwise nothing shows that they share allocations.
+// A create may lose a race, but each server must accept most of its requests. Otherwise nothing shows that the servers share allocations.
 func expectBothServersAccepted(responses []check.Response) []*corev1.Service {
 	ginkgo.GinkgoHelper()
 	var through [2][]check.Response

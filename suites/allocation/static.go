@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 	for _, t := range []corev1.ServiceType{corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer} {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				a := cp.Create(ctx, check.Service("unnamed", ofTypeUnprovisioned(t)))
+				a := cp.Create(ctx, check.Service("unnamed", withUnprovisionedType(t)))
 				if !a.Accepted() { // whether the type is supported is tested elsewhere
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 func expectRequestedIPAssigned(ctx context.Context, cp *check.ControlPlane, t corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	cidr := ranges.Primary(cp)
-	svc := createWithStaticIP(ctx, cp, cidr, ofTypeUnprovisioned(t), check.With(func(s *corev1.Service) {
+	svc := createWithStaticIP(ctx, cp, cidr, withUnprovisionedType(t), check.With(func(s *corev1.Service) {
 		s.Annotations = map[string]string{"named": s.Spec.ClusterIP}
 	}))
 	Expect(check.Field(svc, "spec.clusterIP")).To(Equal(svc.Annotations["named"]), "type %s in %s", t, cidr)

@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.WithoutDNSService(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// Before this check, a disposable cluster frees the tenth address only if a DNS Service in kube-system has it. If a Service in
+			// On a disposable cluster, setup frees the tenth address only if a DNS Service in kube-system has it. If a Service in
 			// another namespace has it, that already proves that the address is not reserved for DNS.
 			if owner := tenthAddressOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
 				check.Record(tenthAddress(cp), "already allocated to %s", owner)
