@@ -19,13 +19,13 @@ import (
 
 const appliedServiceName = "applied"
 
-// applySpec returns an apply configuration with these spec fields, which are given as JSON without braces.
-func applySpec(fields string) string {
+// applyConfigWithSpec returns an apply configuration with these spec fields, which are given as JSON without braces.
+func applyConfigWithSpec(fields string) string {
 	return `{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + appliedServiceName + `"},"spec":{` + fields + `}}`
 }
 
-// applyForce makes an apply take ownership of conflicting fields.
-func applyForce() check.RequestOption { return check.Query("force", "true") }
+// withForceApply makes an apply take ownership of conflicting fields.
+func withForceApply() check.RequestOption { return check.Query("force", "true") }
 
 // beApplyConflict matches a 409 Conflict which reports that another field manager owns the field.
 func beApplyConflict(field string) gomegatypes.GomegaMatcher {
@@ -44,7 +44,7 @@ func getAppliedService(ctx context.Context, cp *check.ControlPlane) *corev1.Serv
 var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyCreates, "creates a Service that does not exist on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))
+			a := cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"port":80}]`))
 			Expect(a).To(check.BeAccepted())
 			Expect(check.StatusCode(a)).To(Equal(http.StatusCreated))
 			Expect(check.Field(getAppliedService(ctx, cp), "spec.ports")).To(HaveExactElements(HaveField("Port", int32(80))))
@@ -59,7 +59,7 @@ var _ = ginkgo.Describe("server-side apply", func() {
 
 	check.It(spec.APIApplyManagerRequired, "rejects a server-side apply without a fieldManager",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Patch(ctx, appliedServiceName, types.ApplyPatchType, applySpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
+			Expect(cp.Patch(ctx, appliedServiceName, types.ApplyPatchType, applyConfigWithSpec(`"ports":[{"port":80}]`))).To(check.BeRefused())
 			cp.NotStored(ctx, appliedServiceName)
 		})
 
@@ -78,8 +78,8 @@ var _ = ginkgo.Describe("server-side apply", func() {
 
 	check.It(spec.APIApplyConflict, "rejects a server-side apply that changes a field owned by another field manager",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(beApplyConflict(".spec.sessionAffinity"))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"None","publishNotReadyAddresses":true`))).To(beApplyConflict(".spec.sessionAffinity"))
 			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityClientIP))
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "a rejected apply changed the field")
@@ -88,28 +88,28 @@ var _ = ginkgo.Describe("server-side apply", func() {
 	check.It(spec.APIApplyForce, "transfers ownership of a conflicting field on a forced server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const first = `"sessionAffinity":"ClientIP","ports":[{"port":80}]`
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(first))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"None"`), applyForce())).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(first))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"None"`), withForceApply())).To(check.BeAccepted())
 			Expect(check.Field(getAppliedService(ctx, cp), "spec.sessionAffinity")).To(Equal(corev1.ServiceAffinityNone))
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(first))).To(beApplyConflict(".spec.sessionAffinity"), "apply by the former owner")
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(first))).To(beApplyConflict(".spec.sessionAffinity"), "apply by the former owner")
 		})
 
 	check.It(spec.APIApplyShared, "keeps a shared field until its last field manager omits it from a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			const shared = `"publishNotReadyAddresses":true`
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(shared+`,"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(shared))).To(check.BeAccepted(), "applying the same value must not conflict")
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(check.Field(getAppliedService(ctx, cp), "spec.publishNotReadyAddresses")).To(BeTrue(), "the second manager still owns the field")
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(``))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(``))).To(check.BeAccepted())
 			Expect(check.Field(getAppliedService(ctx, cp), "spec.publishNotReadyAddresses")).To(BeFalse(), "the field is still set although no manager owns it")
 		})
 
 	check.It(spec.APIApplyRemovesOwn, "removes the fields that a manager omits from a server-side apply and keeps those of others",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"publishNotReadyAddresses":true,"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"ClientIP"`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"port":80}]`))).To(check.BeAccepted())
 			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.publishNotReadyAddresses")).To(BeFalse(), "publishNotReadyAddresses is set")
 			Expect(check.Field(svc, "spec.selector")).To(BeEmpty(), "selector")
@@ -118,19 +118,19 @@ var _ = ginkgo.Describe("server-side apply", func() {
 
 	check.It(spec.APIApplyUpdateConflict, "rejects a server-side apply that changes a field set by another manager's update",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, appliedServiceName, `{"spec":{"sessionAffinity":"None","selector":{"app":"updated"}}}`, check.Query("fieldManager", "updater"))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(beApplyConflict(".spec.sessionAffinity"))
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(beApplyConflict(".spec.selector"))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"sessionAffinity":"ClientIP","ports":[{"port":80}]`))).To(beApplyConflict(".spec.sessionAffinity"))
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"selector":{"app":"applied"},"ports":[{"port":80}]`))).To(beApplyConflict(".spec.selector"))
 			Expect(check.Field(getAppliedService(ctx, cp), "spec.selector")).To(HaveKeyWithValue("app", "updated"))
 		})
 
 	check.It(spec.APIApplyAtomicLists, "treats selector and externalIPs as atomic in a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"selector":{"a":"1","b":"2"},"externalIPs":["192.0.2.4","192.0.2.5"],"ports":[{"port":80}]`))).To(check.BeAccepted())
 			const other = `"selector":{"c":"3"},"externalIPs":["192.0.2.6"]`
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(other))).To(And(beApplyConflict(".spec.selector"), beApplyConflict(".spec.externalIPs")))
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(other), applyForce())).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(other))).To(And(beApplyConflict(".spec.selector"), beApplyConflict(".spec.externalIPs")))
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(other), withForceApply())).To(check.BeAccepted())
 			svc := getAppliedService(ctx, cp)
 			Expect(check.Field(svc, "spec.selector")).To(Equal(map[string]string{"c": "3"}))
 			Expect(check.Field(svc, "spec.externalIPs")).To(Equal([]string{"192.0.2.6"}))
@@ -142,52 +142,52 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 
 	check.It(spec.APIApplyPortKeys, "lets two field managers apply ports with the same number and different protocols",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "second", appliedServiceName, applySpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
+			Expect(cp.Apply(ctx, "second", appliedServiceName, applyConfigWithSpec(`"ports":[`+udp+`,{"name":"mine","port":53,"protocol":"TCP"}]`))).To(
 				beApplyConflict(`.spec.ports[port=53,protocol="TCP"].name`), "the port name owned by the first manager")
 		})
 
 	check.It(spec.APIApplyPortKeys, "removes only the omitted one of two ports with the same number on server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+udp+`]`))).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort))
 		})
 
 	check.It(spec.APIApplyPortProtocolDefault, "treats a port without a protocol as TCP when merging a server-side apply",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+tcp+`,`+udp+`]`))).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsUDPPort, dnsTCPPort))
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"name":"dns-tcp","port":53}]`))).To(check.BeAccepted())
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsTCPPort))
 		})
 
 	check.It(spec.APIApplyPortDuplicate, "rejects a server-side apply that lists the same port and protocol twice",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+tcp+`]`))).To(check.BeAccepted())
 			for _, again := range []string{`{"name":"again","port":53,"protocol":"TCP"}`, `{"name":"again","port":53}`} {
-				Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateKeyMessage), "%s", again)
+				Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[`+tcp+`,`+again+`]`))).To(check.BeRefusedOver(duplicateKeyPattern), "%s", again)
 			}
 			Expect(storedPorts(ctx, cp, appliedServiceName), check.As("spec.ports of Service %s", appliedServiceName)).To(ConsistOf(dnsTCPPort))
 		})
 })
 
-// duplicateKeyMessage matches the message of the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go
+// duplicateKeyPattern matches the message of the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go
 // in k8s.io/apimachinery, v0.37.1, line 147). The check of api-apply-client-error tests the status code.
-var duplicateKeyMessage = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
+var duplicateKeyPattern = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {
 	check.It(spec.APIApplyClientError, "returns a client error for a server-side apply that does not match the schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for what, fields := range inOrder(map[string]string{
+			for what, fields := range sortedByKey(map[string]string{
 				"a duplicate port":           `"ports":[{"name":"a","port":80},{"name":"b","port":80}]`,
 				"a string instead of a list": `"ports":"80"`,
 			}) {
-				Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(fields))).To(check.BeRefused(), "%s", what)
+				Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(fields))).To(check.BeRefused(), "%s", what)
 			}
 		})
 })

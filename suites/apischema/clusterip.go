@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPFields are the field paths that the rejection of a cluster IP may name. The documentation does not specify which.
-var clusterIPFields = []string{"spec.clusterIP", "spec.clusterIPs", "spec.clusterIPs[0]"}
+// clusterIPErrorPaths are the field paths that the rejection of a cluster IP may name. The documentation does not specify which.
+var clusterIPErrorPaths = []string{"spec.clusterIP", "spec.clusterIPs", "spec.clusterIPs[0]"}
 
 func expectValidClusterIP(ip string) {
 	ginkgo.GinkgoHelper()
@@ -39,8 +39,8 @@ func unusedClusterIP(ctx context.Context, cp *check.ControlPlane, family corev1.
 	return ip
 }
 
-// createWithFreeIP picks a free address, and creates the Service that the service function returns for it. After
-// a rejection it retries with another address, because the rejected create may have leaked the first.
+// createWithFreeIP picks a free address, passes it to the callback, and creates the Service that the callback returns. After
+// a rejection it retries with another address, because the rejected create may have leaked the first address.
 func createWithFreeIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
 	ginkgo.GinkgoHelper()
 	const attempts = 20
@@ -57,14 +57,14 @@ func createWithFreeIP(ctx context.Context, cp *check.ControlPlane, family corev1
 // expectClusterIPFree asserts that ip has not leaked: a new Service can get it, or another Service already has it.
 func expectClusterIPFree(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	check.Converge(ctx, "availability of "+ip, briefUseTimeout, func(g Gomega) {
+	check.Converge(ctx, "availability of "+ip, ipAvailabilityTimeout, func(g Gomega) {
 		g.Expect(whyClusterIPUnavailable(ctx, cp, ip), check.As("what keeps another Service from getting cluster IP %s", ip).Expected("nothing: the address is free")).To(BeEmpty(), "%s should be free", ip)
 	})
 }
 
-// briefUseTimeout is how long an address may look allocated without a Service, as when another check's Service comes or
-// goes between two requests. A real leak lasts for minutes.
-const briefUseTimeout = 10 * time.Second
+// ipAvailabilityTimeout is how long an address may seem allocated although no Service has it. That happens when another check creates or
+// deletes a Service between two of our requests. A real leak lasts for minutes.
+const ipAvailabilityTimeout = 10 * time.Second
 
 // serviceRequestingIP returns a Service that requests ip. It sets ipFamilies explicitly, because a separate
 // requirement tests that the server infers the family from the address.
@@ -76,7 +76,7 @@ func serviceRequestingIP(cp *check.ControlPlane, ip string) *corev1.Service {
 	return check.Service(cp.Name("claim"), check.WithClusterIP(ip), check.WithFamilies(family))
 }
 
-// whyClusterIPUnavailable creates a Service with ip. If that is rejected although no Service has ip, it describes the rejection, else returns "".
+// whyClusterIPUnavailable requests ip for a new Service. It describes the rejection, or returns "" if the create succeeds or a Service has ip.
 func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip string) string {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, serviceRequestingIP(cp, ip))
@@ -91,7 +91,7 @@ func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip str
 	return "no Service uses it, but " + a.String()
 }
 
-// expectClusterIPReleased asserts that a Service's former address is free. object is the UID of its former IPAddress.
+// expectClusterIPReleased asserts that a Service's former address is free. The UID identifies the address's former IPAddress object.
 func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
 	check.Asserted()
@@ -114,11 +114,11 @@ func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip str
 // expectClusterIPInUse asserts that a request for ip by another Service is rejected.
 func expectClusterIPInUse(ctx context.Context, cp *check.ControlPlane, ip string) {
 	ginkgo.GinkgoHelper()
-	expectRejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPFields, "%s should be in use", ip)
+	expectRejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPErrorPaths, "%s should be in use", ip)
 }
 
-// expectRejectedAsInUse asserts that a request for a cluster IP in use was rejected with an error on one of
-// fields, and reports whether it was rejected.
+// expectRejectedAsInUse asserts that a request for a cluster IP in use was rejected with an error on one of the
+// given field paths, and reports whether the request was rejected.
 func expectRejectedAsInUse(a check.Response, fields []string, description ...any) bool {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APIClusterIPInUse, func() { Expect(a).To(check.BeInvalid(fields...), description...) })
@@ -150,10 +150,10 @@ func clusterIPPatch(ip string) string {
 
 var _ = ginkgo.Describe("clusterIP", func() {
 	check.It(spec.APIClusterIPAssigned, "allocates a cluster IP when clusterIP is unset or empty", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, value := range inOrder(map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`}) {
+		for name, value := range sortedByKey(map[string]string{"absent": `"clusterIP":null`, "empty": `"clusterIP":""`}) {
 			a := createFromJSON(ctx, cp, name, value)
 			Expect(a).To(check.BeAccepted(), "clusterIP %s", name)
-			expectValidClusterIP(getStored(ctx, cp, name).Spec.ClusterIP)
+			expectValidClusterIP(getStoredService(ctx, cp, name).Spec.ClusterIP)
 		}
 	})
 
@@ -177,27 +177,27 @@ var _ = ginkgo.Describe("clusterIP", func() {
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP outside the Service CIDR", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := outOfRangeIP(cp, cp.PrimaryFamily())
-		Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
+		Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPErrorPaths...), "clusterIP %s", ip)
 		cp.NotStored(ctx, "a")
 	})
 
 	check.It(spec.APIClusterIPOutOfRange, "rejects a clusterIP of an IP family that the cluster does not have", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			ip := outOfRangeIP(cp, cp.OtherFamily())
-			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
+			Expect(cp.Create(ctx, check.Service("a", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPErrorPaths...), "clusterIP %s", ip)
 			cp.NotStored(ctx, "a")
 		})
 
 	check.It(spec.APIClusterIPInUse, "rejects a clusterIP that another Service uses", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("a")).Spec.ClusterIP
-		Expect(cp.Create(ctx, check.Service("b", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %s", ip)
+		Expect(cp.Create(ctx, check.Service("b", check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPErrorPaths...), "clusterIP %s", ip)
 		cp.NotStored(ctx, "b")
 	})
 
 	check.It(spec.APIClusterIPSyntax, "rejects a clusterIP that is neither an IP address nor None", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, ip := range []string{"256.1.1.1", "10.96.0", "10.96.0.300", "abc", " ", "none", "NONE", "10.96.0.10/24", "fd00::g"} {
 			name := cp.Name("a")
-			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "clusterIP %q", ip)
+			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPErrorPaths...), "clusterIP %q", ip)
 			cp.NotStored(ctx, name)
 		}
 	})
@@ -208,11 +208,11 @@ var _ = ginkgo.Describe("clusterIP", func() {
 			ip = netip.MustParseAddr(unusedClusterIP(ctx, cp, corev1.IPv4Protocol))
 		}
 		b := ip.As4()
-		for what, ip := range inOrder(map[string]string{
+		for what, ip := range sortedByKey(map[string]string{
 			"leading zeros":       fmt.Sprintf("%03d.%03d.%03d.%03d", b[0], b[1], b[2], b[3]),
 			"IPv4-mapped address": "::ffff:" + ip.String(),
 		}) {
-			Expect(cp.Create(ctx, check.Service(cp.Name("a"), check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPFields...), "%s: %s", what, ip)
+			Expect(cp.Create(ctx, check.Service(cp.Name("a"), check.WithClusterIP(ip)))).To(check.BeInvalid(clusterIPErrorPaths...), "%s: %s", what, ip)
 		}
 	})
 
@@ -224,24 +224,24 @@ var _ = ginkgo.Describe("clusterIP", func() {
 			fmt.Sprintf(`{"spec":{"clusterIP":%q}}`, ip),
 			fmt.Sprintf(`{"spec":{"clusterIPs":[%q]}}`, ip),
 		} {
-			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPFields...), "patch %s", patch)
+			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPErrorPaths...), "patch %s", patch)
 		}
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPFree(ctx, cp, ip)
 	})
 
 	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from an address to None", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(corev1.ClusterIPNone))).To(check.BeInvalid(clusterIPFields...))
-		expectUnchanged(ctx, cp, before)
+		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(corev1.ClusterIPNone))).To(check.BeInvalid(clusterIPErrorPaths...))
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIClusterIPImmutable, "rejects a change of clusterIP from None to an address", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
-		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(ip))).To(check.BeInvalid(clusterIPFields...))
-		expectUnchanged(ctx, cp, before)
+		Expect(cp.MergePatch(ctx, "a", clusterIPPatch(ip))).To(check.BeInvalid(clusterIPErrorPaths...))
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPFree(ctx, cp, ip)
 	})
 
@@ -254,7 +254,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	} {
 		check.It(spec.APIClusterIPKept, "keeps a clusterIP that is "+c.what+" when an update omits it", func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a", c.option))
-			for what, update := range inOrder(map[string]func() check.Response{
+			for what, update := range sortedByKey(map[string]func() check.Response{
 				"a PUT without cluster IPs":                     func() check.Response { return cp.Update(ctx, check.Service("a")) },
 				"a patch that removes clusterIP and clusterIPs": func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null,"clusterIPs":null}}`) },
 				"a patch that removes clusterIP":                func() check.Response { return cp.MergePatch(ctx, "a", `{"spec":{"clusterIP":null}}`) },
@@ -271,32 +271,32 @@ var _ = ginkgo.Describe("clusterIP", func() {
 
 var _ = ginkgo.Describe("a headless Service", func() {
 	check.It(spec.APIClusterIPNone, "stores clusterIP None for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, option := range inOrder(map[string]check.ServiceOption{
+		for name, option := range sortedByKey(map[string]check.ServiceOption{
 			"singular": check.Headless(),
 			"plural":   check.WithClusterIPs(corev1.ClusterIPNone),
 		}) {
 			a := cp.Create(ctx, check.Service(name, option))
 			Expect(a).To(check.BeAccepted(), name)
-			svc := getStored(ctx, cp, name)
+			svc := getStoredService(ctx, cp, name)
 			Expect(check.Field(svc, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone), name)
 		}
 	})
 
 	check.It(spec.APIHeadlessType, "rejects a new headless Service of type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, option := range inOrder(map[string]check.ServiceOption{
+		for name, option := range sortedByKey(map[string]check.ServiceOption{
 			"nodeport":     check.OfType(corev1.ServiceTypeNodePort),
 			"loadbalancer": asLoadBalancer(),
 		}) {
-			Expect(cp.Create(ctx, check.Service(name, check.Headless(), option))).To(check.BeInvalid(clusterIPFields...), name)
+			Expect(cp.Create(ctx, check.Service(name, check.Headless(), option))).To(check.BeInvalid(clusterIPErrorPaths...), name)
 			cp.NotStored(ctx, name)
 		}
 	})
 
 	check.It(spec.APIHeadlessType, "rejects a change of a headless Service to type NodePort or LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
-		for _, typ := range []string{`"NodePort"`, `"LoadBalancer","loadBalancerClass":"` + unimplementedClass + `"`} {
-			Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":`+typ+`}}`)).To(check.BeInvalid(clusterIPFields...), "type %s", typ)
+		for _, typ := range []string{`"NodePort"`, `"LoadBalancer","loadBalancerClass":"` + unimplementedLBClass + `"`} {
+			Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":`+typ+`}}`)).To(check.BeInvalid(clusterIPErrorPaths...), "type %s", typ)
 		}
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 })

@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPsFields are the field paths that the rejection of an entry in clusterIPs may name.
-var clusterIPsFields = append(slices.Clone(clusterIPFields), "spec.clusterIPs[1]", "spec.clusterIPs[2]")
+// clusterIPsErrorPaths are the field paths that the rejection of an entry in clusterIPs may name.
+var clusterIPsErrorPaths = append(slices.Clone(clusterIPErrorPaths), "spec.clusterIPs[1]", "spec.clusterIPs[2]")
 
 // createWithFreeIPs creates a dual-stack Service that requests a free address of each family, in the given order.
 func createWithFreeIPs(ctx context.Context, cp *check.ControlPlane, name string, families ...corev1.IPFamily) (ips []string, a check.Response) {
@@ -36,7 +36,7 @@ func createWithFreeIPs(ctx context.Context, cp *check.ControlPlane, name string,
 	return ips, a
 }
 
-// expectIPFamilies asserts that ipFamilies equals families, and that clusterIPs has one address of each, in the same order.
+// expectIPFamilies asserts that ipFamilies lists the given families, and that clusterIPs has one address per family, in the same order.
 func expectIPFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Field(svc, "spec.ipFamilies")).To(Equal(families), "ipFamilies")
@@ -52,19 +52,19 @@ func expectIPFamilies(svc *corev1.Service, families ...corev1.IPFamily) {
 var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsAssigned, "lists the allocated cluster IP in clusterIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
-		svc := getStored(ctx, cp, "a")
+		svc := getStoredService(ctx, cp, "a")
 		expectValidClusterIP(svc.Spec.ClusterIP)
 		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists None in clusterIPs for a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
+		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
 
 	check.It(spec.APIClusterIPsAssigned, "lists both cluster IPs of a dual-stack Service in clusterIPs", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
-		svc := getStored(ctx, cp, "a")
+		svc := getStoredService(ctx, cp, "a")
 		if len(svc.Spec.IPFamilies) != 2 {
 			check.Abort("a RequireDualStack Service has ipFamilies %v, so two cluster IPs cannot be expected", svc.Spec.IPFamilies)
 		}
@@ -76,18 +76,18 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		ip, a := createWithFreeIP(ctx, cp, cp.PrimaryFamily(), func(ip string) *corev1.Service { return check.Service("a", check.WithClusterIP(ip)) })
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
-		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
+		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
 		// Allocation would fill in clusterIPs anyway. None is never allocated, so a headless Service shows that the value is copied from clusterIP.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
-			Expect(check.Field(getStored(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
+			Expect(check.Field(getStoredService(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")
 		}
 	})
 
 	check.It(spec.APIClusterIPsFirst, "rejects clusterIPs whose first entry does not match clusterIP", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		other := check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()
-		for what, set := range inOrder(map[string]func(*corev1.ServiceSpec){
+		for what, set := range sortedByKey(map[string]func(*corev1.ServiceSpec){
 			"different addresses in clusterIP and clusterIPs": func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = other, []string{ip} },
 			"clusterIP None with an IP in clusterIPs":         func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = corev1.ClusterIPNone, []string{ip} },
 			"an IP in clusterIP with None in clusterIPs":      func(s *corev1.ServiceSpec) { s.ClusterIP, s.ClusterIPs = ip, []string{corev1.ClusterIPNone} },
@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 				continue
 			}
 			svc := check.Service(name, option)
-			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...), what)
+			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPErrorPaths...), what)
 			cp.NotStored(ctx, name)
 		}
 	})
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 				continue
 			}
 			name := cp.Name("a")
-			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIPs(ips...)))).To(check.BeInvalid(clusterIPsFields...), "clusterIPs %q", ips)
+			Expect(cp.Create(ctx, check.Service(name, check.WithClusterIPs(ips...)))).To(check.BeInvalid(clusterIPsErrorPaths...), "clusterIPs %q", ips)
 			cp.NotStored(ctx, name)
 		}
 	})
@@ -119,11 +119,11 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsEmptyEntry, "rejects an empty entry in clusterIPs or replaces it with an allocated address", func(ctx context.Context, cp *check.ControlPlane) {
 		a := createFromJSON(ctx, cp, "a", `"clusterIP":"","clusterIPs":[""]`)
 		if !a.Accepted() {
-			Expect(a).To(check.BeInvalid(clusterIPFields...))
+			Expect(a).To(check.BeInvalid(clusterIPErrorPaths...))
 			cp.NotStored(ctx, "a")
 			return
 		}
-		svc := getStored(ctx, cp, "a")
+		svc := getStoredService(ctx, cp, "a")
 		expectValidClusterIP(svc.Spec.ClusterIP)
 		Expect(check.Field(svc, "spec.clusterIPs")).To(Equal([]string{svc.Spec.ClusterIP}))
 	})
@@ -132,7 +132,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		four, six := unusedClusterIP(ctx, cp, corev1.IPv4Protocol), unusedClusterIP(ctx, cp, corev1.IPv6Protocol)
 		third := check.AddressPlus(netip.MustParseAddr(four), big.NewInt(1)).String()
 		svc := check.Service("a", check.WithClusterIPs(four, six, third), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
-		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...))
+		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsErrorPaths...))
 		cp.NotStored(ctx, "a")
 	})
 
@@ -141,13 +141,13 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 			ip := unusedClusterIP(ctx, cp, family)
 			svc := check.Service("a", check.WithClusterIPs(ip, check.AddressPlus(netip.MustParseAddr(ip), big.NewInt(1)).String()),
 				check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
-			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsFields...), "two %s addresses", family)
+			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPsErrorPaths...), "two %s addresses", family)
 			cp.NotStored(ctx, "a")
 		}
 	})
 
 	check.It(spec.APIClusterIPsOnePerFamily, "accepts an IPv4 and an IPv6 address in clusterIPs in either order", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for name, families := range inOrder(map[string][]corev1.IPFamily{
+		for name, families := range sortedByKey(map[string][]corev1.IPFamily{
 			"four-six": {corev1.IPv4Protocol, corev1.IPv6Protocol},
 			"six-four": {corev1.IPv6Protocol, corev1.IPv4Protocol},
 		}) {
@@ -168,12 +168,12 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsChosen, "rejects clusterIPs whose second address is in use or outside the Service CIDR", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
-		for what, second := range inOrder(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
+		for what, second := range sortedByKey(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
 			ips := []string{unusedClusterIP(ctx, cp, cp.PrimaryFamily()), second}
 			svc := check.Service("a", check.WithClusterIPs(ips...), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack))
 			if a := cp.Create(ctx, svc); second != taken {
-				Expect(a).To(check.BeInvalid(clusterIPsFields...), what)
-			} else if !expectRejectedAsInUse(a, clusterIPsFields, what) {
+				Expect(a).To(check.BeInvalid(clusterIPsErrorPaths...), what)
+			} else if !expectRejectedAsInUse(a, clusterIPsErrorPaths, what) {
 				cp.Delete(ctx, "a")
 			}
 			cp.NotStored(ctx, "a")
@@ -183,7 +183,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 	check.It(spec.APIClusterIPsMatchFamilies, "rejects clusterIPs that do not match ipFamilies", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		first, second := unusedClusterIP(ctx, cp, p), unusedClusterIP(ctx, cp, o)
-		for what, options := range inOrder(map[string][]check.ServiceOption{
+		for what, options := range sortedByKey(map[string][]check.ServiceOption{
 			"one address":   {check.WithClusterIPs(first), check.WithFamilies(o)},
 			"two addresses": {check.WithClusterIPs(first, second), check.WithFamilies(o, p), check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)},
 		}) {
@@ -205,7 +205,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 
 	check.It(spec.APIClusterIPsPolicy, "rejects two clusterIPs when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		ips := []string{unusedClusterIP(ctx, cp, cp.PrimaryFamily()), unusedClusterIP(ctx, cp, cp.OtherFamily())}
-		for what, option := range inOrder(map[string]check.ServiceOption{
+		for what, option := range sortedByKey(map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		}) {
@@ -219,8 +219,8 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		ip := unusedClusterIP(ctx, cp, cp.OtherFamily())
 		patch := fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, ip)
-		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...))
-		expectUnchanged(ctx, cp, before)
+		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsErrorPaths...))
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIPs[1])
 		expectClusterIPFree(ctx, cp, ip)
 	})

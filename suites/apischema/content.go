@@ -27,18 +27,20 @@ type rawResponse struct {
 	code      int
 	mediaType string // the Content-Type without parameters
 	body      []byte
-	// request describes the request with its headers.
+	// request describes the HTTP request and its headers, for failure messages.
 	request string
 }
 
-func (a rawResponse) subject(part string) *check.Subject {
+func (a rawResponse) failureSubject(part string) *check.Subject {
 	return check.As("%s of the response", part).After("%s", a.request)
 }
 
-func (a rawResponse) status() (int, *check.Subject) { return a.code, a.subject("the status code") }
+func (a rawResponse) status() (int, *check.Subject) {
+	return a.code, a.failureSubject("the status code")
+}
 
 func (a rawResponse) contentType() (string, *check.Subject) {
-	return a.mediaType, a.subject("the Content-Type")
+	return a.mediaType, a.failureSubject("the Content-Type")
 }
 
 // requestWithHeaders sends a request with the given Content-Type and Accept headers. If there is no response, the check is inconclusive.
@@ -77,7 +79,7 @@ var _ = ginkgo.Describe("the content type", func() {
 				a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/json", accept, body)
 				Expect(a.status()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
 				Expect(a.contentType()).To(Equal("application/json"), "Accept: %s", accept)
-				Expect(a.body, a.subject("the body")).To(ContainSubstring(`"encoded"`))
+				Expect(a.body, a.failureSubject("the body")).To(ContainSubstring(`"encoded"`))
 				Expect(cp.Delete(ctx, "encoded")).To(check.BeAccepted())
 			}
 		})
@@ -90,7 +92,7 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(a.contentType()).To(Equal("application/yaml"))
 			var svc corev1.Service
 			Expect(yaml.UnmarshalStrict(a.body, &svc)).To(Succeed(), "%s", a.body)
-			Expect(strings.TrimSpace(string(a.body)), a.subject("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
+			Expect(strings.TrimSpace(string(a.body)), a.failureSubject("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
 			Expect(cp.Get(ctx, "encoded").Service, check.As("the Service that was sent as YAML")).To(And(HaveField("Labels", Equal(map[string]string{"quoted": "yes"})), HaveField("Spec", svc.Spec)))
 		})
 
@@ -114,10 +116,10 @@ var _ = ginkgo.Describe("the content type", func() {
 			Expect(a.contentType()).To(Equal(media))
 			decoded, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
-			Expect(decoded, a.subject("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
+			Expect(decoded, a.failureSubject("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
 			stored := cp.Get(ctx, "encoded").Service // as JSON
 			Expect(stored, check.As("the Service that was sent as protobuf")).NotTo(BeNil())
-			Expect(decoded.(*corev1.Service).Spec, a.subject("spec")).To(Equal(stored.Spec))
+			Expect(decoded.(*corev1.Service).Spec, a.failureSubject("spec")).To(Equal(stored.Spec))
 			Expect(check.Field(stored, "spec.ports")).To(Equal(sent.Spec.Ports))
 			Expect(check.Field(stored, "spec.sessionAffinityConfig")).To(Equal(sent.Spec.SessionAffinityConfig))
 			Expect(check.Field(stored, "metadata.annotations")).To(Equal(sent.Annotations))

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// expectUnchangedByDryRun asserts that the stored Service still has the spec and resourceVersion of before.
+// expectUnchangedByDryRun asserts that the stored Service has the same spec and resourceVersion as before the dry run.
 func expectUnchangedByDryRun(ctx context.Context, cp *check.ControlPlane, before *corev1.Service, what string) {
 	ginkgo.GinkgoHelper()
 	stored := cp.Get(ctx, before.Name).Service
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 
 	check.It(spec.APIDryRunCreate, "stores nothing on a dry-run server-side apply of a Service that does not exist",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(cp.Apply(ctx, "first", appliedServiceName, applySpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
+			Expect(cp.Apply(ctx, "first", appliedServiceName, applyConfigWithSpec(`"ports":[{"port":80}]`), check.DryRun())).To(check.BeAccepted())
 			expectNotPersisted(ctx, cp, appliedServiceName)
 		})
 
@@ -61,11 +61,11 @@ var _ = ginkgo.Describe("a dry run", func() {
 	check.It(spec.APIDryRunUpdate, "returns the changed Service but stores nothing on a dry-run patch of any type",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service(appliedServiceName))
-			for patch, body := range inOrder(map[types.PatchType]string{
+			for patch, body := range sortedByKey(map[types.PatchType]string{
 				types.JSONPatchType:           `[{"op":"add","path":"/spec/publishNotReadyAddresses","value":true}]`,
 				types.MergePatchType:          `{"spec":{"publishNotReadyAddresses":true}}`,
 				types.StrategicMergePatchType: `{"spec":{"publishNotReadyAddresses":true}}`,
-				types.ApplyPatchType:          applySpec(`"publishNotReadyAddresses":true`),
+				types.ApplyPatchType:          applyConfigWithSpec(`"publishNotReadyAddresses":true`),
 			}) {
 				a := cp.Patch(ctx, appliedServiceName, patch, body, check.DryRun(), check.Query("fieldManager", "first"))
 				Expect(a).To(check.BeAccepted(), "%s", patch)

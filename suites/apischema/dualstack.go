@@ -22,11 +22,11 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			check.It(spec.APIDualStackUpgrade, "adds a second cluster IP on a change to "+string(policy)+" "+c.titleSuffix, c.option,
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
-					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
+					for first, second := range sortedByKey(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithFamilies(first)))
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(policy))).To(check.BeAccepted())
-						after := getStored(ctx, cp, name)
+						after := getStoredService(ctx, cp, name)
 						expectIPFamilyPolicy(after, policy)
 						expectIPFamilies(after, first, second)
 						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"RequireDualStack","ipFamilies":%s}}`, ipFamiliesJSON(p, o))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		after := getStoredService(ctx, cp, "a")
 		expectIPFamilies(after, p, o)
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 	})
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			}
 		}
 		Expect(a).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		after := getStoredService(ctx, cp, "a")
 		expectIPFamilies(after, cp.PrimaryFamily(), cp.OtherFamily())
 		Expect(check.Field(after, "spec.clusterIPs")).To(Equal(ips))
 	})
@@ -66,11 +66,11 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			taken := cp.Arrange(ctx, check.Service("other", check.WithFamilies(cp.OtherFamily()))).Spec.ClusterIP
 			before := cp.Arrange(ctx, check.Service("a"))
-			for what, second := range inOrder(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
+			for what, second := range sortedByKey(map[string]string{"in use": taken, "out of range": outOfRangeIP(cp, cp.OtherFamily())}) {
 				patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, second)
-				Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsFields...), what)
+				Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPsErrorPaths...), what)
 			}
-			expectUnchanged(ctx, cp, before)
+			expectServiceUnchanged(ctx, cp, before)
 		})
 
 	check.It(spec.APIDualStackUpgradeRefused, "leaves the secondary cluster IP free when a dual-stack upgrade is rejected for another field", check.DualStack(),
@@ -79,19 +79,19 @@ var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 			ip := unusedClusterIP(ctx, cp, cp.OtherFamily())
 			patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"PreferDualStack","clusterIPs":[%q,%q],"sessionAffinity":"Bogus"}}`, before.Spec.ClusterIP, ip)
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-			expectUnchanged(ctx, cp, before)
+			expectServiceUnchanged(ctx, cp, before)
 			expectClusterIPFree(ctx, cp, ip)
 		})
 
 	check.It(spec.APIIPFamiliesSecondaryNeedsPolicy, "rejects adding a second IP family or cluster IP without a dual-stack ipFamilyPolicy", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
-		for what, patch := range inOrder(map[string]string{
+		for what, patch := range sortedByKey(map[string]string{
 			"a second family":  ipFamiliesPatch(cp.PrimaryFamily(), cp.OtherFamily()),
 			"a second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q,%q]}}`, before.Spec.ClusterIP, unusedClusterIP(ctx, cp, cp.OtherFamily())),
 		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 		}
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 })
 
@@ -101,13 +101,13 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 			check.It(spec.APIDualStackDowngrade, "releases the second cluster IP on a downgrade from "+string(policy)+" "+c.titleSuffix, c.option, check.Aside(spec.AllocFreedStaysFree),
 				func(ctx context.Context, cp *check.ControlPlane) {
 					p, o := cp.PrimaryFamily(), cp.OtherFamily()
-					for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
+					for first, second := range sortedByKey(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 						name := cp.Name("a")
 						before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(policy), check.WithFamilies(first, second)))
 						Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 						object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 						Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(corev1.IPFamilyPolicySingleStack))).To(check.BeAccepted())
-						after := getStored(ctx, cp, name)
+						after := getStoredService(ctx, cp, name)
 						expectIPFamilyPolicy(after, corev1.IPFamilyPolicySingleStack)
 						expectIPFamilies(after, first)
 						Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
@@ -124,7 +124,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 		object := cp.AddressObject(ctx, before.Spec.ClusterIPs[1])
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s,"clusterIPs":[%q]}}`, ipFamiliesJSON(cp.PrimaryFamily()), before.Spec.ClusterIP)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		after := getStoredService(ctx, cp, "a")
 		expectIPFamilies(after, cp.PrimaryFamily())
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(before.Spec.ClusterIP), "the primary cluster IP must not change")
 		expectClusterIPReleased(ctx, cp, before.Spec.ClusterIPs[1], object)
@@ -135,13 +135,13 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 			func(ctx context.Context, cp *check.ControlPlane) {
 				before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(policy)))
 				Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
-				for what, patch := range inOrder(map[string]string{
+				for what, patch := range sortedByKey(map[string]string{
 					"without the second family":  ipFamiliesPatch(cp.PrimaryFamily()),
 					"without the second address": fmt.Sprintf(`{"spec":{"clusterIPs":[%q]}}`, before.Spec.ClusterIP),
 				}) {
 					Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid("spec.ipFamilyPolicy"), what)
 				}
-				expectUnchanged(ctx, cp, before)
+				expectServiceUnchanged(ctx, cp, before)
 				expectClusterIPInUse(ctx, cp, before.Spec.ClusterIPs[1])
 			})
 	}
@@ -149,7 +149,7 @@ var _ = ginkgo.Describe("the downgrade to single-stack", func() {
 
 var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
 	check.It(spec.APIDualStackPolicyChange, "keeps ipFamilies and clusterIPs on a change between PreferDualStack and RequireDualStack", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for from, to := range inOrder(map[corev1.IPFamilyPolicy]corev1.IPFamilyPolicy{
+		for from, to := range sortedByKey(map[corev1.IPFamilyPolicy]corev1.IPFamilyPolicy{
 			corev1.IPFamilyPolicyPreferDualStack:  corev1.IPFamilyPolicyRequireDualStack,
 			corev1.IPFamilyPolicyRequireDualStack: corev1.IPFamilyPolicyPreferDualStack,
 		}) {
@@ -157,7 +157,7 @@ var _ = ginkgo.Describe("a change of the dual-stack policy", func() {
 			before := cp.Arrange(ctx, check.Service(name, check.WithPolicy(from)))
 			Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 			Expect(cp.MergePatch(ctx, name, ipFamilyPolicyPatch(to))).To(check.BeAccepted(), "from %s", from)
-			after := getStored(ctx, cp, name)
+			after := getStoredService(ctx, cp, name)
 			expectIPFamilyPolicy(after, to)
 			Expect(check.Field(after, "spec.ipFamilies")).To(Equal(before.Spec.IPFamilies), "from %s", from)
 			Expect(check.Field(after, "spec.clusterIPs")).To(Equal(before.Spec.ClusterIPs), "from %s", from)

@@ -18,26 +18,26 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sliceCase is the content of an EndpointSlice, as JSON members, and whether it is valid.
-type sliceCase struct {
+// endpointSliceCase is a validation test case: the JSON fields of an EndpointSlice, and whether the server must accept them.
+type endpointSliceCase struct {
 	valid   bool
 	content string
 }
 
-func sliceWithAddress(valid bool, addressType, address string) sliceCase {
-	return sliceCase{valid, fmt.Sprintf(`"addressType":%q,"endpoints":[{"addresses":[%q]}]`, addressType, address)}
+func sliceWithAddress(valid bool, addressType, address string) endpointSliceCase {
+	return endpointSliceCase{valid, fmt.Sprintf(`"addressType":%q,"endpoints":[{"addresses":[%q]}]`, addressType, address)}
 }
 
-func sliceWithEndpoints(valid bool, endpoints string) sliceCase {
-	return sliceCase{valid, `"addressType":"IPv4","endpoints":[` + endpoints + `]`}
+func sliceWithEndpoints(valid bool, endpoints string) endpointSliceCase {
+	return endpointSliceCase{valid, `"addressType":"IPv4","endpoints":[` + endpoints + `]`}
 }
 
-func sliceWithPorts(valid bool, ports string) sliceCase {
-	return sliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
+func sliceWithPorts(valid bool, ports string) endpointSliceCase {
+	return endpointSliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
 }
 
-// repeatNumbered formats n comma-separated entries. format receives two numbers, which can serve as the last octets of an IPv4 address.
-func repeatNumbered(n int, format string) string {
+// joinNumberedEntries formats n comma-separated entries. The format string gets two numbers, which can serve as the last octets of an IPv4 address.
+func joinNumberedEntries(n int, format string) string {
 	entries := make([]string, n)
 	for i := range entries {
 		entries[i] = fmt.Sprintf(format, i/250, i%250+1)
@@ -45,8 +45,8 @@ func repeatNumbered(n int, format string) string {
 	return strings.Join(entries, ",")
 }
 
-// sendSlice writes an EndpointSlice that belongs to no Service, so that no proxy uses it.
-func sendSlice(ctx context.Context, cp *check.ControlPlane, method, name, content string) check.Response {
+// writeEndpointSlice writes an EndpointSlice that belongs to no Service, so that no proxy uses it.
+func writeEndpointSlice(ctx context.Context, cp *check.ControlPlane, method, name, content string) check.Response {
 	ginkgo.GinkgoHelper()
 	path := "/apis/discovery.k8s.io/v1/namespaces/" + cp.Namespace() + "/endpointslices"
 	if method == http.MethodPut {
@@ -67,28 +67,28 @@ const endpointJSONPrefix = `{"addresses":["198.18.0.1"],`
 var sliceValidationRules = []struct {
 	requirement spec.ID
 	title       string
-	cases       []sliceCase
+	cases       []endpointSliceCase
 }{
-	{spec.APISliceAddressType, "accepts only EndpointSlice addresses that match a valid addressType", []sliceCase{
+	{spec.APISliceAddressType, "accepts only EndpointSlice addresses that match a valid addressType", []endpointSliceCase{
 		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(true, "IPv6", "2001:db8::1"), sliceWithAddress(true, "FQDN", "a.example.com"),
 		sliceWithAddress(false, "", "198.18.0.1"), sliceWithAddress(false, "IP", "198.18.0.1"), sliceWithAddress(false, "IPv4", "2001:db8::1"),
 		sliceWithAddress(false, "IPv6", "198.18.0.1"), sliceWithAddress(false, "IPv4", "a.example.com"), sliceWithAddress(false, "IPv4", "198.18.0.0/24"),
 	}},
-	{spec.APISliceSpecialAddresses, "rejects an EndpointSlice with a loopback or link-local address", []sliceCase{
+	{spec.APISliceSpecialAddresses, "rejects an EndpointSlice with a loopback or link-local address", []endpointSliceCase{
 		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(false, "IPv4", "127.0.0.1"), sliceWithAddress(false, "IPv4", "127.8.9.10"),
 		sliceWithAddress(false, "IPv4", "169.254.0.7"), sliceWithAddress(false, "IPv4", "224.0.0.7"), sliceWithAddress(false, "IPv6", "::1"), sliceWithAddress(false, "IPv6", "fe80::7"),
 		sliceWithEndpoints(false, `{"addresses":["198.18.0.1"]},{"addresses":["198.18.0.2","127.0.0.1"]}`),
 	}},
-	{spec.APISliceEndpoints, "enforces the limits on the endpoints, addresses, hints and hostnames of an EndpointSlice", []sliceCase{
-		sliceWithEndpoints(true, repeatNumbered(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, repeatNumbered(1001, `{"addresses":["198.18.%d.%d"]}`)),
-		sliceWithEndpoints(true, `{"addresses":[`+repeatNumbered(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+repeatNumbered(101, `"198.18.%d.%d"`)+`]}`),
+	{spec.APISliceEndpoints, "enforces the limits on the endpoints, addresses, hints and hostnames of an EndpointSlice", []endpointSliceCase{
+		sliceWithEndpoints(true, joinNumberedEntries(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, joinNumberedEntries(1001, `{"addresses":["198.18.%d.%d"]}`)),
+		sliceWithEndpoints(true, `{"addresses":[`+joinNumberedEntries(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+joinNumberedEntries(101, `"198.18.%d.%d"`)+`]}`),
 		sliceWithEndpoints(false, `{"addresses":[]}`), sliceWithEndpoints(true, endpointJSONPrefix+`"hostname":"0-a"}`),
 		sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"A"}`), sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"a.b"}`),
-		sliceWithEndpoints(true, endpointJSONPrefix+`"hints":{"forZones":[`+repeatNumbered(8, `{"name":"z%d-%d"}`)+`]}}`),
-		sliceWithEndpoints(false, endpointJSONPrefix+`"hints":{"forZones":[`+repeatNumbered(9, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceWithEndpoints(true, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(8, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceWithEndpoints(false, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(9, `{"name":"z%d-%d"}`)+`]}}`),
 	}},
-	{spec.APISlicePorts, "validates the names, protocols and appProtocols of an EndpointSlice's ports", []sliceCase{
-		sliceWithPorts(true, ""), sliceWithPorts(true, repeatNumbered(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
+	{spec.APISlicePorts, "validates the names, protocols and appProtocols of an EndpointSlice's ports", []endpointSliceCase{
+		sliceWithPorts(true, ""), sliceWithPorts(true, joinNumberedEntries(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
 		sliceWithPorts(true, `{"name":"`+strings.Repeat("a", 63)+`","appProtocol":"example.com/a","port":80}`), sliceWithPorts(false, `{"name":"`+strings.Repeat("a", 64)+`"}`),
 		sliceWithPorts(false, `{"name":"a"},{"name":"a"}`), sliceWithPorts(false, `{"port":80},{"port":81}`), sliceWithPorts(false, `{"name":"A"}`), sliceWithPorts(false, `{"name":"a-"}`),
 		sliceWithPorts(false, `{"protocol":"HTTP"}`), sliceWithPorts(false, `{"appProtocol":"a b"}`),
@@ -103,14 +103,14 @@ var _ = ginkgo.Describe("an EndpointSlice", func() {
 				if c.valid {
 					want = check.BeAccepted()
 				}
-				Expect(sendSlice(ctx, cp, http.MethodPost, cp.Name("slice"), c.content)).To(want, "%.200s", c.content)
+				Expect(writeEndpointSlice(ctx, cp, http.MethodPost, cp.Name("slice"), c.content)).To(want, "%.200s", c.content)
 			}
 		})
 	}
 
 	check.It(spec.APISliceAddressType, "defaults the ports of an EndpointSlice and rejects an update of its addressType", check.Also(spec.APISlicePorts), func(ctx context.Context, cp *check.ControlPlane) {
 		name := cp.Name("slice")
-		a := sendSlice(ctx, cp, http.MethodPost, name, sliceWithPorts(true, `{"port":80}`).content)
+		a := writeEndpointSlice(ctx, cp, http.MethodPost, name, sliceWithPorts(true, `{"port":80}`).content)
 		check.Deciding(func() {
 			var stored discoveryv1.EndpointSlice
 			Expect(a).To(check.BeAccepted())
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("an EndpointSlice", func() {
 			Expect(check.Field(&stored, "ports")).To(Equal([]discoveryv1.EndpointPort{{Name: new(""), Protocol: new(corev1.ProtocolTCP), Port: new(int32(80))}}))
 		}, spec.APISlicePorts)
 		check.Deciding(func() {
-			Expect(sendSlice(ctx, cp, http.MethodPut, name, `"addressType":"IPv6","endpoints":[]`)).To(check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid))
+			Expect(writeEndpointSlice(ctx, cp, http.MethodPut, name, `"addressType":"IPv6","endpoints":[]`)).To(check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid))
 		}, spec.APISliceAddressType)
 	})
 })

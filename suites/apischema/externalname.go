@@ -18,11 +18,11 @@ import (
 
 const (
 	externalNameHost = "db.example.com"
-	// externalNamePatch changes a Service to type ExternalName, and sets no other field but externalName.
-	externalNamePatch = `{"spec":{"type":"ExternalName","externalName":"` + externalNameHost + `"}}`
+	// patchToExternalName changes a Service to type ExternalName, and sets no other field but externalName.
+	patchToExternalName = `{"spec":{"type":"ExternalName","externalName":"` + externalNameHost + `"}}`
 )
 
-// patchFromExternalName returns a merge patch from type ExternalName to typ. more holds additional spec fields.
+// patchFromExternalName returns a merge patch that changes the type from ExternalName to typ. The last argument holds extra spec fields as JSON.
 func patchFromExternalName(typ corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
@@ -30,11 +30,11 @@ func patchFromExternalName(typ corev1.ServiceType, more string) string {
 	return fmt.Sprintf(`{"spec":{"type":%q,"externalName":null,"ports":[{"port":80}],"selector":{"app":"a"}%s}}`, typ, more)
 }
 
-// fieldsInvalidForExternalName has a setter for each field that type ExternalName does not allow. Other types accept the values.
+// fieldsInvalidForExternalName maps each field that type ExternalName forbids to a function that sets a value valid for another type.
 var fieldsInvalidForExternalName = map[string]func(*corev1.ServiceSpec){
 	"externalTrafficPolicy":         func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal },
 	"allocateLoadBalancerNodePorts": func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) },
-	"loadBalancerClass":             func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) },
+	"loadBalancerClass":             func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedLBClass) },
 	"healthCheckNodePort":           func(s *corev1.ServiceSpec) { s.HealthCheckNodePort = 31999 },
 	"loadBalancerSourceRanges":      func(s *corev1.ServiceSpec) { s.LoadBalancerSourceRanges = []string{"192.0.2.0/24"} },
 }
@@ -48,14 +48,14 @@ var _ = ginkgo.Describe("externalName", func() {
 	check.It(spec.APIExternalNameRequired, "rejects a change to type ExternalName without externalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"ExternalName"}}`)).To(check.BeInvalid("spec.externalName"))
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIExternalNameRequired, "rejects removing externalName from an ExternalName Service", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":null}}`)).To(check.BeInvalid("spec.externalName"))
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIExternalNameSyntax, "accepts a lower-case hostname of up to 253 characters as externalName", func(ctx context.Context, cp *check.ControlPlane) {
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("externalName", func() {
 	check.It(spec.APIExternalNameSyntax, "rejects an update to an externalName that is not a lower-case hostname", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"externalName":"DB.example.com"}}`)).To(check.BeInvalid("spec.externalName"))
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIExternalNameType, "rejects or warns about externalName on a new ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("externalName", func() {
 func expectRejectionOrWarning(a check.Response, typ corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if warnings, _ := warningsAbout("externalName", a); a.Accepted() && len(warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
-		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // a server that does not claim warnings need not send one
+		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // warnings are optional unless the implementation claims to support them
 	}
 	Expect(a).To(Or(check.BeInvalid("spec.externalName"), And(check.BeAccepted(), check.Warn("externalName"))), "type %s", typ)
 }
@@ -140,13 +140,13 @@ var _ = ginkgo.Describe("an alias", func() {
 		check.It(spec.APIClusterIPExternalNameRefused, "rejects a new ExternalName Service with "+c.what, func(ctx context.Context, cp *check.ControlPlane) {
 			ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 			svc := check.Service("a", check.ExternalName(externalNameHost), c.option(ip))
-			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPFields...))
+			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(clusterIPErrorPaths...))
 			cp.NotStored(ctx, "a")
 		})
 	}
 
 	check.It(spec.APIIPFamiliesExternalName, "rejects a new ExternalName Service with ipFamilies or ipFamilyPolicy", func(ctx context.Context, cp *check.ControlPlane) {
-		for field, option := range inOrder(map[string]check.ServiceOption{
+		for field, option := range sortedByKey(map[string]check.ServiceOption{
 			"spec.ipFamilies":     check.WithFamilies(cp.PrimaryFamily()),
 			"spec.ipFamilyPolicy": check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		}) {
@@ -160,8 +160,8 @@ var _ = ginkgo.Describe("an alias", func() {
 		before := cp.Arrange(ctx, check.Service("a"))
 		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"clusterIP":%q,"clusterIPs":[%q]}}`, externalNameHost, ip, ip)
-		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPFields...))
-		expectUnchanged(ctx, cp, before)
+		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(clusterIPErrorPaths...))
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 		expectClusterIPFree(ctx, cp, ip)
 	})
@@ -181,8 +181,8 @@ var _ = ginkgo.Describe("an alias", func() {
 			changed := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) {
 				s.ResourceVersion, s.Spec.ClusterIP = before.ResourceVersion, ip
 			})
-			Expect(cp.Update(ctx, changed)).To(check.BeInvalid(clusterIPFields...))
-			expectUnchanged(ctx, cp, before)
+			Expect(cp.Update(ctx, changed)).To(check.BeInvalid(clusterIPErrorPaths...))
+			expectServiceUnchanged(ctx, cp, before)
 			expectClusterIPFree(ctx, cp, ip)
 		})
 	}
@@ -190,8 +190,8 @@ var _ = ginkgo.Describe("an alias", func() {
 	check.It(spec.APIClusterIPCleared, "clears and releases the cluster IP on a patch to type ExternalName", check.Aside(spec.AllocFreedStaysFree), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		object := cp.AddressObject(ctx, before.Spec.ClusterIP)
-		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		Expect(cp.MergePatch(ctx, "a", patchToExternalName)).To(check.BeAccepted())
+		after := getStoredService(ctx, cp, "a")
 		Expect(check.Field(after, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
 		Expect(check.Field(after, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
 		expectClusterIPReleased(ctx, cp, before.Spec.ClusterIP, object)
@@ -216,8 +216,8 @@ var _ = ginkgo.Describe("an alias", func() {
 		for _, ip := range before.Spec.ClusterIPs {
 			objects = append(objects, cp.AddressObject(ctx, ip))
 		}
-		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(BeEmpty())
+		Expect(cp.MergePatch(ctx, "a", patchToExternalName)).To(check.BeAccepted())
+		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(BeEmpty())
 		for i, ip := range before.Spec.ClusterIPs {
 			expectClusterIPReleased(ctx, cp, ip, objects[i])
 		}
@@ -225,8 +225,8 @@ var _ = ginkgo.Describe("an alias", func() {
 
 	check.It(spec.APIIPFamiliesCleared, "clears ipFamilies and ipFamilyPolicy on a change to type ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.WithFamilies(cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicySingleStack)))
-		Expect(cp.MergePatch(ctx, "a", externalNamePatch)).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		Expect(cp.MergePatch(ctx, "a", patchToExternalName)).To(check.BeAccepted())
+		after := getStoredService(ctx, cp, "a")
 		Expect(check.Field(after, "spec.ipFamilies")).To(BeEmpty(), "ipFamilies")
 		Expect(check.Field(after, "spec.ipFamilyPolicy")).To(BeNil(), "ipFamilyPolicy")
 	})
@@ -243,20 +243,20 @@ var _ = ginkgo.Describe("an alias", func() {
 			}
 		}
 		Expect(a).To(check.BeAccepted())
-		Expect(check.Field(getStored(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}))
+		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}))
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "allocates a cluster IP on a change from ExternalName to ClusterIP that requests none", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, ""))).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		after := getStoredService(ctx, cp, "a")
 		expectValidClusterIP(after.Spec.ClusterIP)
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a headless Service", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"None"`))).To(check.BeAccepted())
-		after := getStored(ctx, cp, "a")
+		after := getStoredService(ctx, cp, "a")
 		Expect(check.Field(after, "spec.clusterIP")).To(Equal(corev1.ClusterIPNone))
 		Expect(check.Field(after, "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}))
 	})
@@ -264,15 +264,15 @@ var _ = ginkgo.Describe("an alias", func() {
 	check.It(spec.APIClusterIPFromExternalName, "accepts a change from ExternalName to a dual-stack ClusterIP Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		Expect(cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"ipFamilyPolicy":"RequireDualStack"`))).To(check.BeAccepted())
-		expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily(), cp.OtherFamily())
+		expectIPFamilies(getStoredService(ctx, cp, "a"), cp.PrimaryFamily(), cp.OtherFamily())
 	})
 
 	check.It(spec.APIClusterIPFromExternalName, "rejects a change from ExternalName to ClusterIP that requests a clusterIP in use", func(ctx context.Context, cp *check.ControlPlane) {
 		ip := cp.Arrange(ctx, check.Service("other")).Spec.ClusterIP
 		before := cp.Arrange(ctx, check.Service("a", check.ExternalName(externalNameHost)))
 		a := cp.MergePatch(ctx, "a", patchFromExternalName(corev1.ServiceTypeClusterIP, `"clusterIP":"`+ip+`"`))
-		if expectRejectedAsInUse(a, clusterIPFields) {
-			expectUnchanged(ctx, cp, before)
+		if expectRejectedAsInUse(a, clusterIPErrorPaths) {
+			expectServiceUnchanged(ctx, cp, before)
 		}
 	})
 })

@@ -16,7 +16,7 @@ import (
 func withHealthCheckPort(port int32) check.ServiceOption {
 	return check.With(func(s *corev1.Service) {
 		asLoadBalancer()(s)
-		s.Spec.ExternalTrafficPolicy, s.Spec.HealthCheckNodePort = policyLocal, port
+		s.Spec.ExternalTrafficPolicy, s.Spec.HealthCheckNodePort = externalPolicyLocal, port
 	})
 }
 
@@ -38,10 +38,10 @@ var updatesClearingHealthCheck = []struct{ what, patch string }{
 var variantsWithoutHealthCheck = []serviceVariant{
 	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
 	{what: "type ClusterIP with external IPs and policy Local", versions: externalIPPolicyVersions, option: check.With(func(s *corev1.Service) {
-		s.Spec.ExternalIPs, s.Spec.ExternalTrafficPolicy = []string{"192.0.2.10"}, policyLocal
+		s.Spec.ExternalIPs, s.Spec.ExternalTrafficPolicy = []string{"192.0.2.10"}, externalPolicyLocal
 	})},
 	{what: "type NodePort with policy Local", option: check.With(func(s *corev1.Service) {
-		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeNodePort, policyLocal
+		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeNodePort, externalPolicyLocal
 	})},
 	{what: "type LoadBalancer with policy Cluster", option: asLoadBalancer()},
 }
@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		svc := cp.Arrange(ctx, check.Service("checked", withHealthCheckPort(0)))
 		other := cp.FreeNodePorts(ctx, 1)[0]
 		Expect(cp.Update(ctx, check.Service("checked", withHealthCheckPort(other)))).To(check.BeRefused())
-		expectUnchanged(ctx, cp, svc)
+		expectServiceUnchanged(ctx, cp, svc)
 		expectNodePortFree(ctx, cp, other, "the update that requested it was rejected")
 	})
 

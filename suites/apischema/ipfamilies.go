@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ipFamiliesFields are the field paths that the rejection of an IP family may name.
-var ipFamiliesFields = []string{"spec.ipFamilies", "spec.ipFamilies[0]", "spec.ipFamilies[1]", "spec.ipFamilies[2]"}
+// ipFamiliesErrorPaths are the field paths that the rejection of an IP family may name.
+var ipFamiliesErrorPaths = []string{"spec.ipFamilies", "spec.ipFamilies[0]", "spec.ipFamilies[1]", "spec.ipFamilies[2]"}
 
 // dualStackCluster is a kind of dual-stack cluster that a check runs on.
 type dualStackCluster struct {
@@ -49,13 +49,13 @@ func ipFamiliesJSON(families ...corev1.IPFamily) string {
 var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a"))
-		expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily())
+		expectIPFamilies(getStoredService(ctx, cp, "a"), cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
 		check.It(spec.APIIPFamiliesDefault, "defaults ipFamilies to the primary IP family "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
-			expectIPFamilies(getStored(ctx, cp, "a"), cp.PrimaryFamily())
+			expectIPFamilies(getStoredService(ctx, cp, "a"), cp.PrimaryFamily())
 		})
 
 		check.It(spec.APIIPFamiliesDefault, "lists the primary IP family first in ipFamilies by default "+c.titleSuffix, c.option, check.Claiming(spec.FeatureDualStack), func(ctx context.Context, cp *check.ControlPlane) {
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			prefer := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-			for what, options := range inOrder(map[string][]check.ServiceOption{
+			for what, options := range sortedByKey(map[string][]check.ServiceOption{
 				"one family":                                 {check.WithFamilies(o)},
 				"headless, with a selector":                  {check.WithFamilies(o), check.Headless()},
 				"both families, PreferDualStack":             {check.WithFamilies(p, o), prefer},
@@ -99,13 +99,13 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 					continue
 				}
 				name := cp.Name("a")
-				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesFields...), what)
+				Expect(cp.Create(ctx, check.Service(name, options...))).To(check.BeInvalid(ipFamiliesErrorPaths...), what)
 				cp.NotStored(ctx, name)
 			}
 		})
 
 	check.It(spec.APIIPFamiliesPolicy, "rejects two ipFamilies when ipFamilyPolicy is SingleStack or unset", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
-		for what, option := range inOrder(map[string]check.ServiceOption{
+		for what, option := range sortedByKey(map[string]check.ServiceOption{
 			"no ipFamilyPolicy": func(*corev1.Service) {},
 			"SingleStack":       check.WithPolicy(corev1.IPFamilyPolicySingleStack),
 		}) {
@@ -118,14 +118,14 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesValues, "rejects ipFamilies with a value other than IPv4 or IPv6", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, family := range []corev1.IPFamily{"IPv5", "ipv4", "IPV6", "inet", ""} {
 			name := cp.Name("a")
-			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies [%q]", family)
+			Expect(cp.Create(ctx, check.Service(name, check.WithFamilies(family)))).To(check.BeInvalid(ipFamiliesErrorPaths...), "ipFamilies [%q]", family)
 			cp.NotStored(ctx, name)
 		}
 	})
 
 	check.It(spec.APIIPFamiliesAtMostTwo, "rejects ipFamilies that list the same IP family twice", func(ctx context.Context, cp *check.ControlPlane) {
 		svc := check.Service("a", check.WithFamilies(cp.PrimaryFamily(), cp.PrimaryFamily()), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
-		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...))
+		Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesErrorPaths...))
 		cp.NotStored(ctx, "a")
 	})
 
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
 		for _, families := range [][]corev1.IPFamily{{p, o, p}, {p, o, o}} {
 			svc := check.Service("a", check.WithFamilies(families...), check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack))
-			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesFields...), "ipFamilies %v", families)
+			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(ipFamiliesErrorPaths...), "ipFamilies %v", families)
 			cp.NotStored(ctx, "a")
 		}
 	})
@@ -141,35 +141,35 @@ var _ = ginkgo.Describe("ipFamilies", func() {
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a change of the IP family of a single-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects swapping the ipFamilies of a dual-stack Service", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		Expect(check.Field(before, "spec.clusterIPs")).To(HaveLen(2))
 		p, o := cp.PrimaryFamily(), cp.OtherFamily()
-		for what, patch := range inOrder(map[string]string{
+		for what, patch := range sortedByKey(map[string]string{
 			"ipFamilies only": ipFamiliesPatch(o, p),
 			"ipFamilies and clusterIPs": fmt.Sprintf(`{"spec":{"ipFamilies":%s,"clusterIP":%q,"clusterIPs":[%q,%q]}}`, ipFamiliesJSON(o, p),
 				before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[1], before.Spec.ClusterIPs[0]),
 		}) {
 			Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid(), what)
 		}
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIIPFamiliesPrimaryImmutable, "rejects a downgrade to SingleStack that keeps only the secondary IP family", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)))
 		patch := fmt.Sprintf(`{"spec":{"ipFamilyPolicy":"SingleStack","ipFamilies":%s}}`, ipFamiliesJSON(cp.OtherFamily()))
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 })
 
 var _ = ginkgo.Describe("the families of a headless Service", func() {
 	check.It(spec.APIHeadlessFamilies, "defaults a headless Service to SingleStack and the IP family of a single-stack cluster", check.SingleStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		expectHeadlessFamilies(getStored(ctx, cp, "a"), corev1.IPFamilyPolicySingleStack, cp.PrimaryFamily())
+		expectHeadlessFamilies(getStoredService(ctx, cp, "a"), corev1.IPFamilyPolicySingleStack, cp.PrimaryFamily())
 	})
 
 	for _, c := range dualStackClusters {
@@ -199,7 +199,7 @@ var _ = ginkgo.Describe("the families of a headless Service", func() {
 	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "rejects a change of the primary IP family of a headless Service with a selector", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a", check.Headless()))
 		Expect(cp.MergePatch(ctx, "a", ipFamiliesPatch(cp.OtherFamily()))).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APIHeadlessPrimaryFamilyImmutable, "keeps the ipFamilies of a headless Service when an update omits them", check.DualStack(), func(ctx context.Context, cp *check.ControlPlane) {

@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	for _, c := range append([]dualStackCluster{{"on a single-stack cluster", check.SingleStack()}}, dualStackClusters...) {
 		check.It(spec.APIIPFamilyPolicyDefault, "defaults ipFamilyPolicy to SingleStack "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("a"))
-			svc := getStored(ctx, cp, "a")
+			svc := getStoredService(ctx, cp, "a")
 			expectIPFamilyPolicy(svc, corev1.IPFamilyPolicySingleStack)
 			Expect(check.Field(svc, "spec.clusterIPs")).To(HaveLen(1))
 		})
@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 	check.It(spec.APIRequireDualStackOnSingleStack, "rejects a new RequireDualStack Service on a single-stack cluster", check.SingleStack(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			require := check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
-			for name, options := range inOrder(map[string][]check.ServiceOption{
+			for name, options := range sortedByKey(map[string][]check.ServiceOption{
 				"with-address": {require},
 				"with-family":  {require, check.WithFamilies(cp.PrimaryFamily())},
 				"headless":     {require, check.Headless()},
@@ -130,14 +130,14 @@ var _ = ginkgo.Describe("ipFamilyPolicy", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, check.Service("a"))
 			Expect(cp.MergePatch(ctx, "a", ipFamilyPolicyPatch(corev1.IPFamilyPolicyRequireDualStack))).To(check.BeInvalid("spec.ipFamilyPolicy"))
-			expectUnchanged(ctx, cp, before)
+			expectServiceUnchanged(ctx, cp, before)
 		})
 
 	for _, c := range dualStackClusters {
 		check.It(spec.APIDualStackCompletesFamilies, "adds the missing family to ipFamilies of a dual-stack Service "+c.titleSuffix, c.option, func(ctx context.Context, cp *check.ControlPlane) {
 			p, o := cp.PrimaryFamily(), cp.OtherFamily()
 			for _, policy := range []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack} {
-				for first, second := range inOrder(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
+				for first, second := range sortedByKey(map[corev1.IPFamily]corev1.IPFamily{p: o, o: p}) {
 					svc := cp.Arrange(ctx, check.Service(cp.Name("a"), check.WithPolicy(policy), check.WithFamilies(first)))
 					expectIPFamilies(svc, first, second)
 				}

@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
 			Expect(serviceNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
 			Expect(serviceNames(listPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
-			// resourceVersion=0 lets a cache serve the list. The second namespace is a prefix of a real one, to catch a cache that matches by key prefix.
+			// resourceVersion=0 lets a cache serve the list. The second name is a prefix of an existing namespace, to catch a cache that matches by key prefix.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
 				for _, svc := range listPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
 					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)
@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a list", func() {
 			cp.Arrange(ctx, check.Service("red", withLabel("example.com/team", "red")))
 			cp.Arrange(ctx, check.Service("blue", withLabel("example.com/team", "blue")))
 			cp.Arrange(ctx, check.Service("none"))
-			for selector, want := range inOrder(map[string][]string{
+			for selector, want := range sortedByKey(map[string][]string{
 				"example.com/team=red": {"red"}, "example.com/team!=red": {"blue", "none"}, "example.com/team in (red,blue)": {"blue", "red"}, "example.com/team notin (red)": {"blue", "none"},
 				"example.com/team": {"blue", "red"}, "!example.com/team": {"none"}, "example.com/team=green": {},
 			}) {

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	balancerAllocatePath = "spec.allocateLoadBalancerNodePorts"
-	balancerClassPath    = "spec.loadBalancerClass"
+	allocateNodePortsPath = "spec.allocateLoadBalancerNodePorts"
+	loadBalancerClassPath = "spec.loadBalancerClass"
 )
 
-// nonBalancerTypes are the types that have a cluster IP, other than LoadBalancer.
-var nonBalancerTypes = []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort}
+// clusterIPAndNodePortTypes are the types that have a cluster IP, other than LoadBalancer.
+var clusterIPAndNodePortTypes = []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort}
 
 func withAllocateNodePorts(allocate bool) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.AllocateLoadBalancerNodePorts = new(allocate) })
@@ -46,7 +46,7 @@ func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, val
 }
 
 // expectTypeChangeAccepted asserts that a LoadBalancer can change its type without the client clearing the field at
-// path. If the change is rejected because of another field, which another requirement tests, the check is inconclusive.
+// path. A rejection because of another field makes the check inconclusive, as a separate requirement covers that field.
 func expectTypeChangeAccepted(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
@@ -102,19 +102,19 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 	})
 
 	check.It(spec.APILoadBalancerNodePortsType, "rejects allocateLoadBalancerNodePorts on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
+		for _, kind := range clusterIPAndNodePortTypes {
 			for _, allocate := range []bool{false, true} {
 				a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withAllocateNodePorts(allocate)))
-				Expect(a).To(check.BeInvalid(balancerAllocatePath), "type %s, allocateLoadBalancerNodePorts %t", kind, allocate)
+				Expect(a).To(check.BeInvalid(allocateNodePortsPath), "type %s, allocateLoadBalancerNodePorts %t", kind, allocate)
 			}
 		}
 	})
 
 	check.It(spec.APILoadBalancerNodePortsCleared, "clears allocateLoadBalancerNodePorts on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
+		for _, kind := range clusterIPAndNodePortTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), asLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
-			expectTypeChangeAccepted(a, balancerAllocatePath, kind)
+			expectTypeChangeAccepted(a, allocateNodePortsPath, kind)
 			Expect(check.Field(a.Service, "spec.allocateLoadBalancerNodePorts")).To(BeNil(), "to type %s", kind)
 		}
 	})
@@ -122,13 +122,13 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // dry-run first: the suite refuses to send a real create if the server would drop the class
+		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // dry-run first: if the server drops the class, the suite's safety guard blocks a real create
 			a := cp.Create(ctx, check.Service("classified", asLoadBalancer()), check.DryRun())
 			Expect(a).To(check.BeAccepted())
-			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)))
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedLBClass)))
 		}
 		svc := cp.Arrange(ctx, check.Service("classified", asLoadBalancer()))
-		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)))
+		Expect(check.Field(getStoredService(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedLBClass)))
 	})
 
 	check.It(spec.APILoadBalancerClassMeaning, "leaves loadBalancerClass unset by default", func(ctx context.Context, cp *check.ControlPlane) {
@@ -151,32 +151,32 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 				continue
 			}
 			a := cp.Create(ctx, check.Service(cp.Name("class"), asLoadBalancer(), withBalancerClass(class)))
-			Expect(a).To(check.BeInvalid(balancerClassPath), "loadBalancerClass %q", class)
+			Expect(a).To(check.BeInvalid(loadBalancerClassPath), "loadBalancerClass %q", class)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassType, "rejects loadBalancerClass on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
-			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withBalancerClass(unimplementedClass)))
-			Expect(a).To(check.BeInvalid(balancerClassPath), "type %s", kind)
+		for _, kind := range clusterIPAndNodePortTypes {
+			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withBalancerClass(unimplementedLBClass)))
+			Expect(a).To(check.BeInvalid(loadBalancerClassPath), "type %s", kind)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "accepts loadBalancerClass in an update that changes the type to LoadBalancer", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
+		for _, kind := range clusterIPAndNodePortTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("becoming"), check.OfType(kind)))
-			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedClass+`"}}`)
+			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedLBClass+`"}}`)
 			Expect(a).To(check.BeAccepted(), "from type %s", kind)
-			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedClass)), "from type %s", kind)
+			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedLBClass)), "from type %s", kind)
 		}
 	})
 
 	check.It(spec.APILoadBalancerClassWhenSet, "rejects adding loadBalancerClass to an existing LoadBalancer Service", check.LoadBalancers(1), func(ctx context.Context, cp *check.ControlPlane) {
 		check.NeedUnrestricted(candidate.DefaultClass)
 		svc := cp.Arrange(ctx, check.Service("balanced", check.OfType(corev1.ServiceTypeLoadBalancer)))
-		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+unimplementedClass+`"}}`)
-		Expect(a).To(check.BeInvalid(balancerClassPath))
-		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(BeNil())
+		a := cp.MergePatch(ctx, svc.Name, `{"spec":{"loadBalancerClass":"`+unimplementedLBClass+`"}}`)
+		Expect(a).To(check.BeInvalid(loadBalancerClassPath))
+		Expect(check.Field(getStoredService(ctx, cp, svc.Name), "spec.loadBalancerClass")).To(BeNil())
 	})
 
 	check.It(spec.APILoadBalancerClassImmutable, "rejects changing or removing the loadBalancerClass of a LoadBalancer Service", func(ctx context.Context, cp *check.ControlPlane) {
@@ -186,16 +186,16 @@ var _ = ginkgo.Describe("loadBalancerClass", func() {
 			if class == `null` && a.Accepted() && a.Service.Spec.LoadBalancerClass != nil && check.Restricted(candidate.DefaultClass) {
 				continue // admission control has set the default class again
 			}
-			Expect(a).To(check.BeInvalid(balancerClassPath), "changing loadBalancerClass to %s", class)
+			Expect(a).To(check.BeInvalid(loadBalancerClassPath), "changing loadBalancerClass to %s", class)
 		}
-		expectUnchanged(ctx, cp, svc)
+		expectServiceUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APILoadBalancerClassCleared, "clears loadBalancerClass on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
+		for _, kind := range clusterIPAndNodePortTypes {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), asLoadBalancer()))
 			a := cp.MergePatch(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":null,"type":"`+string(kind)+`"}}`)
-			expectTypeChangeAccepted(a, balancerClassPath, kind)
+			expectTypeChangeAccepted(a, loadBalancerClassPath, kind)
 			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(BeNil(), "to type %s", kind)
 		}
 	})
@@ -206,7 +206,7 @@ var _ = ginkgo.Describe("other fields of a load balancer", func() {
 		svc := check.Service("balanced", asLoadBalancer())
 		svc.Spec.LoadBalancerIP = "192.0.2.10"
 		Expect(cp.Create(ctx, svc)).To(check.BeAccepted())
-		Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.loadBalancerIP")).To(Equal("192.0.2.10"))
+		Expect(check.Field(getStoredService(ctx, cp, svc.Name), "spec.loadBalancerIP")).To(Equal("192.0.2.10"))
 	})
 
 	check.It(spec.APILoadBalancerSourceRanges, "accepts IPv4 and IPv6 CIDRs in loadBalancerSourceRanges", func(ctx context.Context, cp *check.ControlPlane) {
@@ -224,7 +224,7 @@ var _ = ginkgo.Describe("other fields of a load balancer", func() {
 	})
 
 	check.It(spec.APILoadBalancerSourceRangesType, "rejects loadBalancerSourceRanges on a ClusterIP or NodePort Service", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
+		for _, kind := range clusterIPAndNodePortTypes {
 			a := cp.Create(ctx, check.Service(cp.Name("other"), check.OfType(kind), withSourceRanges("10.0.0.0/8")))
 			Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges", "spec.LoadBalancerSourceRanges"), "type %s", kind)
 		}

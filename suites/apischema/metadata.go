@@ -141,7 +141,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 
 	check.It(spec.APILabelSyntax, "rejects labels with an invalid key or value",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for key, value := range inOrder(map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)}) {
+			for key, value := range sortedByKey(map[string]string{"with space": "v", "-dash": "v", "a/b/c": "v", "value-with-space": "a b", "long": strings.Repeat("v", 64)}) {
 				Expect(cp.Create(ctx, check.Service("labels", withLabel(key, value)))).To(check.BeInvalid("metadata.labels"), "label %q=%q", key, value)
 			}
 			cp.NotStored(ctx, "labels")
@@ -281,15 +281,15 @@ var _ = ginkgo.Describe("concurrent change", func() {
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service with a resourceVersion",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("versioned", check.With(func(s *corev1.Service) { s.ResourceVersion = "1" })))
-			Expect(a).To(check.BeRefusedOver(resourceVersionMessage))
+			Expect(a).To(check.BeRefusedOver(resourceVersionErrorPattern))
 			cp.NotStored(ctx, "versioned")
 		})
 
 	check.It(spec.APIResourceVersionOnCreate, "rejects a new Service whose resourceVersion is 0 or not a number",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for name, version := range inOrder(map[string]string{"number": "0", "text": "abc"}) {
+			for name, version := range sortedByKey(map[string]string{"number": "0", "text": "abc"}) {
 				a := cp.Create(ctx, check.Service(name, check.With(func(s *corev1.Service) { s.ResourceVersion = version })))
-				Expect(a).To(check.BeRefusedOver(resourceVersionMessage), "resourceVersion %q", version)
+				Expect(a).To(check.BeRefusedOver(resourceVersionErrorPattern), "resourceVersion %q", version)
 				cp.NotStored(ctx, name)
 			}
 		})
@@ -335,6 +335,6 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		})
 })
 
-// resourceVersionMessage matches the message of the 500 that kube-apiserver returns for a new object with a resourceVersion
+// resourceVersionErrorPattern matches the message of the 500 that kube-apiserver returns for a new object with a resourceVersion
 // (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). The checks of api-resource-version-client-error test status codes.
-var resourceVersionMessage = regexp.MustCompile(`(?i)resource ?version`)
+var resourceVersionErrorPattern = regexp.MustCompile(`(?i)resource ?version`)

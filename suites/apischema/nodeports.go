@@ -47,7 +47,6 @@ func expectNodePortRejected(ctx context.Context, cp *check.ControlPlane, port in
 	Expect(a).To(check.BeRefusedNodePort(), "node port %d must be in use: %s", port, because)
 }
 
-// expectNodePortFree asserts that another Service can get the node port.
 func expectNodePortFree(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("next"), withNodePort(port)))
@@ -77,7 +76,7 @@ var _ = ginkgo.Describe("a node port that nobody names", func() {
 		for _, o := range []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort), asLoadBalancer()} {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("new"), withNodePorts(0, 0, 0), o))
 			expectNodePortsAllocated(cp, svc)
-			Expect(check.Field(getStored(ctx, cp, svc.Name), "spec.ports")).To(Equal(svc.Spec.Ports), "type %s: as stored", svc.Spec.Type)
+			Expect(check.Field(getStoredService(ctx, cp, svc.Name), "spec.ports")).To(Equal(svc.Spec.Ports), "type %s: as stored", svc.Spec.Type)
 			expectNodePortInUse(ctx, cp, svc.Spec.Ports[0].NodePort, "it was assigned")
 		}
 	})
@@ -152,7 +151,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 			wanted.Spec.Ports[0].NodePort = port
 			Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort(), "node port %d", port)
 		}
-		expectUnchanged(ctx, cp, svc)
+		expectServiceUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APINodePortInUse, "rejects a new Service with a nodePort that a Service in any namespace uses", func(ctx context.Context, cp *check.ControlPlane) {
@@ -168,7 +167,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		wanted := svc.DeepCopy()
 		wanted.Spec.Ports[0].NodePort = taken
 		Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort())
-		expectUnchanged(ctx, cp, svc)
+		expectServiceUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APINodePortDistinct, "rejects a new Service with the same nodePort on two TCP ports", func(ctx context.Context, cp *check.ControlPlane) {
@@ -182,7 +181,7 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 		wanted := svc.DeepCopy()
 		wanted.Spec.Ports[1].NodePort = svc.Spec.Ports[0].NodePort
 		Expect(cp.Update(ctx, wanted)).To(check.BeRefusedNodePort())
-		expectUnchanged(ctx, cp, svc)
+		expectServiceUnchanged(ctx, cp, svc)
 	})
 
 	check.It(spec.APINodePortClientError, "returns a client error for a new Service whose nodePort is repeated or in use", func(ctx context.Context, cp *check.ControlPlane) {
@@ -343,7 +342,7 @@ var _ = ginkgo.Describe("a request that is refused", func() {
 		ports := cp.FreeNodePorts(ctx, 2)
 		before := cp.Arrange(ctx, check.Service("steady", withNodePort(ports[0])))
 		Expect(cp.Update(ctx, check.Service("steady", withNodePort(ports[1]), withAffinity("Cookie")))).To(check.BeInvalid("spec.sessionAffinity"))
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectNodePortInUse(ctx, cp, ports[0], "the update was rejected")
 		expectNodePortFree(ctx, cp, ports[1], "the update that requested it was rejected")
 	})

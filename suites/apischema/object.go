@@ -36,7 +36,7 @@ func expectNotPersisted(ctx context.Context, cp *check.ControlPlane, name string
 	expectNotFound(ctx, cp, name, "the request must not persist anything")
 }
 
-// expectNotFound asserts that no Service has this name. The because argument is the reason that the failure message gives.
+// expectNotFound asserts that no Service has this name. The last argument is the reason to give in the failure message.
 func expectNotFound(ctx context.Context, cp *check.ControlPlane, name, because string) {
 	ginkgo.GinkgoHelper()
 	Expect(cp.Get(ctx, name)).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "the Service must not exist because %s", because)
@@ -45,7 +45,7 @@ func expectNotFound(ctx context.Context, cp *check.ControlPlane, name, because s
 var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIVersionReturned, "returns apiVersion v1 whether or not the request includes it",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for name, typeMeta := range inOrder(map[string]string{
+			for name, typeMeta := range sortedByKey(map[string]string{
 				"sent":    `"apiVersion":"v1","kind":"Service",`,
 				"omitted": ``,
 			}) {
@@ -101,7 +101,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIKindImmutable, "keeps kind Service when a patch tries to change it",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("kind"))
-			for patch, body := range inOrder(map[types.PatchType]string{
+			for patch, body := range sortedByKey(map[types.PatchType]string{
 				types.MergePatchType:          `{"kind":"Foo"}`,
 				types.JSONPatchType:           `[{"op":"replace","path":"/kind","value":"Foo"}]`,
 				types.StrategicMergePatchType: `{"kind":"Foo"}`,
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 var _ = ginkgo.Describe("the spec", func() {
 	check.It(spec.APISpecPreserved, "stores the fields of spec as they were set",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			timeout, appProtocol, class := int32(120), "example.com/protocol", unimplementedClass
+			timeout, appProtocol, class := int32(120), "example.com/protocol", unimplementedLBClass
 			sent := check.Service("preserved", check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 				local, no := corev1.ServiceInternalTrafficPolicyLocal, false
 				s.Spec.Ports = []corev1.ServicePort{
@@ -154,7 +154,7 @@ var _ = ginkgo.Describe("the spec", func() {
 				s.Spec.PublishNotReadyAddresses = true
 			})))
 			svc.Spec.Ports, svc.Spec.ExternalIPs, svc.Spec.PublishNotReadyAddresses, svc.Spec.Selector = svc.Spec.Ports[1:], nil, false, nil
-			svc.Spec.ExternalTrafficPolicy = "" // clear it here, because another requirement tests that the server does so
+			svc.Spec.ExternalTrafficPolicy = "" // clear the policy explicitly; a separate check tests that the server clears it
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
 			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
@@ -176,10 +176,10 @@ var _ = ginkgo.Describe("the spec", func() {
 
 var _ = ginkgo.Describe("the status", func() {
 	const ingress = "192.0.2.7"
-	// balancer returns a Service that may have status.loadBalancer.
+	// balancer returns a LoadBalancer Service, the only type on which status.loadBalancer may be set.
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
-			no, class := false, unimplementedClass
+			no, class := false, unimplementedLBClass
 			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // so that no controller writes the status
 		}))
 	}

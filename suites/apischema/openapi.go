@@ -55,7 +55,7 @@ func (s *openAPISchema) typeName() string {
 	return s.Type
 }
 
-// fetchOpenAPISchemas returns the schemas of api/v1, from the path that the server lists for it.
+// fetchOpenAPISchemas returns the schemas of api/v1, from the URL that the /openapi/v3 index lists.
 func fetchOpenAPISchemas(ctx context.Context, cp *check.ControlPlane) map[string]openAPISchema {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, "/openapi/v3", "", nil)
@@ -76,7 +76,7 @@ func fetchOpenAPISchemas(ctx context.Context, cp *check.ControlPlane) map[string
 	return document.Components.Schemas
 }
 
-// coreSchema returns the schema of the named type in core/v1, and asserts that it exists.
+// coreSchema returns the schema of the given core/v1 type, and asserts that the schema exists.
 func coreSchema(schemas map[string]openAPISchema, name string) openAPISchema {
 	ginkgo.GinkgoHelper()
 	Expect(schemas, check.As("the OpenAPI v3 document of api/v1").Observed("it has no such schema")).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
@@ -170,7 +170,7 @@ var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			for field, values := range inOrder(map[string][]any{
+			for field, values := range sortedByKey(map[string][]any{
 				"type":                  {"ClusterIP", "NodePort", "LoadBalancer", "ExternalName"},
 				"sessionAffinity":       {"None", "ClientIP"},
 				"externalTrafficPolicy": {"Cluster", "Local"},

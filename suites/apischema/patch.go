@@ -46,7 +46,6 @@ var (
 	metricsPort = newPortSummary("metrics", corev1.ProtocolTCP, 9153, 9153)
 )
 
-// createDNSService creates the Service "dns" with dnsUDPPort, dnsTCPPort and metricsPort.
 func createDNSService(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	cp.Arrange(ctx, check.Service("dns", check.WithPorts(
@@ -212,7 +211,7 @@ var _ = ginkgo.Describe("a patch that changes nothing", func() {
 				s.Spec.Ports = nil
 				check.Must(json.Unmarshal([]byte(both), &s.Spec.Ports))
 			})))
-			for patch, body := range inOrder(map[types.PatchType]string{ // a strategic merge patch tells ports apart by their number alone
+			for patch, body := range sortedByKey(map[types.PatchType]string{ // a strategic merge patch tells ports apart by their number alone
 				types.StrategicMergePatchType: `{"spec":{"type":"NodePort"}}`, types.MergePatchType: `{"spec":{"type":"NodePort","ports":` + both + `}}`,
 			}) {
 				Expect(cp.Patch(ctx, "dns", patch, body)).To(check.BeAccepted(), "%s", patch)
@@ -225,7 +224,7 @@ var _ = ginkgo.Describe("a patch", func() {
 	check.It(spec.APIPatchValidation, "rejects a patch that would make the Service invalid",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			svc := cp.Arrange(ctx, check.Service("patched"))
-			for patch, body := range inOrder(map[types.PatchType]string{
+			for patch, body := range sortedByKey(map[types.PatchType]string{
 				types.JSONPatchType:           `[{"op":"replace","path":"/spec/ports/0/port","value":70000}]`,
 				types.MergePatchType:          `{"spec":{"ports":[{"port":70000}]}}`,
 				types.StrategicMergePatchType: `{"spec":{"ports":[{"port":70000,"name":"a"},{"port":80,"name":"b"}]}}`,
@@ -254,7 +253,7 @@ var _ = ginkgo.Describe("a patch", func() {
 	check.It(spec.APIStrategicMergeClientError, "returns a client error for a strategic merge patch that cannot be applied",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("patched"))
-			for what, body := range inOrder(map[string]string{
+			for what, body := range sortedByKey(map[string]string{
 				"a list item without its merge key": `{"spec":{"ports":[{"name":"a"}]}}`,
 				"an unknown $patch directive":       `{"$patch":"bogus"}`,
 				"a number for a port":               `{"spec":{"ports":[1]}}`,

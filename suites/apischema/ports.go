@@ -16,14 +16,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// createWithPorts creates a Service that has exactly these ports.
 func createWithPorts(ctx context.Context, cp *check.ControlPlane, ports ...corev1.ServicePort) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Create(ctx, check.Service(cp.Name("ports"), check.WithPorts(ports...)))
 }
 
-// expectAcceptedWithControl asserts that a Service built with option is accepted, and returns it. If it is
-// rejected, a second Service is created with the control option. If that one is rejected too, or the optional
+// expectAcceptedWithControl asserts that a Service built with the first option is accepted, and returns the Service. If it is
+// rejected, a second Service is created with the control option. If the control Service is rejected too, or the optional
 // valid function returns false for it, the rejection has an unrelated cause and the check is inconclusive.
 func expectAcceptedWithControl(ctx context.Context, cp *check.ControlPlane, option, control check.ServiceOption, valid func(*corev1.Service) bool) *corev1.Service {
 	ginkgo.GinkgoHelper()
@@ -46,8 +45,8 @@ func createWithJSONPorts(ctx context.Context, cp *check.ControlPlane, ports stri
 	return cp.Do(ctx, http.MethodPost, servicesPath(cp), "application/json", body)
 }
 
-// portsNamed returns a TCP port for each name, numbered from 80.
-func portsNamed(names ...string) []corev1.ServicePort {
+// portsWithNames returns a TCP port for each name, numbered from 80.
+func portsWithNames(names ...string) []corev1.ServicePort {
 	var ports []corev1.ServicePort
 	for i, name := range names {
 		ports = append(ports, check.Port(name, corev1.ProtocolTCP, int32(80+i), 0))
@@ -55,12 +54,10 @@ func portsNamed(names ...string) []corev1.ServicePort {
 	return ports
 }
 
-// portWithTarget returns port 80 with this targetPort.
 func portWithTarget(target intstr.IntOrString) corev1.ServicePort {
 	return corev1.ServicePort{Port: 80, TargetPort: target}
 }
 
-// portWithAppProtocol returns port 80 with this appProtocol.
 func portWithAppProtocol(appProtocol string) corev1.ServicePort {
 	return corev1.ServicePort{Port: 80, AppProtocol: new(appProtocol)}
 }
@@ -85,7 +82,7 @@ var _ = ginkgo.Describe("ports", func() {
 			}
 			created := cp.Arrange(ctx, check.Service(cp.Name("list"), check.WithPorts(sent...)))
 			Expect(check.Field(created, "spec.ports")).To(Equal(sent), "%d ports in the response", n)
-			Expect(check.Field(getStored(ctx, cp, created.Name), "spec.ports")).To(Equal(sent), "%d ports as stored", n)
+			Expect(check.Field(getStoredService(ctx, cp, created.Name), "spec.ports")).To(Equal(sent), "%d ports as stored", n)
 		}
 	})
 
@@ -109,7 +106,7 @@ var _ = ginkgo.Describe("ports", func() {
 
 	check.It(spec.APIPortsNeeded, "accepts an ExternalName Service without ports", func(ctx context.Context, cp *check.ControlPlane) {
 		alias := check.ExternalName("example.com")
-		expectAcceptedWithControl(ctx, cp, alias, check.With(func(s *corev1.Service) { alias(s); s.Spec.Ports = portsNamed("a") }), nil)
+		expectAcceptedWithControl(ctx, cp, alias, check.With(func(s *corev1.Service) { alias(s); s.Spec.Ports = portsWithNames("a") }), nil)
 	})
 
 	check.It(spec.APIPortsDistinct, "rejects two ports with the same number and protocol", func(ctx context.Context, cp *check.ControlPlane) {
@@ -172,33 +169,33 @@ var _ = ginkgo.Describe("the protocol of a port", func() {
 var _ = ginkgo.Describe("the name of a port", func() {
 	check.It(spec.APIPortNameSyntax, "accepts a port name that is a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"a", "a-b", "1a", "80", strings.Repeat("a", 63)} {
-			Expect(createWithPorts(ctx, cp, portsNamed(name)...)).To(check.BeAccepted(), "name %q", name)
+			Expect(createWithPorts(ctx, cp, portsWithNames(name)...)).To(check.BeAccepted(), "name %q", name)
 		}
 	})
 
 	check.It(spec.APIPortNameSyntax, "rejects a port name that is not a DNS label", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, name := range []string{"A", "a_b", "a.b", "a b", "-a", "a-", strings.Repeat("a", 64)} {
-			Expect(createWithPorts(ctx, cp, portsNamed(name)...)).To(check.BeInvalid("spec.ports[0].name"), "name %q", name)
+			Expect(createWithPorts(ctx, cp, portsWithNames(name)...)).To(check.BeInvalid("spec.ports[0].name"), "name %q", name)
 		}
 	})
 
 	check.It(spec.APIPortNamesUnique, "rejects two ports with the same name", func(ctx context.Context, cp *check.ControlPlane) {
-		Expect(createWithPorts(ctx, cp, portsNamed("a", "b", "a")...)).To(check.BeInvalid("spec.ports[2].name"))
+		Expect(createWithPorts(ctx, cp, portsWithNames("a", "b", "a")...)).To(check.BeInvalid("spec.ports[2].name"))
 	})
 
 	check.It(spec.APIPortNameOptional, "accepts an unnamed port when it is the only port", func(ctx context.Context, cp *check.ControlPlane) {
-		expectAcceptedWithControl(ctx, cp, check.WithPorts(portsNamed("")...), check.WithPorts(portsNamed("a")...), nil)
+		expectAcceptedWithControl(ctx, cp, check.WithPorts(portsWithNames("")...), check.WithPorts(portsWithNames("a")...), nil)
 	})
 
 	check.It(spec.APIPortNameOptional, "rejects an unnamed port when the Service has several ports", func(ctx context.Context, cp *check.ControlPlane) {
-		a := cp.Create(ctx, check.Service("one", check.WithPorts(portsNamed("a")...)))
+		a := cp.Create(ctx, check.Service("one", check.WithPorts(portsWithNames("a")...)))
 		if !a.Accepted() {
 			check.Abort("the Service is rejected regardless of its port names: %s", a)
 		}
 		svc := a.Service
-		a = cp.Create(ctx, check.Service(cp.Name("two"), check.WithPorts(portsNamed("a", "")...)))
+		a = cp.Create(ctx, check.Service(cp.Name("two"), check.WithPorts(portsWithNames("a", "")...)))
 		Expect(a).To(check.BeInvalid("spec.ports[1].name"), "on create")
-		svc.Spec.Ports = portsNamed("", "b")
+		svc.Spec.Ports = portsWithNames("", "b")
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid("spec.ports[0].name"), "on update")
 	})
 })

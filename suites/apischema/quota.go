@@ -26,14 +26,14 @@ type quotaNamespace struct {
 }
 
 // newQuotaNamespace creates a namespace with a quota of 1 on the named resource. It first sets the quota to 0 and waits
-// until the Service limited is rejected, because usage might not be counted before admission control has seen the quota.
+// until the given Service is rejected, because usage might not be counted before admission control has seen the quota.
 func newQuotaNamespace(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quotaNamespace {
 	ginkgo.GinkgoHelper()
 	q := quotaNamespace{cp, cp.NewNamespace(ctx)}
 	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Post(), name, "0")
-	q.expectAdmission(ctx, "a Service under a quota of zero", false, q.createRequest(ctx, limited, metav1.DryRunAll))
+	q.expectAdmission(ctx, "a Service under a quota of zero", false, q.createServiceFunc(ctx, limited, metav1.DryRunAll))
 	q.writeQuota(ctx, cp.Client().CoreV1().RESTClient().Put().Name(check.QuotaName), name, "1")
-	q.expectAdmission(ctx, "a Service under a quota of one", true, q.createRequest(ctx, limited, metav1.DryRunAll))
+	q.expectAdmission(ctx, "a Service under a quota of one", true, q.createServiceFunc(ctx, limited, metav1.DryRunAll))
 	return q
 }
 
@@ -54,7 +54,7 @@ func (q quotaNamespace) writeQuota(ctx context.Context, request *rest.Request, n
 	check.Must(err)
 }
 
-// expectAdmission retries request until it is admitted or, if admitted is false, forbidden. It retries because admission caches quotas.
+// expectAdmission waits until the request is admitted (or forbidden, if the bool is false). It retries because admission caches quotas.
 func (q quotaNamespace) expectAdmission(ctx context.Context, what string, admitted bool, request func() error) {
 	ginkgo.GinkgoHelper()
 	bound, want := check.Bounded(check.ConvergenceBound), "403 Forbidden"
@@ -80,7 +80,7 @@ func (q quotaNamespace) expectAdmission(ctx context.Context, what string, admitt
 	check.Asserted()
 }
 
-func (q quotaNamespace) createRequest(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
+func (q quotaNamespace) createServiceFunc(ctx context.Context, svc *corev1.Service, dryRun ...string) func() error {
 	return func() error {
 		_, err := q.cp.Client().CoreV1().Services(q.namespace).Create(ctx, svc, metav1.CreateOptions{DryRun: dryRun})
 		return err
@@ -111,12 +111,12 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 			func(ctx context.Context, cp *check.ControlPlane) {
 				q, second := newQuotaNamespace(ctx, cp, c.resource, quotaTestService(c.serviceType, 0)), quotaTestService(c.serviceType, 0)
 				second.Name = "second"
-				q.expectAdmission(ctx, "the first Service", true, q.createRequest(ctx, quotaTestService(c.serviceType, 0)))
-				q.expectAdmission(ctx, "the second Service", false, q.createRequest(ctx, second, metav1.DryRunAll))
+				q.expectAdmission(ctx, "the first Service", true, q.createServiceFunc(ctx, quotaTestService(c.serviceType, 0)))
+				q.expectAdmission(ctx, "the second Service", false, q.createServiceFunc(ctx, second, metav1.DryRunAll))
 				if c.serviceType == corev1.ServiceTypeClusterIP {
 					return
 				}
-				q.expectAdmission(ctx, "a ClusterIP Service", true, q.createRequest(ctx, check.Service("plain")))
+				q.expectAdmission(ctx, "a ClusterIP Service", true, q.createServiceFunc(ctx, check.Service("plain")))
 				q.expectAdmission(ctx, "an update of its type", false, func() error {
 					_, err := cp.Client().CoreV1().Services(q.namespace).Patch(ctx, "plain", types.MergePatchType, fmt.Appendf(nil, `{"spec":{"type":%q}}`, c.serviceType), metav1.PatchOptions{DryRun: []string{metav1.DryRunAll}})
 					return err
@@ -127,15 +127,15 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 	check.It(spec.APIQuota, "rejects a Service with two node ports under a quota of one, and leaves both ports free", check.Claiming(spec.FeatureNodePort, spec.FeatureDryRun),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			q, svc := newQuotaNamespace(ctx, cp, corev1.ResourceServicesNodePorts, quotaTestService(corev1.ServiceTypeNodePort, 0)), quotaTestService(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
-			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createRequest(ctx, quotaTestService(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
-			q.expectAdmission(ctx, "a Service with two node ports", false, q.createRequest(ctx, svc))
+			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createServiceFunc(ctx, quotaTestService(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
+			q.expectAdmission(ctx, "a Service with two node ports", false, q.createServiceFunc(ctx, svc))
 			check.Probing(spec.APINodePortRefusedWhole, func() {
 				Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
 			})
 			if balancer := quotaTestService(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
-				q.expectAdmission(ctx, "a LoadBalancer Service with two node ports", false, q.createRequest(ctx, balancer, metav1.DryRunAll))
+				q.expectAdmission(ctx, "a LoadBalancer Service with two node ports", false, q.createServiceFunc(ctx, balancer, metav1.DryRunAll))
 				balancer.Spec.AllocateLoadBalancerNodePorts = new(false)
-				q.expectAdmission(ctx, "a LoadBalancer Service without node ports", true, q.createRequest(ctx, balancer, metav1.DryRunAll))
+				q.expectAdmission(ctx, "a LoadBalancer Service without node ports", true, q.createServiceFunc(ctx, balancer, metav1.DryRunAll))
 			}
 		})
 })

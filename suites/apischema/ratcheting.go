@@ -15,7 +15,7 @@ var _ = ginkgo.Describe("a value that older rules let pass", func() {
 	check.It(spec.APIRatcheting, "accepts unrelated updates to a Service stored with an IP or CIDR that strict validation rejects", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/24"),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			older := cp.Another(ctx, map[string]bool{"StrictIPCIDRValidation": false})
-			for _, v := range legacyValues {
+			for _, v := range legacyIPCases {
 				if v.feature != "" && !cp.Claims(v.feature) {
 					continue
 				}
@@ -35,8 +35,8 @@ var _ = ginkgo.Describe("a value that older rules let pass", func() {
 		})
 })
 
-// legacyValues are IPs and CIDRs that only an API server without strict validation accepts (KEP-4858).
-var legacyValues = []struct {
+// legacyIPCases are IPs and CIDRs that only an API server without strict validation accepts (KEP-4858).
+var legacyIPCases = []struct {
 	what, feature string
 	set           check.ServiceOption
 	get           func(*corev1.Service) string

@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			return
 		}
 		Expect(check.Field(a.Service, "spec.sessionAffinityConfig")).To(BeNil())
-		Expect(check.Field(getStored(ctx, cp, "none"), "spec.sessionAffinityConfig")).To(BeNil(), "as stored")
+		Expect(check.Field(getStoredService(ctx, cp, "none"), "spec.sessionAffinityConfig")).To(BeNil(), "as stored")
 	})
 
 	check.It(spec.APISessionAffinityConfigCleared, "clears sessionAffinityConfig when sessionAffinity changes to None", func(ctx context.Context, cp *check.ControlPlane) {

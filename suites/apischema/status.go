@@ -30,13 +30,13 @@ func patchConditions(ctx context.Context, cp *check.ControlPlane, name, conditio
 
 func storedIngress(ctx context.Context, cp *check.ControlPlane, name string) []corev1.LoadBalancerIngress {
 	ginkgo.GinkgoHelper()
-	return getStored(ctx, cp, name).Status.LoadBalancer.Ingress
+	return getStoredService(ctx, cp, name).Status.LoadBalancer.Ingress
 }
 
 // expectIngressRejected asserts that each ingress entry is rejected with an error on the given field, and that none is stored.
 func expectIngressRejected(ctx context.Context, cp *check.ControlPlane, field string, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+	cp.Arrange(ctx, check.Service("balanced", asUnmanagedLoadBalancer))
 	for _, i := range ingress {
 		Expect(patchIngress(ctx, cp, "balanced", `[`+i+`]`)).To(check.BeInvalid(statusIngressPath+"[0]."+field), "status.loadBalancer.ingress entry %s", i)
 	}
@@ -45,7 +45,7 @@ func expectIngressRejected(ctx context.Context, cp *check.ControlPlane, field st
 
 func expectIngressAccepted(ctx context.Context, cp *check.ControlPlane, ingress ...string) {
 	ginkgo.GinkgoHelper()
-	cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+	cp.Arrange(ctx, check.Service("balanced", asUnmanagedLoadBalancer))
 	for _, i := range ingress {
 		a := patchIngress(ctx, cp, "balanced", `[`+i+`]`)
 		Expect(a).To(check.BeAccepted(), "status.loadBalancer.ingress entry %s", i)
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("conditions", func() {
 	check.It(spec.APIStatusConditions, "stores status.conditions as they were written", func(ctx context.Context, cp *check.ControlPlane) {
 		types := []check.ServiceOption{check.OfType(corev1.ServiceTypeClusterIP)}
 		if cp.Claims(spec.FeatureLoadBalancer) {
-			types = append(types, unmanagedLoadBalancer)
+			types = append(types, asUnmanagedLoadBalancer)
 		}
 		for _, o := range types {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("service"), o))
@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("conditions", func() {
 				{Type: "Degraded", Status: metav1.ConditionUnknown, Reason: "Unobserved", LastTransitionTime: metav1.NewTime(time.Unix(1700000001, 0))},
 			}
 			Expect(cp.UpdateStatus(ctx, svc)).To(check.BeAccepted(), "type %s", svc.Spec.Type)
-			stored := getStored(ctx, cp, svc.Name)
+			stored := getStoredService(ctx, cp, svc.Name)
 			Expect(toJSON(stored.Status.Conditions), check.As("status.conditions of Service %s", svc.Name)).To(Equal(toJSON(svc.Status.Conditions)), "type %s", svc.Spec.Type)
 		}
 	})
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("conditions", func() {
 		} {
 			Expect(patchConditions(ctx, cp, svc.Name, `[`+condition+`]`)).To(check.BeInvalid(), "condition %s", condition)
 		}
-		Expect(check.Field(getStored(ctx, cp, svc.Name), "status.conditions")).To(BeEmpty())
+		Expect(check.Field(getStoredService(ctx, cp, svc.Name), "status.conditions")).To(BeEmpty())
 	})
 
 	check.It(spec.APIStatusConditionTypes, "rejects or deduplicates status conditions of the same type", func(ctx context.Context, cp *check.ControlPlane) {
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("conditions", func() {
 			Expect(a).To(check.BeRefused())
 			return
 		}
-		Expect(check.Field(getStored(ctx, cp, svc.Name), "status.conditions")).To(HaveLen(1))
+		Expect(check.Field(getStoredService(ctx, cp, svc.Name), "status.conditions")).To(HaveLen(1))
 	})
 })
 
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 	})
 
 	check.It(spec.APIStatusIngress, "stores status.loadBalancer.ingress as it was written", check.Versions(">=1.30"), func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+		svc := cp.Arrange(ctx, check.Service("balanced", asUnmanagedLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{
 			{IP: "192.0.2.10", IPMode: new(corev1.LoadBalancerIPModeVIP)},
 			{Hostname: "lb.example.com"},
@@ -135,8 +135,8 @@ var _ = ginkgo.Describe("ingress points", func() {
 	})
 
 	check.It(spec.APIStatusLoadBalancerCleared, "clears status.loadBalancer.ingress on a change to type ClusterIP or NodePort", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, kind := range nonBalancerTypes {
-			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), unmanagedLoadBalancer))
+		for _, kind := range clusterIPAndNodePortTypes {
+			svc := cp.Arrange(ctx, check.Service(cp.Name("balanced"), asUnmanagedLoadBalancer))
 			Expect(patchIngress(ctx, cp, svc.Name, `[{"ip":"192.0.2.10"}]`)).To(check.BeAccepted())
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"`+string(kind)+`"}}`)).To(check.BeAccepted(), "to type %s", kind)
 			Expect(storedIngress(ctx, cp, svc.Name), check.As("status.loadBalancer.ingress of Service %s", svc.Name)).To(BeEmpty(), "to type %s", kind)
@@ -179,7 +179,7 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 	})
 
 	check.It(spec.APIStatusIngressIPModeDefault, "defaults ipMode to VIP only for status.loadBalancer.ingress entries with an ip", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+		cp.Arrange(ctx, check.Service("balanced", asUnmanagedLoadBalancer))
 		Expect(patchIngress(ctx, cp, "balanced", `[{"ip":"192.0.2.10"},{"hostname":"lb.example.com"}]`)).To(check.BeAccepted())
 		stored := storedIngress(ctx, cp, "balanced")
 		Expect(stored, check.As("status.loadBalancer.ingress")).To(HaveLen(2))
@@ -190,7 +190,7 @@ var _ = ginkgo.Describe("the IP mode of an ingress point", func() {
 
 var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPorts, "stores the ports of status.loadBalancer.ingress as they were written", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("balanced", unmanagedLoadBalancer))
+		svc := cp.Arrange(ctx, check.Service("balanced", asUnmanagedLoadBalancer))
 		svc.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "lb.example.com", Ports: []corev1.PortStatus{
 			{Port: 80, Protocol: corev1.ProtocolTCP},
 			{Port: 80, Protocol: corev1.ProtocolUDP, Error: new("MixedProtocolNotSupported")},
@@ -218,7 +218,7 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPortError, "accepts a CamelCase error, with or without a domain prefix, in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"MixedProtocolNotSupported", "foo.example.com/CamelCase"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, unmanagedLoadBalancer))
+			cp.Arrange(ctx, check.Service(name, asUnmanagedLoadBalancer))
 			Expect(patchIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)).To(check.BeAccepted(), "error %q", e)
 			Expect(storedIngress(ctx, cp, name), check.As("status.loadBalancer.ingress of Service %s", name)).To(HaveExactElements(HaveField("Ports", HaveExactElements(HaveField("Error", HaveValue(Equal(e)))))))
 		}
@@ -227,16 +227,16 @@ var _ = ginkgo.Describe("the ports of an ingress point", func() {
 	check.It(spec.APIStatusIngressPortErrorSyntax, "rejects a malformed error value in a load balancer port status", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, e := range []string{"", "not camel case !!", "Foo.example.com/CamelCase", "a/b/C"} {
 			name := cp.Name("balanced")
-			cp.Arrange(ctx, check.Service(name, unmanagedLoadBalancer))
+			cp.Arrange(ctx, check.Service(name, asUnmanagedLoadBalancer))
 			a := patchIngress(ctx, cp, name, `[{"ip":"192.0.2.10","ports":[{"port":80,"protocol":"TCP","error":"`+e+`"}]}]`)
 			Expect(a).To(check.BeInvalid(statusIngressPath+"[0].ports[0].error"), "error %q", e)
 		}
 	})
 })
 
-// unmanagedLoadBalancer makes a LoadBalancer Service whose status only the check writes. It has no selector, because
+// asUnmanagedLoadBalancer makes a LoadBalancer Service whose status only the check writes. It has no selector, because
 // k3s empties the status whenever an EndpointSlice of the Service changes.
-func unmanagedLoadBalancer(s *corev1.Service) {
+func asUnmanagedLoadBalancer(s *corev1.Service) {
 	asLoadBalancer()(s)
 	s.Spec.Selector = nil
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func withDistribution(preference string) check.ServiceOption {
+func withTrafficDistribution(preference string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = new(preference) })
 }
 
-// expectDistributionsKept asserts that each trafficDistribution value is accepted and returned unchanged.
-func expectDistributionsKept(ctx context.Context, cp *check.ControlPlane, preferences ...string) {
+// expectTrafficDistributionsKept asserts that each trafficDistribution value is accepted and returned unchanged.
+func expectTrafficDistributionsKept(ctx context.Context, cp *check.ControlPlane, preferences ...string) {
 	ginkgo.GinkgoHelper()
 	for _, p := range preferences {
-		a := cp.Create(ctx, check.Service(cp.Name("near"), withDistribution(p)))
+		a := cp.Create(ctx, check.Service(cp.Name("near"), withTrafficDistribution(p)))
 		Expect(a).To(check.BeAccepted(), "trafficDistribution %s", p)
 		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(HaveValue(Equal(p)))
 	}
@@ -41,23 +41,23 @@ func withTopologyAnnotations(mode, hints string) check.ServiceOption {
 var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.APITrafficDistributionOptional, "leaves trafficDistribution unset by default and lets an update remove it", func(ctx context.Context, cp *check.ControlPlane) {
 		Expect(check.Field(cp.Arrange(ctx, check.Service("anywhere")), "spec.trafficDistribution")).To(BeNil())
-		cp.Arrange(ctx, check.Service("near", withDistribution(corev1.ServiceTrafficDistributionPreferClose)))
+		cp.Arrange(ctx, check.Service("near", withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose)))
 		a := cp.MergePatch(ctx, "near", `{"spec":{"trafficDistribution":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.trafficDistribution")).To(BeNil())
 	})
 
 	check.It(spec.APITrafficDistributionPreferClose, "accepts trafficDistribution PreferClose", func(ctx context.Context, cp *check.ControlPlane) {
-		expectDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferClose)
+		expectTrafficDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferClose)
 	})
 
 	check.It(spec.APITrafficDistributionPreferSame, "accepts trafficDistribution PreferSameZone and PreferSameNode", func(ctx context.Context, cp *check.ControlPlane) {
-		expectDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
+		expectTrafficDistributionsKept(ctx, cp, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
 	})
 
 	check.It(spec.APITrafficDistributionUnknown, "rejects a trafficDistribution that Kubernetes does not define", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, p := range []string{"", "preferClose", "PreferFar"} {
-			Expect(cp.Create(ctx, check.Service(cp.Name("far"), withDistribution(p)))).To(check.BeInvalid("spec.trafficDistribution"), "trafficDistribution %q", p)
+			Expect(cp.Create(ctx, check.Service(cp.Name("far"), withTrafficDistribution(p)))).To(check.BeInvalid("spec.trafficDistribution"), "trafficDistribution %q", p)
 		}
 	})
 })

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	policyCluster = corev1.ServiceExternalTrafficPolicyCluster
-	policyLocal   = corev1.ServiceExternalTrafficPolicyLocal
+	externalPolicyCluster = corev1.ServiceExternalTrafficPolicyCluster
+	externalPolicyLocal   = corev1.ServiceExternalTrafficPolicyLocal
 
 	externalPolicyPath = "spec.externalTrafficPolicy"
 	internalPolicyPath = "spec.internalTrafficPolicy"
@@ -29,7 +29,7 @@ type serviceVariant struct {
 // externalIPPolicyVersions are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
 const externalIPPolicyVersions = ">=1.29"
 
-// supportedVariants returns the variants that the server's version supports. Except for the first, they must use only claimed features.
+// supportedVariants returns the variants that the server's version supports. After the first, it omits those that use an unclaimed feature.
 func supportedVariants(cp *check.ControlPlane, all []serviceVariant) (cases []serviceVariant) {
 	for _, c := range all {
 		if (c.versions == "" || cp.OfVersion(c.versions)) && (len(cases) == 0 || cp.MayUse(c.option)) {
@@ -65,7 +65,7 @@ func withExternalIPs(ips ...string) check.ServiceOption {
 
 var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	check.It(spec.APIExternalTrafficPolicyValues, "accepts externalTrafficPolicy Cluster and Local", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, policy := range []corev1.ServiceExternalTrafficPolicy{policyCluster, policyLocal} {
+		for _, policy := range []corev1.ServiceExternalTrafficPolicy{externalPolicyCluster, externalPolicyLocal} {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policy)))
 			Expect(a).To(check.BeAccepted(), "externalTrafficPolicy %s", policy)
 			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policy))
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		for _, c := range supportedVariants(cp, externallyAccessibleVariants) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
 			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster), c.what)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(externalPolicyCluster), c.what)
 		}
 	})
 
@@ -94,13 +94,13 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 				cp.Create(ctx, check.Service("created", check.OfType(corev1.ServiceTypeNodePort))), cp.MergePatch(ctx, "changed", `{"spec":{"type":"NodePort"}}`),
 			} {
 				Expect(a).To(check.BeAccepted())
-				Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster), "spec.externalTrafficPolicy")
+				Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(externalPolicyCluster), "spec.externalTrafficPolicy")
 			}
 		})
 
 	check.It(spec.APIExternalTrafficPolicyExternal, "rejects externalTrafficPolicy on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range internalOnlyVariants {
-			for _, policy := range []corev1.ServiceExternalTrafficPolicy{policyCluster, policyLocal} {
+			for _, policy := range []corev1.ServiceExternalTrafficPolicy{externalPolicyCluster, externalPolicyLocal} {
 				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, withExternalPolicy(policy)))
 				Expect(a).To(check.BeInvalid(externalPolicyPath), "%s, externalTrafficPolicy %s", c.what, policy)
 			}
@@ -116,14 +116,14 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	})
 
 	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy on a change from NodePort to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policyLocal)))
+		cp.Arrange(ctx, check.Service("policy", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(externalPolicyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"type":"ClusterIP"}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
 	})
 
 	check.It(spec.APIExternalTrafficPolicyCleared, "clears externalTrafficPolicy when the externalIPs of a ClusterIP Service are removed", check.Versions(externalIPPolicyVersions), func(ctx context.Context, cp *check.ControlPlane) {
-		cp.Arrange(ctx, check.Service("policy", withExternalIPs("192.0.2.10"), withExternalPolicy(policyLocal)))
+		cp.Arrange(ctx, check.Service("policy", withExternalIPs("192.0.2.10"), withExternalPolicy(externalPolicyLocal)))
 		a := cp.MergePatch(ctx, "policy", `{"spec":{"externalIPs":null}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty())
@@ -168,13 +168,13 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "on create")
 		cp.Arrange(ctx, check.Service("changed"))
 		Expect(cp.MergePatch(ctx, "changed", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		Expect(check.Field(getStored(ctx, cp, "changed"), "spec.internalTrafficPolicy")).To(BeNil(), "after a type change")
+		Expect(check.Field(getStoredService(ctx, cp, "changed"), "spec.internalTrafficPolicy")).To(BeNil(), "after a type change")
 	})
 
 	check.It(spec.APIInternalTrafficPolicyExternalName, "omits internalTrafficPolicy from the response to a status write after a change to ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("alias"))
 		Expect(cp.MergePatch(ctx, "alias", `{"spec":{"type":"ExternalName","externalName":"example.com"}}`)).To(check.BeAccepted())
-		alias := getStored(ctx, cp, "alias")
+		alias := getStoredService(ctx, cp, "alias")
 		a := cp.PatchStatus(ctx, "alias", `{"metadata":{"labels":{"a":"b"}}}`)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(BeNil(), "after a patch")
@@ -187,11 +187,11 @@ var _ = ginkgo.Describe("internalTrafficPolicy", func() {
 
 var _ = ginkgo.Describe("the traffic policies", func() {
 	check.It(spec.APITrafficPoliciesIndependent, "stores internalTrafficPolicy and externalTrafficPolicy independently", func(ctx context.Context, cp *check.ControlPlane) {
-		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(policyLocal)))
+		svc := cp.Arrange(ctx, check.Service("policies", check.OfType(corev1.ServiceTypeNodePort), withExternalPolicy(externalPolicyLocal)))
 		Expect(check.Field(svc, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyCluster)))
 		a := cp.MergePatch(ctx, "policies", `{"spec":{"internalTrafficPolicy":"Local","externalTrafficPolicy":"Cluster"}}`)
 		Expect(a).To(check.BeAccepted())
-		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(policyCluster))
+		Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(externalPolicyCluster))
 		Expect(check.Field(a.Service, "spec.internalTrafficPolicy")).To(HaveValue(Equal(corev1.ServiceInternalTrafficPolicyLocal)))
 	})
 })

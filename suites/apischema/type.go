@@ -12,12 +12,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// unimplementedClass is a loadBalancerClass that no controller implements, so that no load balancer is provisioned and paid for.
-const unimplementedClass = "service-conformance.example/none"
+// unimplementedLBClass is a loadBalancerClass that no controller implements, so that no load balancer is provisioned and paid for.
+const unimplementedLBClass = "service-conformance.example/none"
 
 func asLoadBalancer() check.ServiceOption {
 	return func(s *corev1.Service) {
-		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(unimplementedClass)
+		s.Spec.Type, s.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(unimplementedLBClass)
 	}
 }
 
@@ -32,28 +32,28 @@ func createFromJSON(ctx context.Context, cp *check.ControlPlane, name, spec stri
 	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", bodyWithSpec(name, spec))
 }
 
-// getStored reads a Service, and asserts that it exists.
-func getStored(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {
+// getStoredService reads a Service, and asserts that it exists.
+func getStoredService(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Get(ctx, name)
 	Expect(a).To(check.BeAccepted())
 	return a.Service
 }
 
-// expectUnchanged asserts that a rejected update has left the spec and resourceVersion of the stored Service unchanged.
-func expectUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
+// expectServiceUnchanged asserts that a rejected update has left the spec and resourceVersion of the stored Service unchanged.
+func expectServiceUnchanged(ctx context.Context, cp *check.ControlPlane, before *corev1.Service) {
 	ginkgo.GinkgoHelper()
-	after := getStored(ctx, cp, before.Name)
+	after := getStoredService(ctx, cp, before.Name)
 	Expect(check.Field(after, "spec")).To(Equal(before.Spec), "a rejected update must not change the Service")
 	Expect(check.Field(after, "metadata.resourceVersion")).To(Equal(before.ResourceVersion), "a rejected update must not persist anything")
 }
 
 var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeDefault, "defaults type to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		for name, typ := range inOrder(map[string]string{"absent": `"type":null`, "empty": `"type":""`}) {
+		for name, typ := range sortedByKey(map[string]string{"absent": `"type":null`, "empty": `"type":""`}) {
 			a := createFromJSON(ctx, cp, name, typ)
 			Expect(a).To(check.BeAccepted(), "type %s", name)
-			Expect(check.Field(getStored(ctx, cp, name), "spec.type")).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
+			Expect(check.Field(getStoredService(ctx, cp, name), "spec.type")).To(Equal(corev1.ServiceTypeClusterIP), "type %s", name)
 		}
 	})
 
@@ -79,7 +79,7 @@ var _ = ginkgo.Describe("the type", func() {
 	check.It(spec.APITypeValues, "rejects an update to a type other than ClusterIP, NodePort, LoadBalancer or ExternalName", func(ctx context.Context, cp *check.ControlPlane) {
 		before := cp.Arrange(ctx, check.Service("a"))
 		Expect(cp.MergePatch(ctx, "a", `{"spec":{"type":"Bogus"}}`)).To(check.BeInvalid("spec.type"))
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 	})
 
 	check.It(spec.APITypeClusterIP, "allocates a cluster IP and no node port to a ClusterIP Service", func(ctx context.Context, cp *check.ControlPlane) {

@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// loadBalancerFields are the JSON spec fields that serviceOfType sets on a LoadBalancer, for patches to that type.
-const loadBalancerFields = `"loadBalancerClass":"` + unimplementedClass + `","externalTrafficPolicy":"Local"`
+// loadBalancerSpecJSON are the JSON spec fields that serviceOfType sets on a LoadBalancer, for patches to that type.
+const loadBalancerSpecJSON = `"loadBalancerClass":"` + unimplementedLBClass + `","externalTrafficPolicy":"Local"`
 
 // serviceTypes are the four Service types. The checks give a LoadBalancer the policy Local, so that it has a health check node port.
 var serviceTypes = []corev1.ServiceType{
@@ -41,13 +41,13 @@ func withLocalPolicy() check.ServiceOption {
 }
 
 // typeChangePatch returns a merge patch that changes the type, and sets only what the new type requires. The
-// more argument holds extra spec fields as JSON.
+// last argument holds extra spec fields as JSON.
 func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if to == corev1.ServiceTypeLoadBalancer && from != to {
 		if more != "" {
 			more = "," + more
 		}
-		more = loadBalancerFields + more
+		more = loadBalancerSpecJSON + more
 	}
 	if from == corev1.ServiceTypeExternalName && from != to {
 		return patchFromExternalName(to, more)
@@ -55,7 +55,7 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
 	}
-	if usesNodePorts(from) && !usesNodePorts(to) { // clear the policy here, because another requirement tests that the server does so
+	if usesNodePorts(from) && !usesNodePorts(to) { // clear the policy explicitly; a separate check tests that the server clears it
 		more = `,"externalTrafficPolicy":null` + more
 	}
 	if to == corev1.ServiceTypeExternalName {
@@ -75,7 +75,6 @@ func firstNodePort(svc *corev1.Service) int32 {
 	return svc.Spec.Ports[0].NodePort
 }
 
-// requestNodePort creates another Service that requests the node port.
 func requestNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Create(ctx, check.Service(cp.Name("claim"), check.OfType(corev1.ServiceTypeNodePort),
@@ -90,7 +89,7 @@ func expectNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort in
 	})
 }
 
-// typeChangeCase returns the generated test case for a change of type. from and to are indexes into serviceTypes.
+// typeChangeCase returns the generated test case for a change of type. The two ints are the indexes of the old and new type in serviceTypes.
 func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 	c := plan.Case{
 		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
@@ -126,11 +125,11 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				name := cp.Name("a")
 				cp.Arrange(ctx, check.Service(name, check.WithPorts(check.Port("web", corev1.ProtocolTCP, 80, 8080), check.Port("admin", corev1.ProtocolTCP, 81, 8081))))
 				if to == corev1.ServiceTypeLoadBalancer {
-					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedClass+`"}}`)).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
+					Expect(cp.Patch(ctx, name, patch, `{"spec":{"type":"LoadBalancer","loadBalancerClass":"`+unimplementedLBClass+`"}}`)).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				} else {
 					Expect(cp.Patch(ctx, name, patch, fmt.Sprintf(`{"spec":{"type":%q}}`, to))).To(check.BeAccepted(), "changing to type %s with %s", to, patch)
 				}
-				ports := getStored(ctx, cp, name).Spec.Ports
+				ports := getStoredService(ctx, cp, name).Spec.Ports
 				Expect(ports).To(HaveLen(2), "after changing to type %s with %s", to, patch)
 				for _, p := range ports {
 					Expect(p.NodePort).NotTo(BeZero(), "the node port of port %s after changing to type %s with %s", p.Name, to, patch)
@@ -149,7 +148,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 					field = fmt.Sprintf(`"clusterIP":%q`, ip)
 				}
 				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
-				// Ignore the rejection of a requested address, because another requirement tests that.
+				// Ignore the rejection of a requested address, because a separate check tests requested addresses.
 				if a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
 					Expect(a).To(check.BeAccepted())
 					ips = append(ips, a.Service.Spec.ClusterIP)
@@ -198,7 +197,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 
 	check.It(spec.APITypeChangeHeadless, "clears clusterIP None on a change to ExternalName and accepts it on the change back", func(ctx context.Context, cp *check.ControlPlane) {
 		cp.Arrange(ctx, check.Service("a", check.Headless()))
-		a := cp.MergePatch(ctx, "a", externalNamePatch)
+		a := cp.MergePatch(ctx, "a", patchToExternalName)
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIP")).To(BeEmpty(), "clusterIP")
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(BeEmpty(), "clusterIPs")
@@ -208,8 +207,8 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 })
 
-// typeChangeConflicts are type changes that also change a field that does not apply to the new type.
-var typeChangeConflicts = []struct {
+// conflictingTypeChanges are type changes that also change a field that does not apply to the new type.
+var conflictingTypeChanges = []struct {
 	field    string // the field path that the rejection names
 	from, to corev1.ServiceType
 	change   func(before *corev1.Service) string
@@ -227,7 +226,7 @@ var typeChangeConflicts = []struct {
 	{"spec.externalTrafficPolicy", corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeClusterIP, func(*corev1.Service) string { return `"externalTrafficPolicy":"Cluster"` }},
 }
 
-// adjacentNodePort returns a node port of the default range that differs from the one given.
+// adjacentNodePort returns a node port of the default range that differs from the given port by 1.
 func adjacentNodePort(port int32) int32 {
 	if port > 30000 {
 		return port - 1
@@ -236,15 +235,15 @@ func adjacentNodePort(port int32) int32 {
 }
 
 var _ = ginkgo.Describe("a change of the type together with a field", func() {
-	for _, c := range typeChangeConflicts {
+	for _, c := range conflictingTypeChanges {
 		check.It(spec.APIUpdateClearsUnchanged, "rejects a change from "+string(c.from)+" to "+string(c.to)+" that also changes "+c.field[strings.LastIndex(c.field, ".")+1:], func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, serviceOfType("a", c.from))
 			fields := []string{c.field}
 			if c.field == "spec.clusterIPs" {
-				fields = clusterIPFields
+				fields = clusterIPErrorPaths
 			}
 			Expect(cp.MergePatch(ctx, "a", typeChangePatch(c.from, c.to, c.change(before)))).To(check.BeInvalid(fields...))
-			expectUnchanged(ctx, cp, before)
+			expectServiceUnchanged(ctx, cp, before)
 			expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 			for _, port := range []int32{firstNodePort(before), before.Spec.HealthCheckNodePort} {
 				if port != 0 {
@@ -255,8 +254,8 @@ var _ = ginkgo.Describe("a change of the type together with a field", func() {
 	}
 })
 
-// inapplicableFields are fields of a new Service that do not apply to its type.
-var inapplicableFields = []struct {
+// inapplicableFieldCases are fields of a new Service that do not apply to its type.
+var inapplicableFieldCases = []struct {
 	field string
 	typ   corev1.ServiceType
 	set   func(*corev1.ServiceSpec)
@@ -267,14 +266,14 @@ var inapplicableFields = []struct {
 	{"healthCheckNodePort", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.HealthCheckNodePort = 31999 }},
 	{"allocateLoadBalancerNodePorts", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(true) }},
 	{"allocateLoadBalancerNodePorts", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = new(false) }},
-	{"loadBalancerClass", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) }},
-	{"loadBalancerClass", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedClass) }},
+	{"loadBalancerClass", corev1.ServiceTypeNodePort, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedLBClass) }},
+	{"loadBalancerClass", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.LoadBalancerClass = new(unimplementedLBClass) }},
 	{"externalTrafficPolicy", corev1.ServiceTypeClusterIP, func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }},
 }
 
 var _ = ginkgo.Describe("a new Service", func() {
 	check.It(spec.APICreateClearsNothing, "rejects a new Service with a field that does not apply to its type", func(ctx context.Context, cp *check.ControlPlane) {
-		for _, c := range inapplicableFields {
+		for _, c := range inapplicableFieldCases {
 			name := cp.Name("a")
 			svc := check.Service(name, check.OfType(c.typ), func(s *corev1.Service) { c.set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid("spec."+c.field), "%s, type %s", c.field, c.typ)
@@ -290,7 +289,7 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		ip := unusedClusterIP(ctx, cp, cp.PrimaryFamily())
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","externalName":null,"clusterIP":%q,"ports":[{"port":80,"nodePort":%d}]}}`, ip, taken)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPFree(ctx, cp, ip)
 	})
 
@@ -299,7 +298,7 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		port := cp.FreeNodePorts(ctx, 1)[0]
 		patch := fmt.Sprintf(`{"spec":{"type":"NodePort","sessionAffinity":"Bogus","ports":[{"port":80,"nodePort":%d}]}}`, port)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 		expectNodePortFree(ctx, cp, port, "the update that requested it was rejected")
 	})
@@ -308,7 +307,7 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		before := cp.Arrange(ctx, serviceOfType("a", corev1.ServiceTypeLoadBalancer))
 		patch := fmt.Sprintf(`{"spec":{"type":"ExternalName","externalName":%q,"sessionAffinity":"Bogus"}}`, externalNameHost)
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
-		expectUnchanged(ctx, cp, before)
+		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 		expectNodePortHeld(ctx, cp, firstNodePort(before))
 		if cp.Claims(spec.FeatureHealthCheckNodePort) {

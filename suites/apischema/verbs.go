@@ -129,14 +129,14 @@ func abortIfAddressTaken(ctx context.Context, cp *check.ControlPlane, ip string)
 	}
 }
 
-// proxyTimeout bounds how long the proxy of the API server may take to learn of a new Service.
-const proxyTimeout = 10 * time.Second
+// apiServerProxyTimeout bounds how long the proxy of the API server may take to learn of a new Service.
+const apiServerProxyTimeout = 10 * time.Second
 
 var _ = ginkgo.Describe("the proxy subresource", func() {
 	unavailable := func(ctx context.Context, cp *check.ControlPlane, name string) {
 		ginkgo.GinkgoHelper()
 		var a check.Response
-		check.Converge(ctx, "the API server proxy finds the Service", proxyTimeout, func(g Gomega) {
+		check.Converge(ctx, "the API server proxy finds the Service", apiServerProxyTimeout, func(g Gomega) {
 			a = cp.Do(ctx, http.MethodGet, cp.Path(name)+"/proxy/", "", nil)
 			g.Expect(check.StatusCode(a)).NotTo(Equal(http.StatusNotFound), "%s", a)
 		})
@@ -162,7 +162,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 		})
 })
 
-// discoverResources returns the resources of the discovery document /api/v1, by name.
+// discoverResources returns the resources of the discovery document /api/v1, keyed by name.
 func discoverResources(ctx context.Context, cp *check.ControlPlane) map[string]metav1.APIResource {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, "/api/v1", "", nil)

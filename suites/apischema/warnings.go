@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("a warning", func() {
 
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, option := range inOrder(map[string]check.ServiceOption{
+			for field, option := range sortedByKey(map[string]check.ServiceOption{
 				"spec.externalIPs[0]": withSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{nonCanonicalIP} }),
 				"spec.loadBalancerIP": withSpec(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, nonCanonicalIP }),
 				"spec.loadBalancerSourceRanges[0]": withSpec(func(s *corev1.ServiceSpec) {
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("a warning", func() {
 
 	check.It(spec.APIWarningHeadlessIgnored, "warns that a headless Service ignores sessionAffinity, externalIPs and loadBalancerIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			for field, option := range inOrder(map[string]check.ServiceOption{
+			for field, option := range sortedByKey(map[string]check.ServiceOption{
 				"sessionaffinity": withSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
 				"externalips":     externalIPs,
 				"loadbalancerip":  withSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),

@@ -33,7 +33,7 @@ func startWatch(ctx context.Context, cp *check.ControlPlane, options metav1.List
 	return &serviceWatcher{ctx: ctx, events: w}
 }
 
-// expectNext waits for the next event, asserts its type and the name of its Service, and returns the Service.
+// expectNext waits for the next event, asserts the event type and the Service name, and returns the Service.
 func (w *serviceWatcher) expectNext(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
