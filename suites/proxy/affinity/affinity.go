@@ -18,8 +18,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// clientsWithDistinctIPs returns clients of the first node's node ports, each with a different source IP. If the environment has external
-// clients with many source IPs, it returns those. Otherwise it returns three pods, plus the single external client if there is one.
+// clientsWithDistinctIPs returns clients of the first node's node ports, each with a different source IP. If the test environment has external
+// clients with many source IPs, it returns those clients. Otherwise it returns three pods, plus the external client, if any.
 func clientsWithDistinctIPs(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
 	switch {
@@ -42,7 +42,7 @@ func countDifferences(a, b []candidate.PodName) int {
 	return n
 }
 
-// awaitNodeSync waits until the node with index gateway has applied all earlier changes to Services and EndpointSlices. It creates a
+// awaitNodeSync waits until the node with the given index has applied all earlier changes to Services and EndpointSlices. It creates a
 // marker Service and waits until the node serves it. That is enough, because a watch delivers changes in order.
 func awaitNodeSync(ctx context.Context, net *check.Network, gateway int, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
@@ -257,9 +257,9 @@ var _ = ginkgo.Describe("session affinity", func() {
 		})
 })
 
-// expectOnlyAffectedClientsMove pins clients to the pods of svc, and calls lose to take one pod out of service. It asserts that the clients of
+// expectOnlyAffectedClientsMove pins clients to the pods of svc, and calls disablePod to take one pod out of service. It asserts that the clients of
 // that pod get pinned to one of the remaining pods, and that all other clients keep their pod.
-func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, lose func(pod candidate.Pod, left []candidate.Pod)) {
+func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, what string, disablePod func(pod candidate.Pod, left []candidate.Pod)) {
 	ginkgo.GinkgoHelper()
 	clients := clientsWithDistinctIPs(ctx, net)
 	chosen := kit.Settle(ctx, net, "the Service is created", kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP), pods...)
@@ -267,7 +267,7 @@ func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc 
 	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]
 	k := slices.IndexFunc(pods, func(pod candidate.Pod) bool { return pod.PodName == lost })
 	left := slices.Delete(slices.Clone(pods), k, k+1)
-	lose(pods[k], left)
+	disablePod(pods[k], left)
 	var movers, stayers []candidate.Client
 	var kept []candidate.PodName
 	for i, c := range clients {

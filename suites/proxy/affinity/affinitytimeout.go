@@ -21,17 +21,17 @@ import (
 const (
 	// affinityBackendCount is the number of pods behind each Service in the timeout checks.
 	affinityBackendCount = 3
-	// clockSlack is how much the check's clock and the implementation's clock may differ.
-	clockSlack = 100 * time.Millisecond
-	// expirySlack is how much longer than the timeout a client must be idle before its session has to have expired.
-	expirySlack = 500 * time.Millisecond
+	// clockSkewTolerance is how much the check's clock and the implementation's clock may differ.
+	clockSkewTolerance = 100 * time.Millisecond
+	// expiryMargin is how much longer than the timeout a client must be idle before its session has to have expired.
+	expiryMargin = 500 * time.Millisecond
 	// warmUpClientCount is the number of clients that are used only to wait until the Service is served. The remaining clients
 	// do not connect before the measurement begins, so waiting does not start or refresh their affinity timeouts.
 	warmUpClientCount = 8
 )
 
-// sessionClients are the clients of a timeout test, with the outcome of each one's last connection.
-type sessionClients struct {
+// affinityClients are the clients of a timeout test, with the outcome of each client's last connection.
+type affinityClients struct {
 	net *check.Network
 	// paths are pairs of a client and a destination. Each pair has its own affinity session.
 	paths        []check.Case
@@ -42,19 +42,19 @@ type sessionClients struct {
 // servicesPerClientPod is how many Services each of three client pods connects to, to get enough sessions without many external source IPs.
 const servicesPerClientPod = (candidate.ClientAddresses - warmUpClientCount) / 3
 
-// timeoutFixture holds the pods that all sessionClients of a check share.
-type timeoutFixture struct {
+// affinityTimeoutFixture holds the pods that all affinityClients of a check share.
+type affinityTimeoutFixture struct {
 	net  *check.Network
 	pods []candidate.Pod
-	// These client pods are set only if the environment lacks many external source IPs. The first group waits until a Service is served.
-	warmUpClients, sessionHolders []candidate.Client
+	// These client pods are set only if the environment lacks many external source IPs. warmUpClients poll until a Service is served.
+	warmUpClients, measuredClients []candidate.Client
 }
 
-func newTimeoutFixture(ctx context.Context, net *check.Network) *timeoutFixture {
+func newAffinityTimeoutFixture(ctx context.Context, net *check.Network) *affinityTimeoutFixture {
 	ginkgo.GinkgoHelper()
-	fixture := &timeoutFixture{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
+	fixture := &affinityTimeoutFixture{net: net, pods: net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))}
 	if !net.Has(spec.RoutedClient) {
-		fixture.sessionHolders = kit.ClientPods(ctx, net)
+		fixture.measuredClients = kit.ClientPods(ctx, net)
 		for i := range kit.NodeCount(net) {
 			fixture.warmUpClients = append(fixture.warmUpClients, net.ClientPod(ctx, net.Node(i)))
 		}
@@ -63,11 +63,11 @@ func newTimeoutFixture(ctx context.Context, net *check.Network) *timeoutFixture 
 }
 
 // newClients creates a Service with session affinity, and returns external clients with many source IPs for its node port. If the
-// environment has no such clients, it gets the same number of sessions from three client pods and several Services.
-func (fixture *timeoutFixture) newClients(ctx context.Context, name string, options ...check.ServiceOption) *sessionClients {
+// environment has no such clients, newClients gets the same number of sessions from three client pods and several Services.
+func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name string, options ...check.ServiceOption) *affinityClients {
 	ginkgo.GinkgoHelper()
 	net, pods := fixture.net, fixture.pods
-	clients := &sessionClients{net: net}
+	clients := &affinityClients{net: net}
 	expose := func(name string, more ...check.ServiceOption) *corev1.Service {
 		svc := net.Expose(ctx, kit.Exposed(name, slices.Concat(options, more, []check.ServiceOption{kit.Sticky(), kit.WithoutSelector()})...))
 		net.CreateSlice(ctx, net.Slice(svc, pods...))
@@ -81,7 +81,7 @@ func (fixture *timeoutFixture) newClients(ctx context.Context, name string, opti
 	} else {
 		for range servicesPerClientPod {
 			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
-			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.sessionHolders, to, corev1.ProtocolTCP)...)
+			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.measuredClients, to, corev1.ProtocolTCP)...)
 		}
 	}
 	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // a 1s session may expire between two requests
@@ -96,7 +96,7 @@ func (fixture *timeoutFixture) newClients(ctx context.Context, name string, opti
 	return clients
 }
 
-func (clients *sessionClients) setTimeout(ctx context.Context, timeout time.Duration) {
+func (clients *affinityClients) setTimeout(ctx context.Context, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	for _, name := range clients.serviceNames {
 		clients.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
@@ -105,7 +105,7 @@ func (clients *sessionClients) setTimeout(ctx context.Context, timeout time.Dura
 
 // connectAll has every client connect once, and returns the previous and the new outcomes. The clients connect in random
 // order, because round robin would otherwise give each client the same pod again.
-func (clients *sessionClients) connectAll(ctx context.Context) (before, now []candidate.Outcome) {
+func (clients *affinityClients) connectAll(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	order := clients.net.Rand().Perm(len(clients.paths))
 	probes := make([]candidate.Probe, len(clients.paths))
@@ -124,7 +124,7 @@ func (clients *sessionClients) connectAll(ctx context.Context) (before, now []ca
 
 // maxTimeBetween is the longest time that a proxy may have measured between two connections.
 func maxTimeBetween(before, after candidate.Outcome) time.Duration {
-	return after.Start.Add(after.Duration).Sub(before.Start) + clockSlack + sessions.Tolerance
+	return after.Start.Add(after.Duration).Sub(before.Start) + clockSkewTolerance + sessions.Tolerance
 }
 
 // minTimeBetween is the shortest time that can have passed between two connections.
@@ -133,19 +133,19 @@ func minTimeBetween(before, after candidate.Outcome) time.Duration {
 }
 
 // expectAffinityKept lets the clients idle for less than the affinity timeout, and asserts that they then reach the same pod as before.
-// It ignores clients that may have reconnected after the timeout. If that leaves none, the check ends as inconclusive.
-func (clients *sessionClients) expectAffinityKept(ctx context.Context, idle, timeout time.Duration) {
+// It ignores clients that may have reconnected after the timeout. If no client is left, the check ends as inconclusive.
+func (clients *affinityClients) expectAffinityKept(ctx context.Context, idle, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !clients.expectAffinityKeptIfInTime(ctx, idle, timeout) {
 		check.TooSlow("no client reconnected within %s, although the check waited only %s", timeout, idle)
 	}
 }
 
-// idleClientsFormat is the format string with which a failure message describes what the idle clients did.
-const idleClientsFormat = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
+// idleClientsMessageFormat is the format string with which a failure message describes what the idle clients did.
+const idleClientsMessageFormat = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
 
 // expectAffinityKeptIfInTime asserts that clients keep their pod after idling. It returns false if none reconnected within the timeout.
-func (clients *sessionClients) expectAffinityKeptIfInTime(ctx context.Context, idle, timeout time.Duration) bool {
+func (clients *affinityClients) expectAffinityKeptIfInTime(ctx context.Context, idle, timeout time.Duration) bool {
 	ginkgo.GinkgoHelper()
 	clients.connectAll(ctx)
 	clients.net.Pass(ctx, idle)
@@ -163,12 +163,12 @@ func (clients *sessionClients) expectAffinityKeptIfInTime(ctx context.Context, i
 		return false
 	}
 	check.Record("within the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, timeout)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, timeout).Expected("none").Observed("%d of %d", moved, counted).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsMessageFormat, counted, idle, timeout).Expected("none").Observed("%d of %d", moved, counted).Kind(bug.AffinityLost)).To(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
 	return true
 }
 
 // expectAffinityExpired lets the clients idle for longer than the affinity timeout, and asserts that at least one then reaches another pod.
-func (clients *sessionClients) expectAffinityExpired(ctx context.Context, idle, timeout time.Duration) {
+func (clients *affinityClients) expectAffinityExpired(ctx context.Context, idle, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	if clients.lastOutcomes == nil {
 		clients.connectAll(ctx)
@@ -177,7 +177,7 @@ func (clients *sessionClients) expectAffinityExpired(ctx context.Context, idle, 
 	before, now := clients.connectAll(ctx)
 	counted, moved := 0, 0
 	for i := range now {
-		if minTimeBetween(before[i], now[i]) > timeout+expirySlack {
+		if minTimeBetween(before[i], now[i]) > timeout+expiryMargin {
 			counted++
 			if before[i].Pod != now[i].Pod {
 				moved++
@@ -192,16 +192,16 @@ func (clients *sessionClients) expectAffinityExpired(ctx context.Context, idle, 
 		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", counted, timeout, needed)
 	}
 	check.Record("after the affinity timeout", "%d of %d clients moved to another pod after being idle for %s (timeout %s)", moved, counted, idle, timeout)
-	Expect(moved, check.As("clients that moved to another backend").After(idleClientsFormat, counted, idle, timeout).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
+	Expect(moved, check.As("clients that moved to another backend").After(idleClientsMessageFormat, counted, idle, timeout).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
 }
 
 func allOnOnePod(lastOutcomes []candidate.Outcome) bool {
 	return !slices.ContainsFunc(lastOutcomes, func(o candidate.Outcome) bool { return o.Pod != lastOutcomes[0].Pod })
 }
 
-// withAdaptiveTimeout calls try with a short affinity timeout, and again with a longer one if try returns false, which means that
+// tryShortThenLongTimeout runs the callback with a short affinity timeout. It retries with a longer timeout if the callback returns false because
 // the clients could not reconnect in time. If the second call returns false too, the check ends as inconclusive.
-func withAdaptiveTimeout(try func(timeout time.Duration) bool) {
+func tryShortThenLongTimeout(try func(timeout time.Duration) bool) {
 	ginkgo.GinkgoHelper()
 	const usual, slow = 4 * time.Second, 20 * time.Second
 	if !try(usual) && !try(slow) {
@@ -219,8 +219,8 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			kit.SettableTimeout(net)
 			// Expiry can be tested even on a slow machine, so it is tested only in the first attempt, which has the shorter timeout.
 			expiryTested := false
-			fixture := newTimeoutFixture(ctx, net)
-			withAdaptiveTimeout(func(timeout time.Duration) bool {
+			fixture := newAffinityTimeoutFixture(ctx, net)
+			tryShortThenLongTimeout(func(timeout time.Duration) bool {
 				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
 				inTime := clients.expectAffinityKeptIfInTime(ctx, timeout*3/4-sessions.Tolerance, timeout)
 				if !expiryTested {
@@ -234,8 +234,8 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "resets the session affinity timeout on each connection, or does not, as declared", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			fixture := newTimeoutFixture(ctx, net)
-			withAdaptiveTimeout(func(timeout time.Duration) bool {
+			fixture := newAffinityTimeoutFixture(ctx, net)
+			tryShortThenLongTimeout(func(timeout time.Duration) bool {
 				const steps = 4
 				step := timeout * 3 / 8
 				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
@@ -255,7 +255,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 				}
 				counted, moved := 0, 0
 				for i := range last {
-					if unbroken[i] && minTimeBetween(first[i], last[i]) > timeout+expirySlack {
+					if unbroken[i] && minTimeBetween(first[i], last[i]) > timeout+expiryMargin {
 						counted++
 						if first[i].Pod != last[i].Pod {
 							moved++
@@ -284,7 +284,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 		func(ctx context.Context, net *check.Network) {
 			const day = 24 * time.Hour
 			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // the proxy ignores timeoutSeconds, but must still keep affinity briefly
-			fixture := newTimeoutFixture(ctx, net)
+			fixture := newAffinityTimeoutFixture(ctx, net)
 			long := fixture.newClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {
 				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
@@ -303,7 +303,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
-			fixture := newTimeoutFixture(ctx, net)
+			fixture := newAffinityTimeoutFixture(ctx, net)
 			shortened, lengthened := fixture.newClients(ctx, "shortened", kit.StickyTime(3600)), fixture.newClients(ctx, "lengthened", kit.StickyTime(1))
 			shortened.setTimeout(ctx, short)
 			lengthened.setTimeout(ctx, long)
@@ -315,13 +315,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			newTimeoutFixture(ctx, net).newClients(ctx, "app").expectAffinityKept(ctx, 200*time.Second, 3*time.Hour)
+			newAffinityTimeoutFixture(ctx, net).newClients(ctx, "app").expectAffinityKept(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			clients := newTimeoutFixture(ctx, net).newClients(ctx, "app")
+			clients := newAffinityTimeoutFixture(ctx, net).newClients(ctx, "app")
 			clients.expectAffinityKept(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
 			clients.expectAffinityExpired(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})
