@@ -35,8 +35,8 @@ func primaryRecordType(net *check.Network) candidate.RecordType {
 	return addressRecordType(net.PrimaryFamily())
 }
 
-// resolvesToPods returns the expectation that a name resolves to the IPs of pods in the primary IP family.
-func resolvesToPods(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
+// wantPodIPs returns the expectation that a name resolves to the IPs of pods in the primary IP family.
+func wantPodIPs(net *check.Network, pods ...candidate.Pod) check.RecordsWant {
 	var addresses []netip.Addr
 	for _, p := range pods {
 		addresses = append(addresses, check.AddressOf(p.Addresses, net.PrimaryFamily()))
@@ -95,7 +95,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			ofPods := net.Expose(ctx, check.Service("headless", unnamed, check.Headless(), kit.Selecting("app")))
 			// A Service with a named port is the positive control: it shows that the DNS server does publish SRV records.
 			control := net.Expose(ctx, kit.Exposed("control"))
-			lookups := []check.Lookup{clusterIPLookup(net, svc), podsLookup(net, ofPods, pods...),
+			lookups := []check.Lookup{clusterIPLookup(net, svc), podIPsLookup(net, ofPods, pods...),
 				check.Ask(candidate.SRV, srvName(control, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(control), Port: kit.ExposedPort}))}
 			for _, s := range []*corev1.Service{svc, ofPods} {
 				for _, port := range []string{strconv.Itoa(kit.ExposedPort), strconv.Itoa(check.BackendPort), "tcp", "http"} {
@@ -110,12 +110,12 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 			pod := startPodWithHostname(ctx, net, 0, "pets", "web-0")
 			app, pets := net.Expose(ctx, kit.Exposed("app")), net.Expose(ctx, headlessService("pets"))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(kit.ExternalHost)))
-			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), podsLookup(net, pets, pod), cnameLookups(alias, kit.ExternalHost+".")[0])
+			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, app), podIPsLookup(net, pets, pod), cnameLookups(alias, kit.ExternalHost+".")[0])
 			of := func(l check.Lookup, name string) check.Lookup { return check.Ask(l.Type, name, l.Want) }
 			leads := check.LeadsTo(check.Target{Name: dnsName(app), Port: kit.ExposedPort})
 			net.ExpectRecords(ctx, "the names are queried in a different letter case",
 				of(clusterIPLookup(net, app), strings.ToUpper(dnsName(app))), of(clusterIPLookup(net, app), "App."+app.Namespace+".Svc"),
-				of(podsLookup(net, pets, pod), strings.ToUpper(dnsName(pets))), check.Ask(primaryRecordType(net), "Web-0."+dnsName(pets), resolvesToPods(net, pod)),
+				of(podIPsLookup(net, pets, pod), strings.ToUpper(dnsName(pets))), check.Ask(primaryRecordType(net), "Web-0."+dnsName(pets), wantPodIPs(net, pod)),
 				of(cnameLookups(alias, kit.ExternalHost+".")[0], strings.ToUpper(dnsName(alias))),
 				check.Ask(candidate.SRV, strings.ToUpper(srvName(app, "tcp", "tcp")), leads))
 		})
@@ -154,7 +154,7 @@ var _ = ginkgo.Describe("the DNS name of a Service", func() {
 					check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(check.Target{Name: dnsName(svc), Port: kit.ExposedPort})))
 			}
 			headless := net.Expose(ctx, kit.Exposed("2headless", check.Headless(), kit.Selecting("app")))
-			lookups = append(lookups, check.Ask(primaryRecordType(net), dnsName(headless), resolvesToPods(net, pods...)))
+			lookups = append(lookups, check.Ask(primaryRecordType(net), dnsName(headless), wantPodIPs(net, pods...)))
 			alias := net.Expose(ctx, check.Service("3alias", check.ExternalName(kit.ExternalHost)))
 			lookups = append(lookups, check.Ask(candidate.CNAME, dnsName(alias), check.AliasFor(kit.ExternalHost+".")))
 			net.ExpectRecords(ctx, "Services are created", lookups...)

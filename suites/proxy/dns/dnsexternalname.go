@@ -23,16 +23,16 @@ func cnameLookups(svc *corev1.Service, target string) []check.Lookup {
 	return lookups
 }
 
-// cnameInClusterDomain expects a CNAME record that points to name followed by either the cluster's domain or cluster.local.
-func cnameInClusterDomain(name string) check.RecordsWant {
+// wantCNAMEInClusterDomain returns the expectation of a CNAME record for the given name, suffixed with the cluster's domain or cluster.local.
+func wantCNAMEInClusterDomain(name string) check.RecordsWant {
 	short, full := check.AliasFor(name), check.AliasFor(name+".cluster.local.")
 	return check.RecordsWant{Text: full.Text, Met: func(q candidate.Question, answer candidate.Resolution) bool {
 		return short.Met(q, answer) || full.Met(q, answer)
 	}}
 }
 
-// cnameWithAddress expects one DNS response to contain both the CNAME record that alias expects and an address record for address.
-func cnameWithAddress(alias check.RecordsWant, address netip.Addr) check.RecordsWant {
+// wantCNAMEWithAddress extends a CNAME expectation: the same DNS response must also contain an A or AAAA record with the given IP.
+func wantCNAMEWithAddress(alias check.RecordsWant, address netip.Addr) check.RecordsWant {
 	return check.RecordsWant{Text: alias.Text + " and " + address.String(), Met: func(q candidate.Question, answer candidate.Resolution) bool {
 		return alias.Met(q, answer) && slices.ContainsFunc(answer.Records, func(r candidate.Record) bool { return r.Type == q.Type && r.Address == address })
 	}}
@@ -64,8 +64,8 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			dangling, missing := to("missing")
 			selector := net.Expose(ctx, check.Service("selecting", check.ExternalName(kit.ExternalHost), kit.Selecting("app")))
 			net.ExpectRecords(ctx, "Services are created",
-				check.Ask(candidate.CNAME, dnsName(exists), cnameInClusterDomain(existing)),
-				check.Ask(candidate.CNAME, dnsName(dangling), cnameInClusterDomain(missing)),
+				check.Ask(candidate.CNAME, dnsName(exists), wantCNAMEInClusterDomain(existing)),
+				check.Ask(candidate.CNAME, dnsName(dangling), wantCNAMEInClusterDomain(missing)),
 				check.Ask(candidate.CNAME, dnsName(selector), check.AliasFor(kit.ExternalHost+".")))
 		})
 
@@ -74,16 +74,16 @@ var _ = ginkgo.Describe("the DNS name of a Service of type ExternalName", func()
 			target := net.Expose(ctx, kit.Exposed("target", kit.WithoutSelector()))
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(dnsName(target)+"."+net.ClusterDomain(ctx))))
 			address := check.ServiceAddress(target, kit.ExposedPort).Addr()
-			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, target), check.Ask(candidate.CNAME, dnsName(alias), cnameInClusterDomain(dnsName(target))))
-			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryRecordType(net), dnsName(alias), cnameWithAddress(cnameInClusterDomain(dnsName(target)), address)))
+			net.ExpectRecords(ctx, "Services are created", clusterIPLookup(net, target), check.Ask(candidate.CNAME, dnsName(alias), wantCNAMEInClusterDomain(dnsName(target))))
+			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryRecordType(net), dnsName(alias), wantCNAMEWithAddress(wantCNAMEInClusterDomain(dnsName(target)), address)))
 		})
 
 	check.It(spec.ProxyDNSExternalNameDangling, "answers an address query for an ExternalName Service with its CNAME when the target is missing",
 		func(ctx context.Context, net *check.Network) {
 			missing := "missing." + net.Namespace() + ".svc"
 			alias := net.Expose(ctx, check.Service("alias", check.ExternalName(missing+"."+net.ClusterDomain(ctx))))
-			net.ExpectRecords(ctx, "the Service is created", check.Ask(candidate.CNAME, dnsName(alias), cnameInClusterDomain(missing)))
-			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryRecordType(net), dnsName(alias), cnameInClusterDomain(missing)))
+			net.ExpectRecords(ctx, "the Service is created", check.Ask(candidate.CNAME, dnsName(alias), wantCNAMEInClusterDomain(missing)))
+			net.ExpectRecords(ctx, "its address is queried", check.Ask(primaryRecordType(net), dnsName(alias), wantCNAMEInClusterDomain(missing)))
 		})
 
 	check.It(spec.ProxyDNSExternalNameNoSubdomains, "returns no records for subdomains of an ExternalName Service's name",

@@ -21,12 +21,12 @@ func headlessService(name string, options ...check.ServiceOption) *corev1.Servic
 	return check.Service(name, append([]check.ServiceOption{port, check.Headless()}, options...)...)
 }
 
-// podsLookup returns a lookup of the name of svc that expects the IPs of pods in the primary IP family.
-func podsLookup(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
-	return check.Ask(primaryRecordType(net), dnsName(svc), resolvesToPods(net, pods...))
+// podIPsLookup returns a lookup of the name of svc that expects the IPs of pods in the primary IP family.
+func podIPsLookup(net *check.Network, svc *corev1.Service, pods ...candidate.Pod) check.Lookup {
+	return check.Ask(primaryRecordType(net), dnsName(svc), wantPodIPs(net, pods...))
 }
 
-// startPodWithHostname starts a pod with spec.hostname set to hostname, and with app as both its subdomain and its "app" label.
+// startPodWithHostname starts a pod with the given spec.hostname. The app argument becomes both its subdomain and its "app" label.
 func startPodWithHostname(ctx context.Context, net *check.Network, node int, app, hostname string) candidate.Pod {
 	ginkgo.GinkgoHelper()
 	return net.Start(ctx, candidate.Pod{Node: net.Node(node), Labels: map[string]string{"app": app}, Hostname: hostname, Subdomain: app})
@@ -38,15 +38,15 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(1))
 			unready := net.Start(ctx, candidate.Pod{Node: net.Node(2), Labels: map[string]string{"app": "app"}, Unready: true})
 			svc := net.Expose(ctx, headlessService("app"))
-			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...))
+			net.ExpectRecords(ctx, "the Service is created", podIPsLookup(net, svc, pods...))
 			net.SetReady(ctx, unready, true)
-			net.ExpectRecords(ctx, "a pod becomes ready", podsLookup(net, svc, append(slices.Clone(pods), unready)...))
+			net.ExpectRecords(ctx, "a pod becomes ready", podIPsLookup(net, svc, append(slices.Clone(pods), unready)...))
 			net.SetReady(ctx, pods[0], false)
-			net.ExpectRecords(ctx, "a pod becomes unready", podsLookup(net, svc, pods[1], pods[2], unready))
+			net.ExpectRecords(ctx, "a pod becomes unready", podIPsLookup(net, svc, pods[1], pods[2], unready))
 			net.Terminate(ctx, unready)
-			net.ExpectRecords(ctx, "a pod starts terminating", podsLookup(net, svc, pods[1:]...))
+			net.ExpectRecords(ctx, "a pod starts terminating", podIPsLookup(net, svc, pods[1:]...))
 			net.Remove(ctx, pods[2])
-			net.ExpectRecords(ctx, "a pod is deleted", podsLookup(net, svc, pods[1]))
+			net.ExpectRecords(ctx, "a pod is deleted", podIPsLookup(net, svc, pods[1]))
 			net.SetReady(ctx, pods[1], false)
 			net.ExpectRecords(ctx, "the last pod becomes unready", check.Ask(primaryRecordType(net), dnsName(svc), check.NoRecords()))
 		})
@@ -55,7 +55,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 		func(ctx context.Context, net *check.Network) {
 			svc := net.Expose(ctx, headlessService("app"))
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryRecordType(net), dnsName(svc), check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, podsLookup(net, svc, net.Backends(ctx, "app", net.Node(0))...))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, podIPsLookup(net, svc, net.Backends(ctx, "app", net.Node(0))...))
 		})
 
 	check.It(spec.ProxyDNSHeadlessHostnames, "resolves a pod's hostname under a headless Service even if queried before the pod existed",
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			svc := net.Expose(ctx, headlessService("app"))
 			own := "first." + dnsName(svc)
 			net.ExpectRecords(ctx, "the Service has no pods", check.Ask(primaryRecordType(net), own, check.NoRecords()))
-			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryRecordType(net), own, resolvesToPods(net, startPodWithHostname(ctx, net, 0, "app", "first"))))
+			net.ExpectRecordsWithin(ctx, "a pod is added", kit.MissBound, check.Ask(primaryRecordType(net), own, wantPodIPs(net, startPodWithHostname(ctx, net, 0, "app", "first"))))
 		})
 
 	check.It(spec.ProxyDNSHeadless, "resolves a headless Service's name to the ready endpoints of its manually created EndpointSlices",
@@ -77,10 +77,10 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.CreateSlice(ctx, first)
 			second := net.CreateSlice(ctx, net.Slice(svc, pods[2]))
 			net.CopySlicesToEndpoints(ctx, svc)
-			net.ExpectRecords(ctx, "EndpointSlices are created", podsLookup(net, svc, pods[0], pods[2]))
+			net.ExpectRecords(ctx, "EndpointSlices are created", podIPsLookup(net, svc, pods[0], pods[2]))
 			net.DeleteSlice(ctx, second)
 			net.CopySlicesToEndpoints(ctx, svc)
-			net.ExpectRecords(ctx, "an EndpointSlice is deleted", podsLookup(net, svc, pods[0]))
+			net.ExpectRecords(ctx, "an EndpointSlice is deleted", podIPsLookup(net, svc, pods[0]))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "answers SRV queries for a headless Service with a manually created EndpointSlice",
@@ -90,14 +90,14 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			net.CreateSlice(ctx, net.Slice(svc, pods...))
 			net.CopySlicesToEndpoints(ctx, svc)
 			net.ExpectRecords(ctx, "an EndpointSlice is created",
-				podsLookup(net, svc, pods...), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
+				podIPsLookup(net, svc, pods...), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))
 		})
 
 	check.It(spec.ProxyDNSHeadlessSlices, "resolves a headless Service that has an EndpointSlice but no Endpoints object",
 		func(ctx context.Context, net *check.Network) {
 			pod, svc := net.Backends(ctx, "app", net.Node(0))[0], net.Expose(ctx, headlessService("app", kit.WithoutSelector()))
 			net.CreateSlice(ctx, net.Slice(svc, pod))
-			net.ExpectRecords(ctx, "an EndpointSlice is created", podsLookup(net, svc, pod), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(1)))
+			net.ExpectRecords(ctx, "an EndpointSlice is created", podIPsLookup(net, svc, pod), check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(1)))
 		})
 
 	check.It(spec.ProxyDNSSrvPort, "publishes an SRV record for each named port of each endpoint of a headless Service",
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			})
 			svc := net.Expose(ctx, headlessService("app"))
 			below := func(hostname string, pods ...candidate.Pod) check.Lookup {
-				return check.Ask(primaryRecordType(net), hostname+"."+dnsName(svc), resolvesToPods(net, pods...))
+				return check.Ask(primaryRecordType(net), hostname+"."+dnsName(svc), wantPodIPs(net, pods...))
 			}
 			srvLookup := func(hostnames ...string) check.Lookup {
 				var targets []check.Target
@@ -138,7 +138,7 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			gone := func(hostname string) check.Lookup {
 				return check.Ask(primaryRecordType(net), hostname+"."+dnsName(svc), check.NoRecords())
 			}
-			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, pods...),
+			net.ExpectRecords(ctx, "the Service is created", podIPsLookup(net, svc, pods...),
 				below("web-0", pods[0]), below("web-1", pods[1]), below("web-2", pods[2:]...), srvLookup("web-0", "web-1", "web-2"), gone("web-3"))
 			net.SetReady(ctx, pods[1], false)
 			net.ExpectRecords(ctx, "a pod becomes unready", below("web-0", pods[0]), gone("web-1"), srvLookup("web-0", "web-2"))
@@ -150,8 +150,8 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			pods = append(pods, startPodWithHostname(ctx, net, 2, "app", "web"))
 			svc := net.Expose(ctx, headlessService("app"))
 			answers := net.ExpectRecords(ctx, "the Service is created",
-				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))), podsLookup(net, svc, pods...))
-			// The DNS specification says that an SRV target must "identify a specific endpoint": each resolves to one pod, and each pod has one.
+				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))), podIPsLookup(net, svc, pods...))
+			// The DNS specification says that an SRV target must "identify a specific endpoint": targets and pods must map one to one.
 			var lookups []check.Lookup
 			for _, r := range answers[0].Records {
 				lookups = append(lookups, check.Ask(primaryRecordType(net), r.Target, check.SomeRecords(1)))
@@ -184,9 +184,9 @@ var _ = ginkgo.Describe("the DNS name of a headless Service", func() {
 			srvLookup := func(targets ...check.Target) check.Lookup {
 				return check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.LeadsTo(targets...))
 			}
-			net.ExpectRecords(ctx, "the Service is created", podsLookup(net, svc, ready, unready),
-				unreadyName(resolvesToPods(net, unready)), srvLookup(target("web-0"), target("web-1")))
+			net.ExpectRecords(ctx, "the Service is created", podIPsLookup(net, svc, ready, unready),
+				unreadyName(wantPodIPs(net, unready)), srvLookup(target("web-0"), target("web-1")))
 			net.Change(ctx, svc.Name, `{"spec":{"publishNotReadyAddresses":false}}`)
-			net.ExpectRecords(ctx, "publishNotReadyAddresses becomes false", podsLookup(net, svc, ready), unreadyName(check.NoRecords()), srvLookup(target("web-0")))
+			net.ExpectRecords(ctx, "publishNotReadyAddresses becomes false", podIPsLookup(net, svc, ready), unreadyName(check.NoRecords()), srvLookup(target("web-0")))
 		})
 })

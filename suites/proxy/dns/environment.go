@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		several := net.Expose(ctx, check.Service("several", kit.OnNodePorts(), check.WithPorts(
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("log", corev1.ProtocolUDP, 514, check.BackendPort))))
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "SINGLE", single)
 			expectServiceVariables(g, env, "SEVERAL", several)
 		})
@@ -36,8 +36,8 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				"SECOND":  net.Expose(ctx, kit.Exposed("second", check.WithFamilies(second))),
 				"REVERSE": net.Expose(ctx, kit.Exposed("reverse", kit.InBothFamilies(), check.WithFamilies(second, first))),
 			}
-			each := func(assert func(Gomega, *environment, string, *corev1.Service)) func(Gomega, *environment) {
-				return func(g Gomega, env *environment) {
+			each := func(assert func(Gomega, *containerEnv, string, *corev1.Service)) func(Gomega, *containerEnv) {
+				return func(g Gomega, env *containerEnv) {
 					for prefix, svc := range services {
 						assert(g, env, prefix, svc)
 					}
@@ -56,10 +56,10 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("web-ui-2", corev1.ProtocolTCP, 81, check.BackendPort))))
 		has := func(what string) {
 			ginkgo.GinkgoHelper()
-			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *environment) {
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *containerEnv) {
 				for _, p := range svc.Spec.Ports {
 					name := "APP_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
-					env.expect(g, "APP", name, fmt.Sprint(p.Port), "port %s of Service %s", p.Name, svc.Name)
+					env.expectVariable(g, "APP", name, fmt.Sprint(p.Port), "port %s of Service %s", p.Name, svc.Name)
 				}
 			})
 		}
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentContainerLinks, "sets Docker link environment variables for each port of a Service", func(ctx context.Context, net *check.Network) {
 		single := net.Expose(ctx, check.Service("single", check.WithPorts(check.Port("", corev1.ProtocolTCP, 8000, check.BackendPort))))
 		both := net.Expose(ctx, kit.Exposed("both")) // has a TCP and a UDP port with the same number
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectLinkVariables(g, env, "SINGLE", single)
 			expectLinkVariables(g, env, "BOTH", both)
 		})
@@ -82,9 +82,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentNames, "names Service environment variables in upper case, with underscores for dashes", func(ctx context.Context, net *check.Network) {
 		svc := net.Expose(ctx, check.Service("my-own-app", check.WithPorts(
 			check.Port("web-ui", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("x-2", corev1.ProtocolTCP, 81, check.BackendPort))))
-		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "MY_OWN_APP", svc)
-			for name := range env.withPrefix("MY_OWN_APP") {
+			for name := range env.variablesWithPrefix("MY_OWN_APP") {
 				g.Expect(name).To(MatchRegexp("^[A-Z0-9_]+$"), "name of a variable of Service %s", svc.Name)
 			}
 		})
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 
 	check.It(spec.ProxyEnvironmentNameLeadingDigit, "sets environment variables for a Service whose name begins with a digit", func(ctx context.Context, net *check.Network) {
 		digit, word := net.Expose(ctx, kit.Exposed("1")), net.Expose(ctx, kit.Exposed("9app"))
-		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "Services are created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "1", digit)
 			expectServiceVariables(g, env, "9APP", word)
 		})
@@ -103,16 +103,16 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		foreign := net.Expose(ctx, kit.Exposed("foreign", check.InNamespace(elsewhere)))
 		own := net.Expose(ctx, kit.Exposed("own"))
 		server := getKubernetesService(ctx, net)
-		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "Services are created in two namespaces", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "OWN", own)
 			expectServiceVariables(g, env, "KUBERNETES", server)
-			g.Expect(env.withPrefix("FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
+			g.Expect(env.variablesWithPrefix("FOREIGN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 		there := candidate.Pod{PodName: candidate.PodName{Namespace: elsewhere}}
-		expectEnvironment(ctx, net, "Services are created in two namespaces", there, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "Services are created in two namespaces", there, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "FOREIGN", foreign)
 			expectServiceVariables(g, env, "KUBERNETES", server)
-			g.Expect(env.withPrefix("OWN")).To(BeEmpty(), "variables for a Service in another namespace")
+			g.Expect(env.variablesWithPrefix("OWN")).To(BeEmpty(), "variables for a Service in another namespace")
 		})
 	})
 
@@ -121,18 +121,18 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		net.Expose(ctx, kit.Exposed("alias", check.ExternalName(kit.ExternalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, 0))))
 		// A node that has seen the last Service has seen the earlier ones too.
 		last := net.Expose(ctx, kit.Exposed("last"))
-		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "LAST", last)
-			g.Expect(env.withPrefix("HEADLESS")).To(BeEmpty(), "variables of the headless Service")
-			g.Expect(env.withPrefix("ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
+			g.Expect(env.variablesWithPrefix("HEADLESS")).To(BeEmpty(), "variables of the headless Service")
+			g.Expect(env.variablesWithPrefix("ALIAS")).To(BeEmpty(), "variables of the Service of type ExternalName")
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentDisabled, "sets environment variables only for the kubernetes Service when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
-		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *environment) { expectServiceVariables(g, env, "APP", app) })
+		expectEnvironment(ctx, net, "a Service is created", candidate.Pod{}, func(g Gomega, env *containerEnv) { expectServiceVariables(g, env, "APP", app) })
 		// The node has now seen the Service, so missing variables cannot be due to lag.
-		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "a Service is created (the pod has enableServiceLinks: false)", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *containerEnv) {
 			hosts := []string{}
 			for name := range env.variables {
 				if strings.HasSuffix(strings.ToUpper(name), "_SERVICE_HOST") && !strings.EqualFold(name, "KUBERNETES_SERVICE_HOST") {
@@ -140,13 +140,13 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 				}
 			}
 			g.Expect(hosts).To(BeEmpty(), "address variables of other Services than kubernetes")
-			g.Expect(env.withPrefix("APP")).To(BeEmpty(), "variables of Service %s", app.Name)
+			g.Expect(env.variablesWithPrefix("APP")).To(BeEmpty(), "variables of Service %s", app.Name)
 		})
 	})
 
 	check.It(spec.ProxyEnvironmentAPIServerAlways, "sets environment variables for the kubernetes Service even when enableServiceLinks is false", func(ctx context.Context, net *check.Network) {
 		server := getKubernetesService(ctx, net)
-		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "enableServiceLinks is false", candidate.Pod{WithoutServiceLinks: true}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "KUBERNETES", server)
 		})
 	})
@@ -155,7 +155,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		expectApp := func(what string) {
 			ginkgo.GinkgoHelper()
-			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *environment) { expectServiceVariables(g, env, "APP", app) })
+			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *containerEnv) { expectServiceVariables(g, env, "APP", app) })
 		}
 		expectApp("a Service is created")
 		former := app.Spec.ClusterIP
@@ -163,9 +163,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		// Occupy the old cluster IP, so that the recreated Service gets another one. If this is rejected, some other Service already has that IP.
 		net.Create(ctx, kit.Exposed("holder", check.WithClusterIP(former)))
 		other := net.Expose(ctx, kit.Exposed("other"))
-		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "the Service is deleted and another is created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "OTHER", other)
-			g.Expect(env.withPrefix("APP")).To(BeEmpty(), "variables of a Service that was deleted")
+			g.Expect(env.variablesWithPrefix("APP")).To(BeEmpty(), "variables of a Service that was deleted")
 		})
 		app = net.Expose(ctx, kit.Exposed("app"))
 		expectApp("a Service with the same name is created")
@@ -176,14 +176,14 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentOwnFirst, "lets a container's own env entries override Service environment variables", func(ctx context.Context, net *check.Network) {
 		app := net.Expose(ctx, kit.Exposed("app"))
 		own := candidate.Pod{Variables: map[string]string{"APP_SERVICE_HOST": "own.example.com", "APP_PORT": "", "OWN": "mine"}}
-		expectEnvironment(ctx, net, "a Service is created", own, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "a Service is created", own, func(g Gomega, env *containerEnv) {
 			port := fmt.Sprint(app.Spec.Ports[0].Port)
 			g.Expect(env.variables).To(HaveKeyWithValue("APP_SERVICE_PORT", port), "a Service variable that the container does not override")
 			for name, value := range own.Variables {
 				g.Expect(env.variables).To(HaveKeyWithValue(name, value), "a variable that the container sets")
 			}
 			for name, value := range env.injectedLiterals() {
-				g.Expect(env.injected).To(HaveKeyWithValue(name, value), "a variable that the container sets")
+				g.Expect(env.injectedValues).To(HaveKeyWithValue(name, value), "a variable that the container sets")
 			}
 		})
 	})
@@ -193,7 +193,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 		referring := candidate.Pod{Variables: map[string]string{
 			"ADDRESS": "$(APP_SERVICE_HOST)", "URL": "http://$(APP_SERVICE_HOST):$(APP_SERVICE_PORT)/path", "ESCAPED": "$$(APP_SERVICE_HOST)",
 		}}
-		expectEnvironment(ctx, net, "a Service is created", referring, func(g Gomega, env *environment) {
+		expectEnvironment(ctx, net, "a Service is created", referring, func(g Gomega, env *containerEnv) {
 			ip := app.Spec.ClusterIP
 			g.Expect(env.variables).To(HaveKeyWithValue("ADDRESS", ip), "a variable that references a Service variable")
 			g.Expect(env.variables).To(HaveKeyWithValue("URL", fmt.Sprintf("http://%s:%d/path", ip, kit.ExposedPort)), "a variable that references two Service variables")

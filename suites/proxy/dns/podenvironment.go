@@ -16,32 +16,32 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// environment holds the variables that a container started with. Those that admission added to the Pod are kept separately, in injected, because
-// they override Service variables of the same name and so say nothing about them.
-type environment struct {
-	variables, injected map[string]string
-	entries             []corev1.EnvVar // the env entries that admission added to the Pod
+// containerEnv holds the environment variables that a container started with. Variables that admission added to the Pod are kept in
+// injectedValues instead. They override Service variables of the same name, and so cannot be used to test those variables.
+type containerEnv struct {
+	variables, injectedValues map[string]string
+	injectedEntries           []corev1.EnvVar // the env entries that admission added to the Pod
 }
 
-func newEnvironment(pod *candidate.Pod, all map[string]string) *environment {
-	env := &environment{variables: maps.Clone(all), injected: map[string]string{}, entries: pod.Injected}
+func newContainerEnv(pod *candidate.Pod, all map[string]string) *containerEnv {
+	env := &containerEnv{variables: maps.Clone(all), injectedValues: map[string]string{}, injectedEntries: pod.Injected}
 	for _, entry := range pod.Injected {
 		if value, found := all[entry.Name]; found {
-			env.injected[entry.Name] = value
+			env.injectedValues[entry.Name] = value
 			delete(env.variables, entry.Name)
 		}
 	}
 	return env
 }
 
-func (e *environment) isSetByAdmission(name string) bool {
-	return slices.ContainsFunc(e.entries, func(entry corev1.EnvVar) bool { return entry.Name == name })
+func (e *containerEnv) isSetByAdmission(name string) bool {
+	return slices.ContainsFunc(e.injectedEntries, func(entry corev1.EnvVar) bool { return entry.Name == name })
 }
 
-// injectedLiterals returns the entries that admission added whose values need no lookup or expansion.
-func (e *environment) injectedLiterals() map[string]string {
+// injectedLiterals returns the env entries added by admission that have a literal value (no valueFrom and no "$"), keyed by name.
+func (e *containerEnv) injectedLiterals() map[string]string {
 	literals := map[string]string{}
-	for _, entry := range e.entries {
+	for _, entry := range e.injectedEntries {
 		if entry.ValueFrom == nil && !strings.Contains(entry.Value, "$") {
 			literals[entry.Name] = entry.Value
 		}
@@ -49,8 +49,8 @@ func (e *environment) injectedLiterals() map[string]string {
 	return literals
 }
 
-// withPrefix returns the variables whose names have the prefix. It ignores case, and treats dashes as underscores.
-func (e *environment) withPrefix(prefix string) map[string]string {
+// variablesWithPrefix returns the variables whose names have the prefix. It ignores case, and treats dashes as underscores.
+func (e *containerEnv) variablesWithPrefix(prefix string) map[string]string {
 	found := maps.Clone(e.variables)
 	maps.DeleteFunc(found, func(name, _ string) bool {
 		return !strings.HasPrefix(strings.ToUpper(strings.ReplaceAll(name, "-", "_")), prefix+"_")
@@ -58,17 +58,17 @@ func (e *environment) withPrefix(prefix string) map[string]string {
 	return found
 }
 
-// expect asserts the value of a variable of the Service with this prefix, unless the stored Pod overrides it.
-func (e *environment) expect(g Gomega, prefix, name, value string, description ...any) {
+// expectVariable asserts the value of a Service environment variable with the given prefix, unless admission has overridden the variable.
+func (e *containerEnv) expectVariable(g Gomega, prefix, name, value string, description ...any) {
 	ginkgo.GinkgoHelper()
 	if !e.isSetByAdmission(name) {
-		g.Expect(e.withPrefix(prefix)).To(HaveKeyWithValue(name, value), description...)
+		g.Expect(e.variablesWithPrefix(prefix)).To(HaveKeyWithValue(name, value), description...)
 	}
 }
 
-// expectEnvironment starts a pod and calls assert on its environment variables. A container keeps the variables that it
-// started with, and a node may lag behind the API, so it starts new pods until one passes.
-func expectEnvironment(ctx context.Context, net *check.Network, what string, pod candidate.Pod, assert func(g Gomega, env *environment)) {
+// expectEnvironment starts a pod and passes its environment variables to the callback. A container keeps the variables that it
+// started with, and a node may lag behind the API, so new pods are started until the assertions pass.
+func expectEnvironment(ctx context.Context, net *check.Network, what string, pod candidate.Pod, assert func(g Gomega, env *containerEnv)) {
 	ginkgo.GinkgoHelper()
 	if pod.Node == "" {
 		pod.Node = net.Node(0)
@@ -81,12 +81,12 @@ func expectEnvironment(ctx context.Context, net *check.Network, what string, pod
 		}
 		variables := net.Environment(ctx, started)
 		net.Remove(ctx, started)
-		assert(g, newEnvironment(&started, variables))
+		assert(g, newContainerEnv(&started, variables))
 	})
 }
 
 // expectServiceVariables asserts the _SERVICE_HOST and _SERVICE_PORT variables of a Service.
-func expectServiceVariables(g Gomega, env *environment, prefix string, svc *corev1.Service) {
+func expectServiceVariables(g Gomega, env *containerEnv, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	host, port := prefix+"_SERVICE_HOST", prefix+"_SERVICE_PORT"
 	if env.isSetByAdmission(host) && env.isSetByAdmission(port) {
@@ -95,12 +95,12 @@ func expectServiceVariables(g Gomega, env *environment, prefix string, svc *core
 	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.isSetByAdmission(host) && env.variables[link] != "" {
 		host = link // the Docker link variable also holds the cluster IP
 	}
-	env.expect(g, prefix, host, svc.Spec.ClusterIP, "address of Service %s", svc.Name)
-	env.expect(g, prefix, port, fmt.Sprint(svc.Spec.Ports[0].Port), "first port of Service %s", svc.Name)
+	env.expectVariable(g, prefix, host, svc.Spec.ClusterIP, "address of Service %s", svc.Name)
+	env.expectVariable(g, prefix, port, fmt.Sprint(svc.Spec.Ports[0].Port), "first port of Service %s", svc.Name)
 }
 
 // expectLinkVariables asserts the Docker link variables for each port of a Service.
-func expectLinkVariables(g Gomega, env *environment, prefix string, svc *corev1.Service) {
+func expectLinkVariables(g Gomega, env *containerEnv, prefix string, svc *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	for i, p := range svc.Spec.Ports {
 		number, protocol := fmt.Sprint(p.Port), strings.ToLower(string(p.Protocol))
@@ -111,7 +111,7 @@ func expectLinkVariables(g Gomega, env *environment, prefix string, svc *corev1.
 			want[prefix+"_PORT"] = url
 		}
 		for name, value := range want {
-			env.expect(g, prefix, name, value, "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
+			env.expectVariable(g, prefix, name, value, "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
 		}
 	}
 }
