@@ -17,8 +17,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// answeredByEachPodAndPort expects every combination of pods and ports to respond at least once, and no response from any other pod or port.
-func answeredByEachPodAndPort(pods []candidate.Pod, ports []int) check.Want {
+// wantEachPodAndPort returns the expectation that each of the pods responds on each of the ports, and that no other pod or port responds.
+func wantEachPodAndPort(pods []candidate.Pod, ports []int) check.Want {
 	type endpoint struct {
 		pod  candidate.PodName
 		port int
@@ -64,12 +64,12 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 				net.CreateSlice(ctx, slice)
 				if i == 1 {
-					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, answeredByEachPodAndPort(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
+					net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers[:2]), check.FromPod(pods[0]), check.FromPod(pods[2]), check.Host(net.Node(1)))...)
 				}
 			}
 			client := net.ClientPod(ctx, net.Node(0))
 			kit.Settled(ctx, net, pods[0], client) // sync first, so that the large batch of probes below is not retried
-			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, answeredByEachPodAndPort(pods, numbers), client)...)
+			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers), client)...)
 		})
 
 	traffic := From(Pods(), Hosts(2)).To(ClusterIP).And(Outside(0).To(EveryNodePort)).Alternating()
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 				return cases
 			}
-			// Wait for the Service on random source ports first. On a fixed port, conntrack would keep routing like the first, failed attempt.
+			// Wait for the Service on random source ports first. With a fixed port, retries would reuse the conntrack entry of a failed attempt.
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), clients[:2]...)...)
 			net.Expect(ctx, "clients connect from fixed source ports", again(check.AnsweredBy(pods...))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints

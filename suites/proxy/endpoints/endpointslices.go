@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	var copies, deletions []Change // if duplicates counted, backend A0 would get 90% of the traffic: easy to tell from 50%
+	var copies, deletions []Change // a proxy that counts duplicates would send A0 90% of the traffic instead of 50%
 	for n := 1; n <= 8; n++ {
 		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
 	}

@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 			check.Must(fmt.Errorf("the Endpoints controller has not listed the pod of Service %s", svc.Name))
 		}
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-		awaitControllers(ctx, net, "app", pods...) // wait until the controllers have seen that the selector is gone
+		awaitEndpointControllers(ctx, net, "app", pods...) // wait until the controllers have seen that the selector is gone
 		byHand := kit.FirstAddress(net.PrimaryFamily()).String()
 		objects := net.Client().CoreV1().Endpoints(svc.Namespace)
 		check.Must(retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		})
 		var cases []check.Case
 		for i, number := range numbers {
-			cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, 80+int32(i)), Want: answeredByEachPodAndPort([]candidate.Pod{pod}, []int{number})})
+			cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, 80+int32(i)), Want: wantEachPodAndPort([]candidate.Pod{pod}, []int{number})})
 		}
 		net.Expect(ctx, "an Endpoints object with two subsets is created", cases...)
 	})

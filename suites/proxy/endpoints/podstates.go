@@ -32,8 +32,8 @@ func updatePodStatus(ctx context.Context, net *check.Network, namespace, name st
 	}))
 }
 
-// setTerminalPhase returns a function that sets a pod's phase to Failed or Succeeded. The pod's IP and Ready condition stay unchanged.
-func setTerminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
+// terminalPhaseSetter returns a function that sets a pod's phase to Failed or Succeeded. The pod's IP and Ready condition stay unchanged.
+func terminalPhaseSetter(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	return func(s *corev1.PodStatus) {
 		s.Phase = phase
 		if phase == corev1.PodFailed {
@@ -42,8 +42,8 @@ func setTerminalPhase(phase corev1.PodPhase) func(*corev1.PodStatus) {
 	}
 }
 
-// expectEndedPodsRemoved asserts that pods in phase Failed or Succeeded are not endpoints of any Service, even of one created later.
-func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady bool) {
+// expectTerminatedPodsRemoved asserts that pods in phase Failed or Succeeded are not endpoints of any Service, even of one created later.
+func expectTerminatedPodsRemoved(ctx context.Context, net *check.Network, staysReady bool) {
 	ginkgo.GinkgoHelper()
 	pods := kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2))
 	clients := kit.ClientPods(ctx, net)
@@ -63,7 +63,7 @@ func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady 
 	end := func(pod candidate.Pod, phase corev1.PodPhase) {
 		ginkgo.GinkgoHelper()
 		updatePodStatus(ctx, net, pod.Namespace, pod.Name, func(s *corev1.PodStatus) {
-			setTerminalPhase(phase)(s)
+			terminalPhaseSetter(phase)(s)
 			for i := range s.Conditions {
 				if s.Conditions[i].Type == corev1.PodReady && !staysReady {
 					s.Conditions[i].Status = corev1.ConditionFalse
@@ -83,10 +83,10 @@ func expectEndedPodsRemoved(ctx context.Context, net *check.Network, staysReady 
 
 var _ = ginkgo.Describe("a pod that has ended", func() {
 	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints, even with publishNotReadyAddresses", check.Needs(spec.PodObjects), check.Long(),
-		func(ctx context.Context, net *check.Network) { expectEndedPodsRemoved(ctx, net, false) })
+		func(ctx context.Context, net *check.Network) { expectTerminatedPodsRemoved(ctx, net, false) })
 
 	check.It(spec.ProxyEndedPodNoEndpoint, "removes Failed and Succeeded pods from endpoints even if their Ready condition stays true", check.Needs(spec.PodObjects), check.Long(),
-		func(ctx context.Context, net *check.Network) { expectEndedPodsRemoved(ctx, net, true) })
+		func(ctx context.Context, net *check.Network) { expectTerminatedPodsRemoved(ctx, net, true) })
 })
 
 // unusablePodStates are states in which a pod cannot serve. Each is tested with a Service that also selects two working pods.
@@ -96,8 +96,8 @@ var unusablePodStates = []struct {
 	mutate func(object *corev1.Pod)
 	// sharesIP means that the Pod has the IP of a working pod.
 	sharesIP bool
-	// mayServe means that the Pod may be listed as a ready endpoint, although nothing answers at its IP.
-	mayServe bool
+	// mayBeListedReady means that the Pod may be listed as a ready endpoint, although nothing answers at its IP.
+	mayBeListedReady bool
 }{
 	{name: "unscheduled", mutate: func(p *corev1.Pod) { p.Spec.NodeName, p.Status = "", corev1.PodStatus{Phase: corev1.PodPending} }},
 	{name: "without-address", mutate: func(p *corev1.Pod) { p.Status.PodIP, p.Status.PodIPs = "", nil }},
@@ -105,9 +105,9 @@ var unusablePodStates = []struct {
 		p.Status.Phase, p.Status.Reason, p.Status.Conditions[0].Status = corev1.PodUnknown, "NodeLost", corev1.ConditionUnknown
 	}},
 	{name: "without-conditions", mutate: func(p *corev1.Pod) { p.Status.Conditions = nil }},
-	{name: "on-no-node", mayServe: true, mutate: func(p *corev1.Pod) { p.Spec.NodeName = "conformance-gone" }},
+	{name: "on-no-node", mayBeListedReady: true, mutate: func(p *corev1.Pod) { p.Spec.NodeName = "conformance-gone" }},
 	{name: "twin", sharesIP: true, mutate: func(p *corev1.Pod) { p.Status.Conditions[0].Status = corev1.ConditionFalse }},
-	{name: "ended-twin", sharesIP: true, mutate: func(p *corev1.Pod) { setTerminalPhase(corev1.PodSucceeded)(&p.Status) }},
+	{name: "ended-twin", sharesIP: true, mutate: func(p *corev1.Pod) { terminalPhaseSetter(corev1.PodSucceeded)(&p.Status) }},
 }
 
 var _ = ginkgo.Describe("a pod that cannot serve", func() {
@@ -145,7 +145,7 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 							g.Expect(readyConditions(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
-					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayServe { // duplicate entries for one IP are tested elsewhere
+					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayBeListedReady { // duplicate entries for one IP are tested elsewhere
 						cases = append(cases, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), pods...), client)...)
 					}
 				}

@@ -23,13 +23,13 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 		}})
 })
 
-// servicesWithDuplicateEndpoint is the number of Services that list one endpoint in two slices. It is large enough that, on three nodes, a
+// duplicateEndpointServiceCount is the number of Services that list one endpoint in two slices. It is large enough that, on three nodes, a
 // proxy that picks one of the two entries at random passes with a probability below check.FalseAlarm.
-const servicesWithDuplicateEndpoint = 10
+const duplicateEndpointServiceCount = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
-	names, changes, lists := make([]string, servicesWithDuplicateEndpoint), make([]Change, servicesWithDuplicateEndpoint), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
-	for i := range servicesWithDuplicateEndpoint { // alternate whether the ready entry is first, by slice name and creation time
+	names, changes, lists := make([]string, duplicateEndpointServiceCount), make([]Change, duplicateEndpointServiceCount), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
+	for i := range duplicateEndpointServiceCount { // alternate whether the ready entry is first, by slice name and creation time
 		names[i] = fmt.Sprint("twins-", i)
 		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
 	}

@@ -22,16 +22,16 @@ func startPodWithLabels(ctx context.Context, net *check.Network, labels map[stri
 	return net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: labels})
 }
 
-// patchPodLabels applies labels, a JSON object, to the pod's labels as a merge patch.
+// patchPodLabels merge-patches the pod's labels with the given JSON object.
 func patchPodLabels(ctx context.Context, net *check.Network, pod candidate.Pod, labels string) {
 	ginkgo.GinkgoHelper()
 	patch := fmt.Sprintf(`{"metadata":{"labels":%s}}`, labels)
 	check.Must(candidate.Patch(ctx, net.Client().CoreV1().Pods(pod.Namespace), pod.Name, types.MergePatchType, patch))
 }
 
-// awaitControllers gives the endpoint controllers time to process earlier changes. It creates another Service that selects app, and
-// waits until the EndpointSlices of that Service list pods.
-func awaitControllers(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
+// awaitEndpointControllers gives the endpoint controllers time to process earlier changes. It creates another Service for the given app, and
+// waits until the EndpointSlices of that Service list the given pods.
+func awaitEndpointControllers(ctx context.Context, net *check.Network, app string, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	later := net.Expose(ctx, kit.Exposed(net.Name("later"), kit.Selecting(app)))
 	kit.ExpectListed(ctx, net, later, "another Service is created", pods...)
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			})
 			selects("the selector changes", "second", second)
 			net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
-			awaitControllers(ctx, net, "first", first) // wait until the controllers have seen that the selector is gone
+			awaitEndpointControllers(ctx, net, "first", first) // wait until the controllers have seen that the selector is gone
 			selects("a different selector is set", "first", first)
 			net.Remove(ctx, first)
 			first = net.Backends(ctx, "first", net.Node(0))[0]
@@ -129,7 +129,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			kit.ExpectListed(ctx, net, svc, "the Service is created", old)
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ExternalName","externalName":"`+kit.ExternalHost+`","selector":null,"clusterIP":null,"clusterIPs":null}}`)
-			awaitControllers(ctx, net, "app", old)
+			awaitEndpointControllers(ctx, net, "app", old)
 			net.Remove(ctx, old)
 			young := net.Backends(ctx, "app", net.Node(2))[0]
 			net.Change(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalName":null,"selector":{"app":"app"}}}`)
@@ -144,7 +144,7 @@ var _ = ginkgo.Describe("the selector of a Service", func() {
 		alias := net.Expose(ctx, check.Service("alias", check.ExternalName("example.com"), kit.Selecting("app")))
 		ported := net.Expose(ctx, kit.Exposed("ported", check.ExternalName("example.com"), kit.Selecting("app"),
 			check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort))))
-		awaitControllers(ctx, net, "app", pod)
+		awaitEndpointControllers(ctx, net, "app", pod)
 		for _, svc := range []*corev1.Service{alias, ported} {
 			Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, svc))).To(BeEmpty(), "endpoints of Service %s", svc.Name)
 			Expect(kit.SlicesNaming(ctx, net, svc)).To(BeEmpty(), "EndpointSlices of Service %s", svc.Name)
@@ -166,7 +166,7 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		net.Change(ctx, svc.Name, `{"metadata":{"labels":{"changed":"yes"}}}`)
 		net.SetReady(ctx, pods[0], false)
 		net.SetReady(ctx, pods[0], true)
-		awaitControllers(ctx, net, "app", pods...)
+		awaitEndpointControllers(ctx, net, "app", pods...)
 		found := map[string]string{}
 		for _, s := range kit.SlicesNaming(ctx, net, svc) {
 			found[s.Name] = s.ResourceVersion
@@ -183,14 +183,14 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
 		net.Change(ctx, svc.Name, `{"spec":{"selector":null}}`)
 		later := net.Backends(ctx, "app", net.Node(1))[0]
-		awaitControllers(ctx, net, "app", pods[0], later) // wait until the controllers have seen that the selector is gone
+		awaitEndpointControllers(ctx, net, "app", pods[0], later) // wait until the controllers have seen that the selector is gone
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, svc))).NotTo(ContainElement(kit.AddressesOf(net.PrimaryFamily(), later)[0]), "endpoints of a Service whose selector was removed before the pod was created")
 		for _, s := range kit.SlicesNaming(ctx, net, svc) { // delete the controller's slices, as an external manager would
 			net.DeleteSlice(ctx, &s)
 		}
 		slice := net.CreateSlice(ctx, net.Slice(svc, later))
 		net.SetReady(ctx, pods[0], false)
-		awaitControllers(ctx, net, "app", pods[0], later)
+		awaitEndpointControllers(ctx, net, "app", pods[0], later)
 		Expect(kit.AddressesIn(unmirroredSlices(ctx, net, svc))).To(ConsistOf(kit.AddressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
 	})
 })

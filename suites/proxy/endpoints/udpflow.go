@@ -16,7 +16,7 @@ import (
 
 // toUDPFlows returns the UDP cases, changed so that each reuses one socket for the whole check. The sockets are unconnected unless
 // the implementation declares that UDP flows follow endpoint changes. The reason is that a socket-level proxy picks an endpoint
-// only once for a connected socket, but for every datagram of an unconnected one.
+// only once for a connected socket, but anew for every datagram of an unconnected socket.
 func toUDPFlows(net *check.Network, cases []check.Case) []check.Case {
 	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
@@ -29,9 +29,9 @@ func toUDPFlows(net *check.Network, cases []check.Case) []check.Case {
 	return steady
 }
 
-// answeredByOrRefused expects a connected UDP socket either to reach pod, or to get an error that makes the application open a new
-// socket. Only "connection refused" counts as such an error, because an ordinary socket never sees other ICMP errors.
-func answeredByOrRefused(pod candidate.Pod) check.Want {
+// wantPodOrRefusal returns the expectation that a connected UDP socket reaches the pod, or gets an error that makes the application open a new
+// socket. Only "connection refused" counts, because an ordinary socket never sees other ICMP errors.
+func wantPodOrRefusal(pod candidate.Pod) check.Want {
 	moved := check.AnsweredBy(pod)
 	return check.Want{Text: moved.Text + ", or the socket is aborted", Shots: 1, Met: func(os []candidate.Outcome) bool {
 		return moved.Met(os) || slices.ContainsFunc(os, func(o candidate.Outcome) bool { return o.Result == candidate.Refused })
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			slice.Endpoints = net.Slice(svc, next).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Remove(ctx, old)
-			want := answeredByOrRefused(next)
+			want := wantPodOrRefusal(next)
 			if net.Declared(spec.UDPFlows) == "follow" {
 				want = check.AnsweredBy(next)
 			}
@@ -187,7 +187,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			busy := func(want check.Want) []check.Case {
 				return withContinuousTraffic(toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
 			}
-			atNodePort := func(want check.Want) []check.Case { // not used once the last endpoint is removed; another check covers that
+			atNodePort := func(want check.Want) []check.Case { // another check tests node ports after the last endpoint is removed
 				return append(busy(want), withContinuousTraffic(toUDPFlows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
