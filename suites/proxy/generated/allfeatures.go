@@ -29,7 +29,7 @@ type allFeaturesService struct {
 	proxyModeIP netip.Addr
 }
 
-// featureWorksAlone reports whether a Service that uses only feature is reachable. If it is not, the requirement id is marked as failed.
+// featureWorksAlone reports whether a Service that uses only the given feature is reachable. If not, it marks the given requirement as failed.
 func featureWorksAlone(ctx context.Context, net *check.Network, client candidate.Client, backend candidate.Pod, id spec.ID, feature check.ServiceOption) bool {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(net.Name("alone"), kit.WithoutSelector(), feature))
@@ -62,7 +62,7 @@ func createAllFeaturesService(ctx context.Context, net *check.Network, name stri
 	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims also notes in the report that the feature is used
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // net.Claims also records in the report that this check uses the feature
 		featureWorksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}
@@ -90,7 +90,7 @@ func expectCasesByRequirement(ctx context.Context, net *check.Network, what stri
 	for i, o := range seen {
 		if o.Failure != "" && (len(findings) == 0 || findings[len(findings)-1].Requirement != ids[i]) {
 			first := slices.Index(ids, ids[i])
-			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: sentCases(seen[first : first+len(byRequirement[ids[i]])])})
+			findings = append(findings, check.Finding{Requirement: ids[i], Message: o.Failure, Observations: casesWithSentProbes(seen[first : first+len(byRequirement[ids[i]])])})
 		}
 	}
 	if len(findings) > 0 {
@@ -146,8 +146,8 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 		})
 })
 
-// sentCases returns the cases of those observations for which probes were actually sent.
-func sentCases(observations []check.Observation) (cases []verdict.Case) {
+// casesWithSentProbes returns the cases of those observations for which probes were actually sent.
+func casesWithSentProbes(observations []check.Observation) (cases []verdict.Case) {
 	for _, o := range observations {
 		if o.Outcomes != nil {
 			cases = append(cases, o.Case)

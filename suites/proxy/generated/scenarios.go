@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
 			options = append(options, check.Slow(), check.Deepens())
 		}
-		if group.Dimension() == nil { // such groups also vary the affinity timeout; see coverage.WithTimeout
+		if group.Dimension() == nil { // groups that are not about a single field also vary the affinity timeout; see coverage.WithTimeout
 			options = append(options, check.MayFail(spec.ProxyAffinityTimeout))
 		}
 		check.It(id, name, slices.Concat(options, dualStackOptionFor(id), []any{check.Backends(3), func(ctx context.Context, net *check.Network) {
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			life := st.Lifecycle()
 			st.RunClasses(ctx, coverage.Recreations, func(s scenario.Scenario, i int) scenario.Scenario {
 				s = life.Extend(s, i, coverage.Replace, coverage.ReplaceInPlace, coverage.Replace, coverage.Delete)
-				for k := range s.States { // here the recreations are what is being tested, not closing steps
+				for k := range s.States { // these states are under test, so do not mark them as closing steps
 					s.States[k].Epilogue = false
 				}
 				return s
@@ -127,7 +127,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 	}
 })
 
-// dualStackOptionFor returns the check.DualStack option if the requirement id needs a dual-stack cluster, and nil otherwise.
+// dualStackOptionFor returns the check.DualStack option if the given requirement needs a dual-stack cluster, and nil otherwise.
 func dualStackOptionFor(id spec.ID) []any {
 	if slices.Contains(spec.Default().Get(id).Needs, spec.DualStack) {
 		return []any{check.DualStack()}
