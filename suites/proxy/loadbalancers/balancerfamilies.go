@@ -40,14 +40,14 @@ var _ = ginkgo.Describe("the IP families of a provisioned load balancer", func()
 				// Wait for the proxies to apply the change first. Until then, a stale load balancer IP would still work.
 				secondary := check.Case{From: client, To: netip.AddrPortFrom(kit.AtFamily(svc, net.OtherFamily()).Addr(), uint16(svc.Spec.Ports[0].Port)), Want: step.secondary}
 				check.Deciding(func() { net.Expect(ctx, step.what, secondary) }, spec.ProxyDualStackTransition)
-				check.Deciding(func() { expectPublishedIPsReach(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
+				check.Deciding(func() { expectIngressIPsReachPod(ctx, net, svc, step.what, pod) }, spec.ProxyLoadBalancerCreated)
 			}
 		})
 })
 
-// expectPublishedIPsReach waits until svc has load balancer IPs in its status, and each of them reaches pod. It rereads the status
+// expectIngressIPsReachPod waits until svc has load balancer IPs in its status, and each IP reaches the pod. It rereads the status
 // on every attempt, because the implementation chooses the IP families and may replace the IPs.
-func expectPublishedIPsReach(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
+func expectIngressIPsReachPod(ctx context.Context, net *check.Network, svc *corev1.Service, what string, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	kit.EventuallyService(ctx, net, svc, what, func(g Gomega, now *corev1.Service) {
 		var probes []candidate.Probe

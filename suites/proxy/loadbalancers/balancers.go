@@ -36,9 +36,9 @@ func skipUnlessDefaultBalancer(net *check.Network) {
 	}
 }
 
-// expectThroughBalancer waits until traffic to each load balancer IP of svc meets want. It refreshes *addresses from the status while it
+// expectBalancerTraffic waits until traffic to each load balancer IP of svc meets the expectation. It refreshes *addresses from the status while it
 // waits, because with externalTrafficPolicy Local, implementations such as k3s' ServiceLB publish the nodes that have endpoints.
-func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
+func expectBalancerTraffic(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
 	ginkgo.GinkgoHelper()
 	published := func() []netip.Addr {
 		now := net.Get(ctx, svc.Name)
@@ -55,16 +55,16 @@ func expectThroughBalancer(ctx context.Context, net *check.Network, svc *corev1.
 	})
 }
 
-// notForwardedTo expects no response from any of pods. It turns off the client's connectivity test, as another case proves connectivity.
-func notForwardedTo(pods ...candidate.Pod) check.Want {
+// wantNoResponseFrom returns the expectation that none of the pods responds. It skips the client's connectivity test, which another case covers.
+func wantNoResponseFrom(pods ...candidate.Pod) check.Want {
 	want := kit.NotBy(pods...)
 	want.Silent = false
 	return want
 }
 
-// answeredViaBalancer expects responses only from pods. If Kubernetes' service controller manages the load balancer, every pod must
+// wantResponsesViaBalancer returns the expectation that only the given pods respond. With Kubernetes' service controller, every pod must
 // respond. Other implementations may send all traffic through one node, for example if they announce the IP on the local link.
-func answeredViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) check.Want {
+func wantResponsesViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) check.Want {
 	want := kit.AnsweredOften(probes, pods...)
 	if net.Declared(spec.LoadBalancers) == kit.ServiceController {
 		want = check.AnsweredByEach(pods...)
@@ -73,14 +73,14 @@ func answeredViaBalancer(net *check.Network, probes int, pods ...candidate.Pod) 
 	return want
 }
 
-// forwardedByNode expects that some connections are forwarded by the node, so that the endpoint sees the node's address as the source.
-func forwardedByNode(node candidate.Node, probes int) check.Want {
+// wantForwardedByNode returns the expectation that the endpoint sees the node's address as the source of some connections.
+func wantForwardedByNode(node candidate.Node, probes int) check.Want {
 	return check.Want{Text: "some connections via " + node.Name, Shots: probes, Met: func(os []candidate.Outcome) bool {
 		return slices.ContainsFunc(os, func(o candidate.Outcome) bool { return slices.Contains(node.Addresses, o.Source.Addr()) })
 	}}
 }
 
-// pickNodeToExclude returns a node that the check may exclude from load balancers, and other nodes that they use. It
+// pickNodeToExclude returns a node that the check may exclude from load balancers, and the other nodes that load balancers use. It
 // adds a node if the environment allows that. Otherwise it borrows a shared node for the duration of the check.
 func pickNodeToExclude(ctx context.Context, net *check.Network) (targetNode string, others []string) {
 	ginkgo.GinkgoHelper()
@@ -100,8 +100,8 @@ func pickNodeToExclude(ctx context.Context, net *check.Network) (targetNode stri
 	return others[0], others[1:]
 }
 
-// excludeUntilCleanup excludes a node from load balancers until the check ends. Without the permission, the check is not tested.
-func excludeUntilCleanup(ctx context.Context, net *check.Network, node string) {
+// excludeNodeUntilCleanup excludes a node from load balancers until the check ends. It skips the check if patching nodes is forbidden.
+func excludeNodeUntilCleanup(ctx context.Context, net *check.Network, node string) {
 	ginkgo.GinkgoHelper()
 	ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) {
 		if err := net.ExcludeNode(context.WithoutCancel(ctx), node, false); !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
@@ -140,8 +140,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			perNode, requests := len(addresses), kit.ShotsForEachNode*len(net.Nodes())
 			expect := func(what string, pods ...candidate.Pod) {
 				ginkgo.GinkgoHelper()
-				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want {
-					want := answeredViaBalancer(net, requests, pods...)
+				expectBalancerTraffic(ctx, net, svc, &addresses, what, func() check.Want {
+					want := wantResponsesViaBalancer(net, requests, pods...)
 					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // the status lists separate IPs for each node
 						want = kit.AnsweredOften(requests, pods...)
 					}
@@ -173,7 +173,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				ginkgo.GinkgoHelper()
 				want := check.AllOf(append(wants, check.AnsweredBy(pod))...)
 				want.Shots = kit.ShotsForEachNode * len(net.Nodes())
-				expectThroughBalancer(ctx, net, svc, &addresses, what, func() check.Want { return want })
+				expectBalancerTraffic(ctx, net, svc, &addresses, what, func() check.Want { return want })
 			}
 			check.Deciding(func() { served("its load balancer is provisioned") }, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
@@ -197,7 +197,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				skipUnlessDefaultBalancer(net)
 			}
 			classed := net.Expose(ctx, loadBalancerService(net, "classed", kit.Balanced()))
-			if provisions { // once a later Service is provisioned, the implementation has seen the one with a class too
+			if provisions { // once a later Service is provisioned, the implementation has also seen the Service with a class
 				kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
@@ -242,7 +242,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				kit.EventuallyService(ctx, net, held, "the Service is deleted while it has another finalizer", func(g Gomega, now *corev1.Service) {
 					g.Expect(check.Field(now, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				})
-				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, notForwardedTo(pods...)), served...)...)
+				net.ExpectNow(ctx, "the finalizer "+candidate.BalancerCleanup+" is removed", append(kit.ThroughBalancer(gone, wantNoResponseFrom(pods...)), served...)...)
 				net.LetGo(ctx, held.Name)
 				net.Unexpose(ctx, stays.Name)
 				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
@@ -268,7 +268,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				net.Converge(ctx, "a Service with a load balancer is deleted", kit.BalancersBound, func(g Gomega) {
 					g.Expect(check.StatusCode(net.Get(ctx, deleted.Name))).To(Equal(http.StatusNotFound), "response to a GET of the Service")
 				})
-				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, notForwardedTo(pods...)), served...)...)
+				net.ExpectWithin(ctx, "the Service is gone", kit.BalancersBound, append(kit.ThroughBalancer(gone, wantNoResponseFrom(pods...)), served...)...)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
 
@@ -291,15 +291,15 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				})
 				expectStillDeleted := func(what string, by check.Want) {
 					ginkgo.GinkgoHelper()
-					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, notForwardedTo(pods...))...)...)
+					net.ExpectWithin(ctx, what, kit.BalancersBound, append(kit.ThroughBalancer(left, by), kit.ThroughBalancer(gone, wantNoResponseFrom(pods...))...)...)
 					now := net.Get(ctx, held.Name)
 					Expect(now).To(check.BeAccepted())
 					Expect(check.Field(now.Service, "metadata.finalizers")).To(ConsistOf(kit.Finalizer), "finalizers of a Service that is being deleted")
 				}
-				excludeUntilCleanup(ctx, net, targetNode)
+				excludeNodeUntilCleanup(ctx, net, targetNode)
 				expectStillDeleted("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
 				check.Must(net.ExcludeNode(ctx, targetNode, false))
-				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // once the live Service is updated, the controller has seen both
+				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // once the remaining Service is updated, the controller has seen both Services
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -326,10 +326,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
-				if !forwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) { // only Kubernetes' service controller is required to use every node
+				if !wantForwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) { // only Kubernetes' service controller is required to use every node
 					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
-				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, forwardedByNode(targetNode, probes))...)
+				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, wantForwardedByNode(targetNode, probes))...)
 			}, spec.ProxyLoadBalancerCreated)
 			check.Deciding(func() {
 				check.Must(net.Client().CoreV1().Nodes().Delete(ctx, targetNode.Name, metav1.DeleteOptions{})) // the machine keeps running and forwarding traffic
@@ -369,7 +369,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 						g.Expect(check.Field(now, "metadata.finalizers")).NotTo(ContainElement(candidate.BalancerCleanup), "finalizers")
 						g.Expect(check.Field(now, "status.loadBalancer.ingress")).To(BeEmpty(), "status.loadBalancer.ingress")
 					})
-					gone = append(gone, kit.ThroughBalancer(addresses[i], notForwardedTo(pods...))...)
+					gone = append(gone, kit.ThroughBalancer(addresses[i], wantNoResponseFrom(pods...))...)
 				}
 				net.ExpectWithin(ctx, "the Services are no longer of type LoadBalancer", kit.BalancersBound, gone...)
 			}, spec.ProxyLoadBalancerCleanupType)
@@ -401,7 +401,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalLocal)) // each node serves its own pod
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			probes := check.TrialsUntil(1 / float64(len(pods)))
-			all := kit.ThroughBalancer(addresses, answeredViaBalancer(net, probes, pods...))
+			all := kit.ThroughBalancer(addresses, wantResponsesViaBalancer(net, probes, pods...))
 			check.Deciding(func() {
 				seen := net.ExpectWithin(ctx, "its load balancer is provisioned", kit.BalancersBound, all...)
 				if net.Declared(spec.LoadBalancers) != kit.ServiceController { // other implementations may use only one node, so exclude a node that is in use
@@ -410,10 +410,10 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}, spec.ProxyLoadBalancerCreated)
 			others := slices.DeleteFunc(slices.Clone(pods), func(p candidate.Pod) bool { return p.Node == targetNode })
 			check.Deciding(func() {
-				excludeUntilCleanup(ctx, net, targetNode)
-				expectThroughBalancer(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return answeredViaBalancer(net, probes, others...) })
+				excludeNodeUntilCleanup(ctx, net, targetNode)
+				expectBalancerTraffic(ctx, net, svc, &addresses, "a node is excluded from load balancers", func() check.Want { return wantResponsesViaBalancer(net, probes, others...) })
 				check.Must(net.ExcludeNode(ctx, targetNode, false))
-				expectThroughBalancer(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return answeredViaBalancer(net, probes, pods...) })
+				expectBalancerTraffic(ctx, net, svc, &addresses, "the node is no longer excluded", func() check.Want { return wantResponsesViaBalancer(net, probes, pods...) })
 			}, spec.ProxyLoadBalancerNodeExclusion)
 		})
 })

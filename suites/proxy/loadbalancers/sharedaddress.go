@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("two Services on different ports of one load-balancer ad
 		}})
 })
 
-// addressInOtherFamily returns a documentation address of the IP family that a does not belong to. No probe is sent to it.
+// addressInOtherFamily returns a documentation address in the opposite IP family to the given address. No probe is sent to it.
 func addressInOtherFamily(a netip.Addr) netip.Addr {
 	if a.Is6() {
 		return netip.MustParseAddr("198.51.100.77")
