@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// readinessFlips is how many times each pod's readiness changes in a burst. serviceRecreations is how many times one Service is created.
-const readinessFlips, serviceRecreations = 9, 6
+// readinessFlipCount is how many times each pod's readiness changes in a burst. serviceCreateCount is how many times one Service is created.
+const readinessFlipCount, serviceCreateCount = 9, 6
 
-// expectEndpointReadiness waits until both the EndpointSlices and the Endpoints object of svc match ready, which maps each IP to its readiness.
+// expectEndpointReadiness waits until both the EndpointSlices and the Endpoints object of svc show the given readiness for each IP.
 func expectEndpointReadiness(ctx context.Context, net *check.Network, svc *corev1.Service, what string, ready map[string]bool) {
 	ginkgo.GinkgoHelper()
 	var want []string
@@ -59,19 +59,19 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			expectEndpointReadiness(ctx, net, svc, "the Service is created", ready)
 			for round := range 3 { // the set of pods that end up ready alternates between rounds
 				check.Concurrently(len(pods), func(i int) {
-					for k := range readinessFlips + (i+round)%2 {
+					for k := range readinessFlipCount + (i+round)%2 {
 						net.SetReady(ctx, pods[i], k%2 != 0)
 					}
 				})
 				var serving []candidate.Pod
 				for i, p := range pods {
-					yes := (readinessFlips+(i+round)%2)%2 == 0
+					yes := (readinessFlipCount+(i+round)%2)%2 == 0
 					ready[kit.AddressesOf(net.PrimaryFamily(), p)[0]] = yes
 					if yes {
 						serving = append(serving, p)
 					}
 				}
-				what := fmt.Sprintf("readiness of %d pods has changed %d times", len(pods), readinessFlips)
+				what := fmt.Sprintf("readiness of %d pods has changed %d times", len(pods), readinessFlipCount)
 				expectEndpointReadiness(ctx, net, svc, what, ready)
 				net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), serving...), client)...)
 			}
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			app, other := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.Backends(ctx, "other", net.Node(2))
 			client := net.ClientPod(ctx, net.Node(0))
 			var svc *corev1.Service
-			for i := range serviceRecreations {
+			for i := range serviceCreateCount {
 				if svc != nil {
 					net.Unexpose(ctx, svc.Name)
 				}
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			for _, a := range kit.AddressesOf(net.PrimaryFamily(), app...) {
 				ready[a] = true
 			}
-			what := fmt.Sprintf("a Service is created %d times with the same name", serviceRecreations)
+			what := fmt.Sprintf("a Service is created %d times with the same name", serviceCreateCount)
 			expectEndpointReadiness(ctx, net, svc, what, ready)
 			kit.Converge(ctx, net, what+" (ownerReferences)", func(g Gomega) {
 				for _, s := range kit.SlicesNaming(ctx, net, svc) {

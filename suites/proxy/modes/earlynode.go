@@ -18,14 +18,14 @@ import (
 // earlyStartTimeout is the time allowed for a proxy that starts too early to wait for its Node, or to restart after the Node has changed.
 const earlyStartTimeout = 3 * check.ConvergenceBound
 
-// keepProxyRunning restarts the node's proxy whenever it exits, as a kubelet does, until do returns.
-func keepProxyRunning(ctx context.Context, net *check.Network, node string, do func()) {
+// keepProxyRunning restarts the node's proxy whenever it exits, as a kubelet does, until the callback returns.
+func keepProxyRunning(ctx context.Context, net *check.Network, node string, body func()) {
 	ginkgo.GinkgoHelper()
 	done := make(chan struct{})
 	check.Concurrently(2, func(i int) {
 		if i == 0 {
 			defer close(done)
-			do()
+			body()
 			return
 		}
 		for {
@@ -45,9 +45,9 @@ func keepProxyRunning(ctx context.Context, net *check.Network, node string, do f
 	})
 }
 
-// expectServedAfterEarlyStart calls remove to delete the Node object or a part of it, starts the node's proxy, and expects cluster IPs to work.
-// It then calls restore, and expects node ports to work too. missing names the removed part in messages.
-func expectServedAfterEarlyStart(ctx context.Context, net *check.Network, missing string, remove, restore func(object *corev1.Node)) {
+// expectServedAfterEarlyStart deletes all or part of the Node object with the first callback, starts the proxy, and expects cluster IPs to work.
+// It then restores the Node with the second callback, and expects node ports to work too. removedPart is used in failure messages.
+func expectServedAfterEarlyStart(ctx context.Context, net *check.Network, removedPart string, remove, restore func(object *corev1.Node)) {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
@@ -59,9 +59,9 @@ func expectServedAfterEarlyStart(ctx context.Context, net *check.Network, missin
 	each := check.AnsweredByEach(pods...)
 	keepProxyRunning(ctx, net, node.Name, func() {
 		check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))
-		net.ExpectWithin(ctx, "a proxy starts on a node without "+missing, earlyStartTimeout, kit.ToClusterIP(svc, each, client, check.Host(node.Name))...)
+		net.ExpectWithin(ctx, "a proxy starts on a node without "+removedPart, earlyStartTimeout, kit.ToClusterIP(svc, each, client, check.Host(node.Name))...)
 		restore(object)
-		net.ExpectWithin(ctx, "the node gets "+missing, earlyStartTimeout,
+		net.ExpectWithin(ctx, "the node gets "+removedPart, earlyStartTimeout,
 			append(kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, each), kit.ToClusterIP(svc, each, client)...)...)
 	})
 }

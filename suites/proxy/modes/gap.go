@@ -17,13 +17,13 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectCatchUp calls interrupt, changes several Services, calls resume, and asserts that the node's proxy then applies all the
+// expectProxyCatchesUp interrupts the node's proxy, changes several Services, resumes the proxy, and asserts that it applies all the
 // changes. The node does not have to serve traffic during the interruption.
-func expectCatchUp(ctx context.Context, net *check.Network, node candidate.Node, what string, interrupt, resume func(node string)) {
+func expectProxyCatchesUp(ctx context.Context, net *check.Network, node candidate.Node, what string, interrupt, resume func(node string)) {
 	ginkgo.GinkgoHelper()
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	inside := []candidate.Client{client, check.Host(node.Name)}
-	// Five slices with one endpoint each catch a proxy that reads only some of the slices, or keeps only the last one.
+	// Five slices with one endpoint each catch a proxy that reads only some of the slices, or keeps only the last slice.
 	many := kit.ExposeSelectorless(ctx, net, "many")
 	manySlices := createSlicePerPod(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
 	shrinks, deleted, unchanged := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
@@ -59,7 +59,7 @@ func expectCatchUp(ctx context.Context, net *check.Network, node candidate.Node,
 var _ = ginkgo.Describe("a proxy that did not run for a while", func() {
 	check.It(spec.ProxyGapFollowed, "catches up on Service and EndpointSlice changes made while the proxy was stopped", check.KeepsTimeline(), check.Long(), check.Needs(spec.ProxyStops), check.AloneUnless(spec.OwnNodes),
 		func(ctx context.Context, net *check.Network) {
-			expectCatchUp(ctx, net, kit.Stoppable(ctx, net), "the proxy is started",
+			expectProxyCatchesUp(ctx, net, kit.Stoppable(ctx, net), "the proxy is started",
 				func(node string) { check.Must(net.OwnNodes().StopProxy(ctx, node)) },
 				func(node string) {
 					check.Must(net.OwnNodes().StartProxy(ctx, node, candidate.ProxyConfiguration{}))
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("an endpoint that was not ready when the proxy ended", f
 var _ = ginkgo.Describe("a proxy that was cut off from the API server", func() {
 	check.It(spec.ProxyGapFollowed, "catches up on changes made while the proxy was disconnected from the API server", check.Needs(spec.OwnNodes), check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			expectCatchUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
+			expectProxyCatchesUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the API server is restored",
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Disconnect)) },
 				func(node string) { check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect)) })
 		})
@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 	check.It(spec.ProxyGapFollowed, "catches up on changes after the API server restarts while the proxy is disconnected", check.Needs(spec.OwnNodes, spec.RestartControlPlane), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			var before string
-			expectCatchUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
+			expectProxyCatchesUp(ctx, net, net.AddNode(ctx, candidate.ProxyConfiguration{}), "the connection to the restarted API server is restored",
 				func(node string) {
 					services, err := net.Client().CoreV1().Services(net.Namespace()).List(ctx, metav1.ListOptions{})
 					check.Must(err)

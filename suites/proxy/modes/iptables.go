@@ -16,9 +16,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// answeredAtRandom expects pods to respond with equal probability and in no fixed order. To rule out round robin, the same pod must
+// wantRandomPodOrder returns the expectation that the pods respond equally often, in no fixed order. To rule out round robin, the same pod must
 // respond twice in a row about as often as it would by chance. The allowed margin follows from check.FalseAlarm.
-func answeredAtRandom(pods ...candidate.Pod) check.Want {
+func wantRandomPodOrder(pods ...candidate.Pod) check.Want {
 	unordered := check.Want{Text: "in no fixed order", Met: func(os []candidate.Outcome) bool {
 		inARow := 0
 		for i := range os[1:] {
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("the iptables mode", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-			want := answeredAtRandom(pods...)
+			want := wantRandomPodOrder(pods...)
 			net.Expect(ctx, "the Service is created", append(kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), want, clients[0]),
 				check.Case{From: check.Outside(net.Node(1)), To: kit.OnNode(net, 1, svc), Want: want})...)
 		})

@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// answeredInRoundRobin expects the pods to answer in round-robin order, for several rounds.
-func answeredInRoundRobin(pods ...candidate.Pod) check.Want {
+// wantRoundRobinOrder returns the expectation that the pods respond in round-robin order, for several rounds.
+func wantRoundRobinOrder(pods ...candidate.Pod) check.Want {
 	const rounds = 5
 	answered := check.AnsweredByEach(pods...)
 	return check.Want{Text: answered.Text + " in round-robin order", Shots: rounds * len(pods), Met: func(os []candidate.Outcome) bool {
@@ -29,8 +29,8 @@ func answeredInRoundRobin(pods ...candidate.Pod) check.Want {
 	}}
 }
 
-// setUpScheduler adds a node that uses the given IPVS scheduler, a client pod on that node, and a Service with three backends.
-func setUpScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
+// setUpIPVSScheduler adds a node that uses the given IPVS scheduler, a client pod on that node, and a Service with three backends.
+func setUpIPVSScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{Scheduler: scheduler})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -43,7 +43,7 @@ func setUpScheduler(ctx context.Context, net *check.Network, scheduler string) (
 // connections than all the others, it must get every short connection, and also the next long-lived one.
 func leastConnectionsCheck(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
-		_, from, pods, svc := setUpScheduler(ctx, net, scheduler)
+		_, from, pods, svc := setUpIPVSScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
 		net.Expect(ctx, "the Service is created", check.Case{From: from, To: to, Want: check.AnsweredBy(pods...), Shots: 2})
 		kit.Settled(ctx, net, pods[0], from)
@@ -66,8 +66,8 @@ func leastConnectionsCheck(scheduler string) check.TrafficBody {
 var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
-			_, client, pods, svc := setUpScheduler(ctx, net, "rr")
-			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: answeredInRoundRobin(pods...)})
+			_, client, pods, svc := setUpIPVSScheduler(ctx, net, "rr")
+			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: wantRoundRobinOrder(pods...)})
 		})
 
 	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", leastConnectionsCheck("lc"))
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
-			node, client, pods, svc := setUpScheduler(ctx, net, "dh")
+			node, client, pods, svc := setUpIPVSScheduler(ctx, net, "dh")
 			clients := append(kit.ManyClients(node.Name)[:4], client, net.ClientPod(ctx, node.Name))
 			cases := func(want check.Want) []check.Case {
 				var cases []check.Case
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerSh, "chooses the endpoint by client IP with the IPVS scheduler sh",
 		func(ctx context.Context, net *check.Network) {
-			node, _, pods, svc := setUpScheduler(ctx, net, "sh")
+			node, _, pods, svc := setUpIPVSScheduler(ctx, net, "sh")
 			at := kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.Want{})[0].To
 			cases := kit.FromEach(kit.ManyClients(node.Name), at, corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)

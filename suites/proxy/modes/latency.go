@@ -21,19 +21,19 @@ const (
 	timedChangeCount = 3
 )
 
-// measureProgrammingLatency calls change, and returns how long new connections kept having an outcome for which wrong returns true, measured on the
+// measureProgrammingLatency makes a change, and returns how long new connections kept having outcomes that satisfy isStale, measured on the
 // clock of the implementation under test. The bool is false if such outcomes did not stop within check.ConvergenceBound.
-func measureProgrammingLatency(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), wrong func(candidate.Outcome) bool) (time.Duration, bool) {
+func measureProgrammingLatency(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), isStale func(candidate.Outcome) bool) (time.Duration, bool) {
 	ginkgo.GinkgoHelper()
 	change()
 	var first, last time.Time
-	for cleanRounds := 0; cleanRounds < 3; { // until three rounds in a row have no wrong outcome
+	for cleanRounds := 0; cleanRounds < 3; { // until three rounds in a row have no stale outcome
 		cleanRounds++
 		for _, o := range net.Send(ctx, probe)[0] {
 			if first.IsZero() {
 				first, last = o.Start, o.Start
 			}
-			if wrong(o) {
+			if isStale(o) {
 				last, cleanRounds = o.Start, 0
 			}
 			if o.Start.Sub(first) > check.Bounded(net.Patiently(check.ConvergenceBound)) {

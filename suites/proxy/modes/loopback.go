@@ -22,20 +22,20 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 				check.NeedOtherServiceCIDR("(IPv4)", "the check uses the IPv4 loopback address")
 			}
 			config := candidate.ProxyConfiguration{Mode: candidate.IPTables, NodePortAddresses: []string{"127.0.0.0/8"}}
-			expectOnLoopback(ctx, net, config, kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP, corev1.ProtocolUDP)
+			expectNodePortsOnLoopback(ctx, net, config, kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP, corev1.ProtocolUDP)
 		})
 
 	check.It(spec.ProxyLocalhostNodePorts, "serves TCP node ports on loopback when nodePortAddresses names localhost, in nftables mode",
 		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"),
 		func(ctx context.Context, net *check.Network) {
-			expectOnLoopback(ctx, net, nftablesWithLocalhost(net), kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP)
+			expectNodePortsOnLoopback(ctx, net, nftablesWithLocalhost(net), kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP)
 		})
 
 	check.It(spec.ProxyLocalhostNodePorts, "serves the TCP node ports of a dual-stack Service on 127.0.0.1 and ::1, in nftables mode",
 		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			svc := kit.Exposed("app", kit.OnNodePorts(), kit.InBothFamilies())
-			expectOnLoopback(ctx, net, nftablesWithLocalhost(net), svc, corev1.ProtocolTCP)
+			expectNodePortsOnLoopback(ctx, net, nftablesWithLocalhost(net), svc, corev1.ProtocolTCP)
 		})
 })
 
@@ -52,9 +52,9 @@ var loopbackByFamily = map[corev1.IPFamily]netip.Addr{
 	corev1.IPv4Protocol: netip.MustParseAddr("127.0.0.1"), corev1.IPv6Protocol: netip.IPv6Loopback(),
 }
 
-// expectOnLoopback adds a node whose proxy uses config, and creates svc. It asserts that the node reaches every backend through the
-// node ports on its loopback address, for each of protocols and each IP family of svc.
-func expectOnLoopback(ctx context.Context, net *check.Network, config candidate.ProxyConfiguration, svc *corev1.Service, protocols ...corev1.Protocol) {
+// expectNodePortsOnLoopback adds a node whose proxy uses config, and creates svc. It asserts that the node reaches every backend through the
+// node ports on its loopback address, for each of the given protocols and each IP family of svc.
+func expectNodePortsOnLoopback(ctx context.Context, net *check.Network, config candidate.ProxyConfiguration, svc *corev1.Service, protocols ...corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	node := check.Host(net.AddNode(ctx, config).Name)
 	backends := check.AnsweredByEach(net.Backends(ctx, svc.Name, net.Node(0), net.Node(1))...)

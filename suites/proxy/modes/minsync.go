@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			// With such a long syncPeriod, a proxy that defers changes to the periodic sync is clearly late.
 			const period, longSyncPeriod = 2 * time.Second, "10m"
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period.String(), SyncPeriod: longSyncPeriod})
-			s := createSwitchableAndWait(ctx, net, "app", node.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
 				gaps = s.runSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
@@ -93,16 +93,16 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			const second = time.Second
 			// A gap this long means that the proxy waits although minSyncPeriod is 0s. It is just below the default of one second.
 			const noticeableDelay = 900 * time.Millisecond
-			start := func(name, period string, changes int, stopEarly time.Duration) *changeSeries {
+			start := func(name, period string, changes int, stopEarly time.Duration) *endpointChangeSeries {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period}).Name
-				return &changeSeries{
+				return &endpointChangeSeries{
 					switchableService: createSwitchableService(ctx, net, name), node: node, changes: changes, timeout: check.ConvergenceBound,
 					stopEarly: func(gap time.Duration) bool { return gap < stopEarly },
 				}
 			}
 			unset, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, noticeableDelay)
 			net.Expect(ctx, "two Services are created", unset.currentEndpointCase(unset.node), zero.currentEndpointCase(zero.node))
-			// Both series can run at once. Each node also gets the other's changes, but applies them in the same sync or after the same delay.
+			// Both series can run at once. Each node also sees the changes of the other series, but applies them in the same sync or equally late.
 			unsetBefore, zeroBefore := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			runAllSeries(ctx, net, unset, zero)
 			unsetAfter, zeroAfter := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 				shortest := slices.Min(unset.gaps)
 				Expect(shortest).To(BeNumerically(">=", second), "upper bound on the interval between the syncs of two changes; minSyncPeriod is not set")
 				if shortest >= 2*second {
-					unset.abortIfTooSlow(unsetBefore, unsetAfter, unset.gaps, 2*second-second/4)
+					unset.abortIfMachineTooSlow(unsetBefore, unsetAfter, unset.gaps, 2*second-second/4)
 				}
 				Expect(shortest).To(BeNumerically("<", 2*second),
 					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unset.changes)
@@ -118,7 +118,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			check.Deciding(func() {
 				shortest := slices.Min(zero.gaps)
 				if shortest >= noticeableDelay {
-					zero.abortIfTooSlow(zeroBefore, zeroAfter, zero.gaps, noticeableDelay/2)
+					zero.abortIfMachineTooSlow(zeroBefore, zeroAfter, zero.gaps, noticeableDelay/2)
 				}
 				Expect(shortest).To(BeNumerically("<", noticeableDelay),
 					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is 0s", zero.changes)
@@ -130,7 +130,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			const slow, changes = 5 * time.Second, 10
 			slowly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: slow.String(), SyncPeriod: "20s"})
 			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
-			s := createSwitchableAndWait(ctx, net, "app", slowly.Name, quickly.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", slowly.Name, quickly.Name)
 			before := scrapeMetrics(ctx, net, slowly.Name)
 			s.runSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
 			after := scrapeMetrics(ctx, net, slowly.Name)

@@ -13,16 +13,16 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectNodePortAddresses adds a node, and sets its proxy's nodePortAddresses to the result of choose. onPrimary and onSecondary
+// expectNodePortAddresses adds a node, and sets its proxy's nodePortAddresses to what chooseAddresses returns. onPrimary and onSecondary
 // say whether node ports must be served, or must not be served, on the node's primary and secondary IP.
-func expectNodePortAddresses(ctx context.Context, net *check.Network, onPrimary, onSecondary bool, choose func(primary, secondary netip.Addr) []string) {
+func expectNodePortAddresses(ctx context.Context, net *check.Network, onPrimary, onSecondary bool, chooseAddresses func(primary, secondary netip.Addr) []string) {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true})
 	primary, secondary := kit.PrimaryOf(net, node), check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
 	if !secondary.IsValid() {
 		check.LeaveUnjudged("nodes with two addresses", "the nodes have only one address")
 	}
-	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: choose(primary, secondary)}))
+	check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{NodePortAddresses: chooseAddresses(primary, secondary)}))
 	app := net.Name("app")
 	pods := net.Backends(ctx, app, net.Node(0), net.Node(1))
 	svc := net.Expose(ctx, kit.Exposed(app, kit.OnNodePorts()))

@@ -30,8 +30,8 @@ type switchableService struct {
 // effectWindow is the interval in which a change took effect on a node, on the clock of the implementation under test.
 type effectWindow struct{ earliest, latest time.Time }
 
-// createSwitchableAndWait creates a switchableService, and waits until each of nodes serves it.
-func createSwitchableAndWait(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
+// createSwitchableServiceAndWait creates a switchableService, and waits until each of the given nodes serves it.
+func createSwitchableServiceAndWait(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
 	ginkgo.GinkgoHelper()
 	s := createSwitchableService(ctx, net, name)
 	var cases []check.Case
@@ -68,10 +68,10 @@ func (s *switchableService) switchEndpoint(ctx context.Context) {
 // pendingChange is an endpoint change that has not yet been seen to take effect on a node.
 type pendingChange struct {
 	*switchableService
-	node       string
-	timeout    time.Duration
-	acceptedAt time.Time         // when the API server accepted the change
-	lastStale  candidate.Outcome // the last probe that was sent before the change took effect
+	node             string
+	timeout          time.Duration
+	acceptedAt       time.Time         // when the API server accepted the change
+	lastStaleOutcome candidate.Outcome // the last probe that was sent before the change took effect
 }
 
 // probe returns a probe that shows which endpoint the node uses.
@@ -79,19 +79,19 @@ func (w *pendingChange) probe() candidate.Probe {
 	return candidate.Probe{From: check.Host(w.node), To: check.ServiceAddress(w.svc, kit.ExposedPort), Protocol: corev1.ProtocolTCP}
 }
 
-// startChange switches the endpoint without waiting for the effect. node must apply the returned change within timeout.
+// startChange switches the endpoint without waiting for the effect. The given node must apply the returned change within the timeout.
 func (s *switchableService) startChange(ctx context.Context, node string, timeout time.Duration) *pendingChange {
 	ginkgo.GinkgoHelper()
 	begun, w := time.Now(), &pendingChange{switchableService: s, node: node, timeout: check.Bounded(s.net.Patiently(timeout))}
-	w.lastStale = s.net.Send(ctx, w.probe())[0][0]
+	w.lastStaleOutcome = s.net.Send(ctx, w.probe())[0][0]
 	s.switchEndpoint(ctx)
 	took := time.Since(begun)
 	s.minOverhead = min(s.minOverhead, took)
-	w.acceptedAt = w.lastStale.Start.Add(took) // on the clock of the implementation under test, which may be virtual
+	w.acceptedAt = w.lastStaleOutcome.Start.Add(took) // on the clock of the implementation under test, which may be virtual
 	return w
 }
 
-// pollChanges sends one probe for each change, and returns when each took effect, or nil if it is pending. An overdue change fails the check.
+// pollChanges sends one probe for each change, and returns each change's effectWindow, or nil if still pending. An overdue change fails the check.
 func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*effectWindow {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
@@ -103,7 +103,7 @@ func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChan
 		w, now := changes[i], seen[0] //nolint:gosec // a probe for each change
 		at := now.Start.Add(now.Duration)
 		if now.Result == candidate.Answered && now.Pod == w.pods[0].PodName {
-			found[i] = &effectWindow{w.lastStale.Start, at}
+			found[i] = &effectWindow{w.lastStaleOutcome.Start, at}
 			continue
 		}
 		if late := at.Sub(w.acceptedAt); late > w.timeout {
@@ -112,13 +112,13 @@ func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChan
 				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
 		if now.Result == candidate.Answered { // a lost probe does not prove that the change was still pending
-			w.lastStale = now
+			w.lastStaleOutcome = now
 		}
 	}
 	return found
 }
 
-// changeAndWait switches the endpoint and waits until node uses the new one. The check fails if that takes longer than timeout.
+// changeAndWait switches the endpoint and waits until the node uses the new pod. The check fails if that takes longer than timeout.
 func (s *switchableService) changeAndWait(ctx context.Context, node string, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	change := []*pendingChange{s.startChange(ctx, node, timeout)}
@@ -127,8 +127,8 @@ func (s *switchableService) changeAndWait(ctx context.Context, node string, time
 	}
 }
 
-// changeSeries is a series of changes to one Service, each made when the previous one has taken effect on a node.
-type changeSeries struct {
+// endpointChangeSeries is a series of changes to one Service, each made after the previous change has taken effect on a node.
+type endpointChangeSeries struct {
 	*switchableService
 	node    string
 	changes int // the number of changes after the first
@@ -138,24 +138,24 @@ type changeSeries struct {
 	gaps      []time.Duration // upper bounds on the time between the syncs of consecutive changes
 }
 
-// runSeries switches the endpoint changes+1 times, waiting for node each time, and returns upper bounds on the time between its syncs.
+// runSeries makes an initial endpoint change, then the given number of further changes. It returns upper bounds on the time between the node's syncs.
 func (s *switchableService) runSeries(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
 	ginkgo.GinkgoHelper()
-	p := &changeSeries{switchableService: s, node: node, changes: changes, timeout: timeout}
+	p := &endpointChangeSeries{switchableService: s, node: node, changes: changes, timeout: timeout}
 	runAllSeries(ctx, s.net, p)
 	return p.gaps
 }
 
 // runAllSeries runs several series of endpoint changes at the same time, and fills in the gaps field of each.
-func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeries) {
+func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointChangeSeries) {
 	ginkgo.GinkgoHelper()
-	running, last := slices.Clone(series), map[*changeSeries]*effectWindow{}
+	running, last := slices.Clone(series), map[*endpointChangeSeries]*effectWindow{}
 	var changes []*pendingChange
 	for _, p := range running {
 		changes = append(changes, p.startChange(ctx, p.node, p.timeout))
 	}
 	for len(running) > 0 {
-		var left []*changeSeries
+		var left []*endpointChangeSeries
 		var next []*pendingChange
 		for i, at := range pollChanges(ctx, net, changes) {
 			p, change := running[i], changes[i]
@@ -181,12 +181,12 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*changeSeri
 	}
 }
 
-// abortIfTooSlow ends the check as inconclusive if a slow machine could explain the gaps between syncs. That is the case if the
+// abortIfMachineTooSlow ends the check as inconclusive if a slow machine could explain the gaps between syncs. That is the case if the
 // shortest gap, minus the mean sync time and the check's own overhead, is less than minDelay.
-func (s *switchableService) abortIfTooSlow(before, after *metricsSnapshot, gaps []time.Duration, minDelay time.Duration) {
+func (s *switchableService) abortIfMachineTooSlow(before, after *metricsSnapshot, gaps []time.Duration, minDelay time.Duration) {
 	ginkgo.GinkgoHelper()
-	syncs := after.sumAll(syncDurationMetric+"_count") - before.sumAll(syncDurationMetric+"_count")
-	took := after.sumAll(syncDurationMetric+"_sum") - before.sumAll(syncDurationMetric+"_sum")
+	syncs := after.sumSamples(syncDurationMetric+"_count") - before.sumSamples(syncDurationMetric+"_count")
+	took := after.sumSamples(syncDurationMetric+"_sum") - before.sumSamples(syncDurationMetric+"_sum")
 	mean := time.Duration(0)
 	if syncs > 0 {
 		mean = time.Duration(took / syncs * float64(time.Second))

@@ -18,7 +18,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 		check.Versions(">=1.30"), // the KubeProxyDrainingTerminatingNodes feature gate is off by default in earlier releases
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			s := createSwitchableAndWait(ctx, net, "app", node.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			healthy := kit.HealthOf(net, node, http.StatusOK, http.StatusOK)
 			for range 3 {
 				s.switchEndpoint(ctx)
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("the health of the proxy", func() {
 	check.It(spec.ProxyHealthz, "returns 503 from /healthz while the proxy cannot apply a change, and 200 once it can", check.Needs(spec.NFTablesMode),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.NFTables, SyncPeriod: shortSyncPeriod.String()})
-			s := createSwitchableAndWait(ctx, net, "app", node.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			healthz := func(code int) check.Case { return kit.HealthOf(net, node, code, code)[0] }
 			net.Expect(ctx, "the Service is created", healthz(http.StatusOK))
 			check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.BlockRules))

@@ -92,7 +92,7 @@ func parseMetrics(text string) ([]metricSample, error) {
 	return samples, nil
 }
 
-// These are the names of kube-proxy's metrics. Its documentation gives them without the prefix kubeproxy_.
+// These are the names of kube-proxy's metrics. The kube-proxy documentation lists them without the prefix kubeproxy_.
 const (
 	syncDurationMetric           = "kubeproxy_sync_proxy_rules_duration_seconds"
 	restoreFailuresMetric        = "kubeproxy_sync_proxy_rules_iptables_restore_failures_total"
@@ -101,8 +101,8 @@ const (
 	programmingDurationMetric    = "kubeproxy_network_programming_duration_seconds"
 )
 
-// sumAll returns the sum of all samples of the metric name, or 0 if there are none.
-func (m *metricsSnapshot) sumAll(name string) float64 {
+// sumSamples returns the sum of all samples of the given metric, or 0 if there are none.
+func (m *metricsSnapshot) sumSamples(name string) float64 {
 	sum := 0.
 	for _, v := range m.sumByFamily(name, nil) {
 		sum += v
@@ -110,7 +110,7 @@ func (m *metricsSnapshot) sumAll(name string) float64 {
 	return sum
 }
 
-// sumByFamily sums the samples of the metric name that have labels, by IP family. The key is "" for samples without an ip_family label.
+// sumByFamily sums the metric's samples that have the given labels. The result is keyed by the ip_family label, or "" if that is missing.
 func (m *metricsSnapshot) sumByFamily(name string, labels map[string]string) map[string]float64 {
 	sums := map[string]float64{}
 	for _, s := range m.samples {
@@ -130,7 +130,7 @@ func hasLabels(all, wanted map[string]string) bool {
 	return true
 }
 
-// sumForFamily sums the samples of the metric name that have labels, and that belong to family or have no ip_family label.
+// sumForFamily sums the metric's samples that have the given labels, and either the given IP family or no ip_family label.
 func (m *metricsSnapshot) sumForFamily(family corev1.IPFamily, name string, labels map[string]string) float64 {
 	sums := m.sumByFamily(name, labels)
 	return sums[string(family)] + sums[""]

@@ -30,13 +30,13 @@ c -0.5
 	if got := m.sumForFamily(corev1.IPv6Protocol, "a_total", map[string]string{"table": `n,a}t "\`}); got != 1000 {
 		t.Errorf("a_total of the label with special characters is %v, want 1000", got)
 	}
-	if got := m.sumAll("a_total"); got != 1007 {
+	if got := m.sumSamples("a_total"); got != 1007 {
 		t.Errorf("a_total is %v in all, want 1007", got)
 	}
 	if got := m.sumForFamily(corev1.IPv6Protocol, "c", nil); got != -0.5 {
 		t.Errorf("c, which has no family, is %v, want -0.5", got)
 	}
-	if got := m.sumAll("absent_total"); got != 0 {
+	if got := m.sumSamples("absent_total"); got != 0 {
 		t.Errorf("a metric that is absent is %v, want 0", got)
 	}
 }

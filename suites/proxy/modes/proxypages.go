@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// proxyModeCase returns a case that requests /proxyMode from the proxy on node, and expects the response to be mode.
+// proxyModeCase returns a case that requests /proxyMode from the proxy on the node, and expects the given mode in the response.
 func proxyModeCase(node, mode string) check.Case {
 	return check.Case{From: check.Host(node), To: kit.OnLoopback(candidate.ProxyMetricsPort), Path: "/proxyMode", Want: check.Want{
 		Text: "proxy mode " + mode, Shots: 1,

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// createStableServices creates Services of several kinds that the check never changes. all has cases for each of them through the
-// first node. steady is a single case that is suitable for continuous probing, because each connection must meet it.
+// createStableServices creates Services of several kinds that the check never changes. The first result probes each Service through the
+// first node. The second result is a case for continuous probing, because its expectation applies to every single connection.
 func createStableServices(ctx context.Context, net *check.Network) (all []check.Case, steady check.Case) {
 	ginkgo.GinkgoHelper()
 	pods, clients := kit.BackendsAndClients(ctx, net, "quiet", net.Node(0), net.Node(1))
@@ -66,7 +66,7 @@ func churnServices(ctx context.Context, net *check.Network, s *switchableService
 var _ = ginkgo.Describe("an update that writes only what changed", func() {
 	check.It(spec.ProxyPartialSyncComplete, "keeps serving unchanged Services while partial syncs apply changes to others", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := createSwitchableAndWait(ctx, net, "app", net.Node(0))
+			s := createSwitchableServiceAndWait(ctx, net, "app", net.Node(0))
 			others, steady := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
 			kit.Settled(ctx, net, s.pods[0], steady.From)
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("an update that writes only what changed", func() {
 	check.It(spec.ProxyPartialSyncComplete, "routes traffic the same after partial syncs as a newly started proxy does", check.OwnNodes(2), check.Needs(spec.ProxyConfiguration), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables})
-			s := createSwitchableAndWait(ctx, net, "app", node.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			pods := net.Backends(ctx, "quiet", net.Node(0), net.Node(1))
 			stays := net.Expose(ctx, kit.Exposed("quiet", kit.OnNodePorts()))
 			deleted := net.Expose(ctx, kit.Exposed("goes", kit.Selecting("quiet"), kit.OnNodePorts()))
@@ -110,8 +110,8 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			// This check provokes a failed restore by flushing the rules long before the next periodic sync. The next partial sync then
 			// fails, because it refers to the flushed rules of other Services. The sync after that is a full one.
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: "10m"})
-			other := createSwitchableAndWait(ctx, net, "other", node.Name)
-			s := createSwitchableAndWait(ctx, net, "app", node.Name)
+			other := createSwitchableServiceAndWait(ctx, net, "other", node.Name)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
 			// Count only the primary IP family. Restores of the other family fail unpredictably, whenever other checks change their Services.
 			failures := func(m *metricsSnapshot, name string) float64 { return m.sumForFamily(net.PrimaryFamily(), name, nil) }
@@ -147,15 +147,15 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 
 	check.It(spec.ProxyRestoreFailuresNone, "reports no iptables restore failures while Services are created, updated and deleted", check.Timeout(5*time.Minute), check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			s := createSwitchableAndWait(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
+			s := createSwitchableServiceAndWait(ctx, net, "app", net.Node(0), net.Node(1), net.Node(2))
 			others, _ := createStableServices(ctx, net)
 			net.Expect(ctx, "Services are created", others...)
 			churnServices(ctx, net, s, 3)
 			for _, node := range net.Nodes() {
 				m := scrapeMetrics(ctx, net, node.Name)
-				Expect(m.sumAll(syncDurationMetric+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)
-				Expect(m.sumAll(restoreFailuresMetric)).To(BeZero(), "failed restores by the proxy on %s", node.Name)
-				Expect(m.sumAll(partialRestoreFailuresMetric)).To(BeZero(), "failed partial restores by the proxy on %s", node.Name)
+				Expect(m.sumSamples(syncDurationMetric+"_count")).NotTo(BeZero(), "syncs by the proxy on %s", node.Name)
+				Expect(m.sumSamples(restoreFailuresMetric)).To(BeZero(), "failed restores by the proxy on %s", node.Name)
+				Expect(m.sumSamples(partialRestoreFailuresMetric)).To(BeZero(), "failed partial restores by the proxy on %s", node.Name)
 			}
 		})
 })

@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// countOtherLocalPolicyPorts counts the ports of Services in other namespaces with a Local traffic policy. The keys are "internal" and "external".
-func countOtherLocalPolicyPorts(ctx context.Context, net *check.Network) map[string]float64 {
+// countLocalPolicyPortsElsewhere counts the ports of Services in other namespaces with a Local traffic policy. The keys are "internal" and "external".
+func countLocalPolicyPortsElsewhere(ctx context.Context, net *check.Network) map[string]float64 {
 	ginkgo.GinkgoHelper()
 	all, err := net.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	check.Must(err)
@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			const changes = 5
 			node, family := net.Node(0), net.PrimaryFamily()
 			begun, begunHere := scrapeMetrics(ctx, net, node), time.Now()
-			s := createSwitchableAndWait(ctx, net, "app", node)
+			s := createSwitchableServiceAndWait(ctx, net, "app", node)
 			// The Service is served by now, so every sync that is counted from here on began after its creation.
 			before := scrapeMetrics(ctx, net, node)
 			s.runSeries(ctx, node, changes-1, check.ConvergenceBound)
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			}
 			// The gauge may also count Services of concurrent checks, so the upper bound allows for those.
 			check.Converge(ctx, "Services have no endpoint on the node", check.ConvergenceBound, func(g Gomega) {
-				others, now := countOtherLocalPolicyPorts(ctx, net), gauges()
+				others, now := countLocalPolicyPortsElsewhere(ctx, net), gauges()
 				for kind, n := range counts {
 					g.Expect(now[kind]).To(BeNumerically(">=", n), "%s (%s), compared with the number of Services without a local endpoint", noLocalEndpointsMetric, kind)
 					g.Expect(now[kind]).To(BeNumerically("<=", float64(n)+others[kind]), "%s (%s), compared with the number of Services with a Local policy", noLocalEndpointsMetric, kind)
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				net.UpdateSlice(ctx, slice)
 			}
 			check.Converge(ctx, "the Services get an endpoint on the node", check.ConvergenceBound, func(g Gomega) {
-				others, now := countOtherLocalPolicyPorts(ctx, net), gauges()
+				others, now := countLocalPolicyPortsElsewhere(ctx, net), gauges()
 				for kind := range counts {
 					g.Expect(now[kind]).To(BeNumerically("<=", others[kind]), "%s (%s), compared with the number of unrelated Services with a Local policy", noLocalEndpointsMetric, kind)
 				}

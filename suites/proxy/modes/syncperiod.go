@@ -21,23 +21,23 @@ const shortSyncPeriod, ruleRepairTimeout, pauseAfterRepair = 2 * time.Second, 15
 
 // idleNode is a node whose proxy receives no changes, so that only its periodic sync can restore rules that were removed.
 type idleNode struct {
-	net   *check.Network
-	node  candidate.Node
-	from  candidate.Client
-	to    netip.AddrPort // the cluster IP of the Service
-	paths []check.Case
+	net            *check.Network
+	node           candidate.Node
+	probeClient    candidate.Client
+	serviceAddress netip.AddrPort // the cluster IP of the Service
+	trafficCases   []check.Case
 }
 
-// newIdleNode adds the node, and creates a Service that is served there.
+// newIdleNode adds the node, and creates a Service that the node serves.
 func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: shortSyncPeriod.String()})
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-	paths := slices.Concat(
+	trafficCases := slices.Concat(
 		kit.EachWay(check.ServiceAddress(svc, kit.ExposedPort), check.AnsweredByEach(pods...), client, check.Host(node.Name)),
 		kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.AnsweredByEach(pods...)))
-	net.Expect(ctx, "the Service is created", paths...)
+	net.Expect(ctx, "the Service is created", trafficCases...)
 	begun := time.Now()
 	kit.Settled(ctx, net, pods[0], check.Host(node.Name))
 	if took := time.Since(begun); took > net.Patiently(ruleRepairTimeout/2) {
@@ -46,57 +46,57 @@ func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	// A Service change would also make the proxy restore its rules. So block the API server, and let the proxy apply pending changes.
 	check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.CutOff))
 	net.Pass(ctx, shortSyncPeriod)
-	return &idleNode{net: net, node: node, from: client, to: check.ServiceAddress(svc, kit.ExposedPort), paths: paths}
+	return &idleNode{net: net, node: node, probeClient: client, serviceAddress: check.ServiceAddress(svc, kit.ExposedPort), trafficCases: trafficCases}
 }
 
 // isServing opens one connection to the Service through the node, and reports whether it gets a response.
-func (i *idleNode) isServing(ctx context.Context) bool {
+func (n *idleNode) isServing(ctx context.Context) bool {
 	ginkgo.GinkgoHelper()
-	return i.net.Send(ctx, candidate.Probe{From: i.from, To: i.to, Protocol: corev1.ProtocolTCP})[0][0].Result == candidate.Answered
+	return n.net.Send(ctx, candidate.Probe{From: n.probeClient, To: n.serviceAddress, Protocol: corev1.ProtocolTCP})[0][0].Result == candidate.Answered
 }
 
 // breakRules tampers with the node's rules until a probe fails. It tries three times, as the proxy may repair them before the probe.
-func (i *idleNode) breakRules(ctx context.Context, what candidate.Interference) {
+func (n *idleNode) breakRules(ctx context.Context, what candidate.Interference) {
 	ginkgo.GinkgoHelper()
 	for range 3 {
-		check.Must(i.net.OwnNodes().Interfere(ctx, i.node.Name, what))
-		if !i.isServing(ctx) {
+		check.Must(n.net.OwnNodes().Interfere(ctx, n.node.Name, what))
+		if !n.isServing(ctx) {
 			return
 		}
-		i.net.Pass(ctx, pauseAfterRepair)
+		n.net.Pass(ctx, pauseAfterRepair)
 	}
-	check.Abort("%s kept serving traffic despite the injected fault (%s), so recovery cannot be tested", i.node.Name, what)
+	check.Abort("%s kept serving traffic despite the injected fault (%s), so recovery cannot be tested", n.node.Name, what)
 }
 
 var _ = ginkgo.Describe("syncPeriod", func() {
 	check.It(spec.ProxySyncPeriodInterference, "restores flushed iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			i := newIdleNode(ctx, net)
-			i.breakRules(ctx, candidate.FlushRules)
-			net.ExpectWithin(ctx, "the rules are flushed externally", ruleRepairTimeout, i.paths...)
+			n := newIdleNode(ctx, net)
+			n.breakRules(ctx, candidate.FlushRules)
+			net.ExpectWithin(ctx, "the rules are flushed externally", ruleRepairTimeout, n.trafficCases...)
 			net.Pass(ctx, pauseAfterRepair)
-			i.breakRules(ctx, candidate.FlushRules)
-			net.ExpectWithin(ctx, "the rules are flushed again", ruleRepairTimeout, i.paths...)
+			n.breakRules(ctx, candidate.FlushRules)
+			net.ExpectWithin(ctx, "the rules are flushed again", ruleRepairTimeout, n.trafficCases...)
 		})
 
 	check.It(spec.ProxySyncPeriodInterference, "restores repeatedly flushed iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const interval = 20 * time.Millisecond
-			i := newIdleNode(ctx, net)
-			i.breakRules(ctx, candidate.FlushRules)
+			n := newIdleNode(ctx, net)
+			n.breakRules(ctx, candidate.FlushRules)
 			for range 3 {
-				for waited := time.Duration(0); waited < ruleRepairTimeout && !i.isServing(ctx); waited += interval {
+				for waited := time.Duration(0); waited < ruleRepairTimeout && !n.isServing(ctx); waited += interval {
 					net.Pass(ctx, interval)
 				}
-				check.Must(net.OwnNodes().Interfere(ctx, i.node.Name, candidate.FlushRules))
+				check.Must(net.OwnNodes().Interfere(ctx, n.node.Name, candidate.FlushRules))
 			}
-			net.ExpectWithin(ctx, "the rules are flushed each time they are restored", ruleRepairTimeout, i.paths...)
+			net.ExpectWithin(ctx, "the rules are flushed each time they are restored", ruleRepairTimeout, n.trafficCases...)
 		})
 
 	check.It(spec.ProxySyncPeriodInterference, "restores individually deleted iptables rules within 15 seconds with a syncPeriod of 2s", check.Long(),
 		func(ctx context.Context, net *check.Network) {
-			i := newIdleNode(ctx, net)
-			i.breakRules(ctx, candidate.DropRules)
-			net.ExpectWithin(ctx, "the cluster IP rules are deleted externally", ruleRepairTimeout, i.paths...)
+			n := newIdleNode(ctx, net)
+			n.breakRules(ctx, candidate.DropRules)
+			net.ExpectWithin(ctx, "the cluster IP rules are deleted externally", ruleRepairTimeout, n.trafficCases...)
 		})
 })

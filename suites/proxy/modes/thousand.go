@@ -19,14 +19,14 @@ import (
 // thousandServicesTimeout is how long a proxy may take to serve 1,000 new Services. No limit is documented, so this is a generous choice.
 const thousandServicesTimeout = 5 * check.ConvergenceBound
 
-// scaleService is one of the thousand Services, with its ten endpoints.
-type scaleService struct {
+// scaleTestService is one of the thousand Services, with its ten endpoints.
+type scaleTestService struct {
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
 	pods  []candidate.Pod
 }
 
-// pickTenPods returns ten of the twelve pods in all, as the endpoints of the i-th Service. The selection repeats every 60 Services.
+// pickTenPods returns ten of the twelve given pods, as the endpoints of the i-th Service. The selection repeats every 60 Services.
 func pickTenPods(all []candidate.Pod, i int) []candidate.Pod {
 	first := i % kit.TenOf
 	second := (first + 1 + i/kit.TenOf%5) % kit.TenOf
@@ -50,30 +50,30 @@ func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Po
 	return pods
 }
 
-func createScaleService(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *scaleService {
+func createScaleTestService(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *scaleTestService {
 	ginkgo.GinkgoHelper()
 	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.FirstOfPorts+i%kit.PortsOfEach)
-	m := &scaleService{pods: pickTenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
+	m := &scaleTestService{pods: pickTenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
 }
 
 // replaceEndpoints updates the EndpointSlice to list the pods that pickTenPods selects for index i.
-func (m *scaleService) replaceEndpoints(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
+func (m *scaleTestService) replaceEndpoints(ctx context.Context, net *check.Network, all []candidate.Pod, i int) {
 	ginkgo.GinkgoHelper()
 	m.pods = pickTenPods(all, i)
 	m.slice.Endpoints = net.Slice(m.svc, m.pods...).Endpoints
 	m.slice = net.UpdateSlice(ctx, m.slice)
 }
 
-// targetPortCases returns a case from each client that expects want, and a response from the Service's target port. Consecutive
-// Services have different target ports, so this detects a proxy that mixes them up.
-func (m *scaleService) targetPortCases(want check.Want, clients ...candidate.Client) []check.Case {
+// targetPortCases returns a case from each client with the given expectation, which also requires the Service's target port. Consecutive
+// Services have different target ports, so this detects a proxy that mixes up Services.
+func (m *scaleTestService) targetPortCases(want check.Want, clients ...candidate.Client) []check.Case {
 	onPort := check.OnPort(int(m.svc.Spec.Ports[0].TargetPort.IntVal))
 	return m.clusterIPCases(check.AllOf(want, onPort), clients...)
 }
 
-func (m *scaleService) clusterIPCases(want check.Want, clients ...candidate.Client) []check.Case {
+func (m *scaleTestService) clusterIPCases(want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, c := range clients {
 		cases = append(cases, check.Case{From: c, To: check.ServiceAddress(m.svc, kit.ExposedPort), Want: want})
@@ -82,12 +82,12 @@ func (m *scaleService) clusterIPCases(want check.Want, clients ...candidate.Clie
 }
 
 // exactEndpointCases returns cases that expect a response from every endpoint, and from no other pod.
-func (m *scaleService) exactEndpointCases(clients ...candidate.Client) []check.Case {
+func (m *scaleTestService) exactEndpointCases(clients ...candidate.Client) []check.Case {
 	return m.targetPortCases(kit.ExactlyBy(kit.TenOf, m.pods...), clients...)
 }
 
 // singleProbeCases returns cases that send one probe from each client to each Service.
-func singleProbeCases(all []*scaleService, clients []candidate.Client) []check.Case {
+func singleProbeCases(all []*scaleTestService, clients []candidate.Client) []check.Case {
 	var cases []check.Case
 	for _, m := range all {
 		cases = append(cases, kit.Once(m.targetPortCases(check.AnsweredBy(m.pods...), clients...))...)
@@ -96,10 +96,10 @@ func singleProbeCases(all []*scaleService, clients []candidate.Client) []check.C
 }
 
 // createThousandServices creates 1,000 Services, and waits until each is served.
-func createThousandServices(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*scaleService {
+func createThousandServices(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) []*scaleTestService {
 	ginkgo.GinkgoHelper()
-	all, began := make([]*scaleService, kit.Thousand), time.Now()
-	kit.ByWriters(kit.Thousand, func(i int) { all[i] = createScaleService(ctx, net, pods, i) })
+	all, began := make([]*scaleTestService, kit.Thousand), time.Now()
+	kit.ByWriters(kit.Thousand, func(i int) { all[i] = createScaleTestService(ctx, net, pods, i) })
 	if slices.Contains(all, nil) { // one of the goroutines has failed
 		check.Abort("a Service could not be created")
 	}
@@ -116,7 +116,7 @@ func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []can
 	ginkgo.GinkgoHelper()
 	const what = "the endpoints of a single Service are replaced"
 	index := net.Rand().IntN(kit.Thousand - 1)
-	alone := createScaleService(ctx, net, pods, index)
+	alone := createScaleTestService(ctx, net, pods, index)
 	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactEndpointCases(clients...)...)
 	alone.replaceEndpoints(ctx, net, pods, kit.Thousand)
 	noOther := check.AnsweredBy(alone.pods...)
@@ -127,14 +127,14 @@ func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []can
 	return index
 }
 
-// expectChangesAtScale updates one Service, adds one and deletes one. Every node must apply each change within bound.
-func expectChangesAtScale(ctx context.Context, net *check.Network, all []*scaleService, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
+// expectChangesAtScale updates one Service, adds one and deletes one. Every node must apply each change within the given time.
+func expectChangesAtScale(ctx context.Context, net *check.Network, all []*scaleTestService, index int, pods []candidate.Pod, clients []candidate.Client, bound time.Duration) {
 	ginkgo.GinkgoHelper()
 	const next = kit.Thousand
 	changed, last := all[index], all[kit.Thousand-1]
 	changed.replaceEndpoints(ctx, net, pods, next)
 	net.ExpectWithin(ctx, "the endpoints of one of 1,000 Services are replaced", bound, changed.exactEndpointCases(clients...)...)
-	added := createScaleService(ctx, net, pods, next)
+	added := createScaleTestService(ctx, net, pods, next)
 	net.ExpectWithin(ctx, "a Service is added to the existing 1,000", bound, added.exactEndpointCases(clients...)...)
 	all[kit.Thousand-1] = added
 	net.Unexpose(ctx, last.svc.Name)
@@ -150,7 +150,7 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
 			changed := tryChangeWithOneService(ctx, net, pods, clients)
 			all := createThousandServices(ctx, net, pods, clients)
-			some := []*scaleService{all[0], all[kit.Thousand-1]}
+			some := []*scaleTestService{all[0], all[kit.Thousand-1]}
 			for range 10 {
 				some = append(some, all[net.Rand().IntN(kit.Thousand)])
 			}

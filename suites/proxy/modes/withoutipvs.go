@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// startWithoutIPVS starts a proxy in ipvs mode on a node without IPVS. It returns the node, and a case that connects from it to a Service.
-func startWithoutIPVS(ctx context.Context, net *check.Network) (candidate.Node, check.Case) {
+// startProxyWithoutIPVS starts a proxy in ipvs mode on a node without IPVS. It returns the node, and a case that connects from the node to a Service.
+func startProxyWithoutIPVS(ctx context.Context, net *check.Network) (candidate.Node, check.Case) {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Absent: true, WithoutIPVS: true})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
@@ -37,7 +37,7 @@ func getProxyState(ctx context.Context, net *check.Network, node candidate.Node)
 var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 	check.It(spec.ProxyIPVSModulesVerified, "exits or falls back to a working mode when started in ipvs mode on a node without IPVS",
 		func(ctx context.Context, net *check.Network) {
-			node, call := startWithoutIPVS(ctx, net)
+			node, call := startProxyWithoutIPVS(ctx, net)
 			ended := false
 			check.Converge(ctx, "the proxy exits or serves traffic", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)
@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 					return
 				}
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running but serves no traffic; %s", node.Name, logTail(state.Log))
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running but serves no traffic; %s", node.Name, describeLogTail(state.Log))
 			})
 			if !ended {
 				return
@@ -60,15 +60,15 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 				o := net.Send(ctx, candidate.Probe{From: call.From, To: call.To, Protocol: corev1.ProtocolTCP})[0][0]
 				state := getProxyState(ctx, net, node)
 				if !state.Running {
-					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; %s", node.Name, logTail(state.Log))
+					check.Abort("the proxy on %s also exits in the mode that the other nodes use, so its exit in ipvs mode is inconclusive; %s", node.Name, describeLogTail(state.Log))
 				}
-				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running in the mode that the other nodes use but serves no traffic; %s", node.Name, logTail(state.Log))
+				g.Expect(o.Result).To(Equal(candidate.Answered), "the proxy on %s is running in the mode that the other nodes use but serves no traffic; %s", node.Name, describeLogTail(state.Log))
 			})
 		})
 
 	check.It(spec.ProxyIPVSExits, "exits without serving traffic when started in ipvs mode on a node without IPVS",
 		func(ctx context.Context, net *check.Network) {
-			node, call := startWithoutIPVS(ctx, net)
+			node, call := startProxyWithoutIPVS(ctx, net)
 			check.Converge(ctx, "the proxy exits", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)
 				state := getProxyState(ctx, net, node)
@@ -81,13 +81,13 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 					check.As("a proxy in ipvs mode on a node without IPVS").Expected("it exits with an error").Observed("it serves traffic").
 						Fail("a proxy in ipvs mode serves traffic on a node without IPVS instead of exiting with an error")
 				}
-				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; %s", node.Name, logTail(state.Log))
+				g.Expect(state.Running).To(BeFalse(), "the proxy on %s is still running; %s", node.Name, describeLogTail(state.Log))
 			})
 		})
 })
 
-// logTail quotes the end of a proxy's log for a message.
-func logTail(log string) string {
+// describeLogTail quotes the end of a proxy's log for a message.
+func describeLogTail(log string) string {
 	if log == "" {
 		return "its log is empty"
 	}
