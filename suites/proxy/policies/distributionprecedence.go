@@ -28,7 +28,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "falls back to the zone, then to all endpoints, with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far, in.far)
+			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far, in.far)
 			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			client := net.ClientPod(ctx, in.near)
 			net.SetReady(ctx, pods[0], false)
@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
+			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose))
 			net.Expect(ctx, "the Service is created", slices.Concat(
 				kit.Arrivals(net, nodeIndex(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, nodeIndex(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)

@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy Local", func() {
 				}
 			}
 			net.Expect(ctx, "the Service is created", cases...)
-			expectSourceIPOnSecondary(ctx, net, svc, first)
+			expectSourceIPKeptOnSecondaryIP(ctx, net, svc, first)
 		})
 
 	check.It(spec.ProxyExternalLocalClientAddress, "preserves the client source IP on a node's secondary IP with externalTrafficPolicy Local", check.Deepens(), check.Needs(spec.ProxyConfiguration), check.Claiming(spec.FeatureNodePort), check.Long(),
@@ -150,8 +150,8 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 				kit.ClusterIPCalls(cluster, both, clients[:2]...),
 				kit.Arrivals(net, 0, cluster, nil, both), kit.Arrivals(net, 1, cluster, nil, both),
 				kit.ClusterIPCalls(local, here, clients[0]), kit.Arrivals(net, 0, local, nil, here),
-				withNoResponseCopies(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
-				withNoResponseCopies(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
+				addNoResponseCases(spec.ProxyInternalLocalDrops, kit.ClusterIPCalls(local, check.NotBy(alone), clients[1])...),
+				addNoResponseCases(spec.ProxyExternalLocalDrops, kit.Arrivals(net, 1, local, nil, check.NotBy(alone))...))...)
 			net.SetReady(ctx, alone, true)
 			three := check.AnsweredByEach(ready, alone, far)
 			net.Expect(ctx, "a backend becomes ready", slices.Concat(
@@ -160,9 +160,9 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 		})
 })
 
-// expectSourceIPOnSecondary asserts that the client's source IP is preserved for node ports on the first node's secondary IP. pods
+// expectSourceIPKeptOnSecondaryIP asserts that the client's source IP is preserved for node ports on the first node's secondary IP. The pods
 // must run on that node. It asserts nothing if the proxy does not serve node ports on that IP, which is allowed.
-func expectSourceIPOnSecondary(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
+func expectSourceIPKeptOnSecondaryIP(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	node := net.Nodes()[0]
 	secondary := check.AddressOf(node.SecondaryAddresses, net.PrimaryFamily())
@@ -177,9 +177,9 @@ func expectSourceIPOnSecondary(ctx context.Context, net *check.Network, svc *cor
 	}
 }
 
-// withNoResponseCopies returns cases, plus a copy of each that expects no response at all. A failure of a copy counts against requirement.
-// Use it for a node without a usable endpoint under a Local policy, where cases only expect that no local pod responds.
-func withNoResponseCopies(requirement spec.ID, cases ...check.Case) []check.Case {
+// addNoResponseCases returns the cases, plus a copy of each that expects no response. A failing copy fails the given requirement.
+// Use it for a node without a usable endpoint under a Local policy, where the original cases only expect that no local pod responds.
+func addNoResponseCases(requirement spec.ID, cases ...check.Case) []check.Case {
 	silent := check.About(requirement, cases...)
 	for i := range silent {
 		silent[i].Want = check.Unanswered()

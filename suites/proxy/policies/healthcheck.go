@@ -19,8 +19,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// healthResponseWithCount expects the status code, JSON body and weight header of a health check on a node with localEndpoints endpoints.
-func healthResponseWithCount(svc *corev1.Service, localEndpoints int) check.Want {
+// wantHealthResponse returns the expected status code, JSON body and weight header of a health check, given the node's local endpoint count.
+func wantHealthResponse(svc *corev1.Service, localEndpoints int) check.Want {
 	content := check.Want{
 		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", localEndpoints, localEndpoints), Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
@@ -83,7 +83,7 @@ var _ = ginkgo.Describe("the health check node port", func() {
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
 			contents := func(local ...int) (cases []check.Case) {
 				for i := range kit.NodeCount(net) {
-					cases = append(cases, kit.HealthAt(net, i, svc, healthResponseWithCount(svc, local[i])))
+					cases = append(cases, kit.HealthAt(net, i, svc, wantHealthResponse(svc, local[i])))
 				}
 				return cases
 			}

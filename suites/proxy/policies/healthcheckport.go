@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// noHealthyResponse expects no HTTP 200 health check response for svc. It allows responses for another Service that has since got the port.
-func noHealthyResponse(svc *corev1.Service) check.Want {
+// wantNoHealthyResponse returns the expectation that no health check returns HTTP 200 for svc. Another Service that reuses the port may respond.
+func wantNoHealthyResponse(svc *corev1.Service) check.Want {
 	return check.Want{Text: "no HTTP 200 for Service " + svc.Name, Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(os, func(o candidate.Outcome) bool {
 			return o.Pod.Name == "" && o.HTTP != nil && o.HTTP.Code == http.StatusOK && !kit.OfAnother(o.HTTP, svc)
@@ -26,7 +26,7 @@ func noHealthyResponse(svc *corev1.Service) check.Want {
 	}}
 }
 
-// healthCheckCases returns a case for the healthCheckNodePort of each node. If served is true, the i-th node must report the
+// healthCheckCases returns a case for the healthCheckNodePort of each node. If the bool is true, the i-th node must report the
 // health that follows from endpointCounts[i] local endpoints. Otherwise no node may respond for svc.
 func healthCheckCases(net *check.Network, svc *corev1.Service, served bool, endpointCounts ...int) (cases []check.Case) {
 	ginkgo.GinkgoHelper()
@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 			net.Expect(ctx, "connections are opened", asked(0, kit.Health(2)), asked(1, kit.Health(1)))
 			net.Unexpose(ctx, svc.Name)
 			net.Expect(ctx, "the Service is deleted", healthCheckCases(net, svc, false, 2, 1)...)
-			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, noHealthyResponse(svc)), asked(1, noHealthyResponse(svc)))
+			net.ExpectNow(ctx, "the health check is requested over existing connections", asked(0, wantNoHealthyResponse(svc)), asked(1, wantNoHealthyResponse(svc)))
 		})
 
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),

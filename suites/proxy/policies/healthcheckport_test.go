@@ -23,7 +23,7 @@ func TestAnotherServiceMayGetAReleasedHealthCheckPort(t *testing.T) {
 		{"the answer names no Service", "", "ok", false},
 	} {
 		answer := []candidate.Outcome{{Result: candidate.Answered, Pod: candidate.PodName{Name: c.pod}, HTTP: &candidate.HTTPAnswer{Code: http.StatusOK, Body: c.body}}}
-		if closed, unhealthy := kit.NoHealth(deleted).Met(answer), noHealthyResponse(deleted).Met(answer); closed != c.passes || unhealthy != c.passes {
+		if closed, unhealthy := kit.NoHealth(deleted).Met(answer), wantNoHealthyResponse(deleted).Met(answer); closed != c.passes || unhealthy != c.passes {
 			t.Errorf("%s: a new connection passes: %t, an open one: %t; want %t", c.name, closed, unhealthy, c.passes)
 		}
 	}

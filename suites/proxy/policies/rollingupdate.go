@@ -21,7 +21,7 @@ type rollingUpdate struct {
 	openConnections []check.Case    // each expects the pod that it first reached
 }
 
-// startRollingUpdate waits until each of paths reaches one of pods, and then opens a long-lived connection on each path.
+// startRollingUpdate waits until every path (a client and a destination) reaches one of the pods, and then opens a long-lived connection on each path.
 func startRollingUpdate(ctx context.Context, net *check.Network, svc *corev1.Service, pods []candidate.Pod, paths ...check.Case) *rollingUpdate {
 	ginkgo.GinkgoHelper()
 	r := &rollingUpdate{svc: svc, pods: pods, paths: net.WithinClaims(paths...)}
@@ -39,7 +39,7 @@ func startRollingUpdate(ctx context.Context, net *check.Network, svc *corev1.Ser
 	return r
 }
 
-// newConnectionCases returns a case for each of r.paths that opens new connections and expects want.
+// newConnectionCases returns a case for each of r.paths that opens new connections and has the given expectation.
 func (r *rollingUpdate) newConnectionCases(want check.Want) []check.Case {
 	cases := slices.Clone(r.paths)
 	for i := range cases {

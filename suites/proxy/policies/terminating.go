@@ -34,10 +34,10 @@ var endpointStates = []endpointState{
 }
 
 const (
-	isReady = 1 << iota
-	isDraining
-	isFinished
-	isUnready
+	stateReady = 1 << iota
+	stateDraining
+	stateFinished
+	stateUnready
 	stateSetCount
 )
 
@@ -54,17 +54,17 @@ func stateSetName(stateSet int) string {
 	return strings.Join(names, "-")
 }
 
-// stateSetFilter selects the sets of endpoint states that contain every state in has and no state in lacks. Both are bit masks.
-type stateSetFilter struct{ has, lacks int }
+// stateSetFilter selects the sets of endpoint states that contain all requiredStates and no excludedStates. Both are bit masks.
+type stateSetFilter struct{ requiredStates, excludedStates int }
 
 func (m stateSetFilter) String() string {
-	if m.has == 0 {
-		return "not " + stateSetName(m.lacks)
+	if m.requiredStates == 0 {
+		return "not " + stateSetName(m.excludedStates)
 	}
-	if m.lacks == 0 {
-		return stateSetName(m.has)
+	if m.excludedStates == 0 {
+		return stateSetName(m.requiredStates)
 	}
-	return stateSetName(m.has) + ", not " + stateSetName(m.lacks)
+	return stateSetName(m.requiredStates) + ", not " + stateSetName(m.excludedStates)
 }
 
 // stateSetServices holds one Service for each set of endpoint states that the filter selects. A Service has one endpoint on the first
@@ -82,7 +82,7 @@ func newStateSetServices(ctx context.Context, net *check.Network, filter stateSe
 	m := &stateSetServices{stateSetFilter: filter, ready: pods[0], draining: pods[1], firstNodePods: pods[:4]}
 	var stateSets []int
 	for stateSet := range stateSetCount {
-		if stateSet&filter.has == filter.has && stateSet&filter.lacks == 0 {
+		if stateSet&filter.requiredStates == filter.requiredStates && stateSet&filter.excludedStates == 0 {
 			stateSets = append(stateSets, stateSet)
 		}
 	}
@@ -141,39 +141,39 @@ func (m *stateSetServices) expectAfterSync(ctx context.Context, net *check.Netwo
 var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{has: isDraining, lacks: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expectTraffic(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{lacks: isReady | isDraining}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newStateSetServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, true, kit.InternalLocal, kit.ExternalLocal)
 			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.firstNodePods...)
 			m.expectAfterSync(ctx, net, client, append(
-				withNoResponseCopies(spec.ProxyInternalLocalDrops, m.clusterIPCases(client, none)...), withNoResponseCopies(spec.ProxyExternalLocalDrops, m.nodePortCases(net, none)...)...))
+				addNoResponseCases(spec.ProxyInternalLocalDrops, m.clusterIPCases(client, none)...), addNoResponseCases(spec.ProxyExternalLocalDrops, m.nodePortCases(net, none)...)...))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{has: isReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expectTraffic(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{has: isReady}, false)
+			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, false)
 			m.expectTraffic(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{has: isDraining, lacks: isReady}, false)
+			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, false)
 			m.expectTraffic(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{lacks: isReady | isDraining}, false)
+			m := newStateSetServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, false)
 			none := check.Unanswered()
 			m.expectTraffic(ctx, net, 2, none, none)
 		})

@@ -35,8 +35,8 @@ func newTwoZoneFixture(ctx context.Context, net *check.Network) *twoZoneFixture 
 	return z
 }
 
-// exposeWithHints creates a NodePort Service and an EndpointSlice with endpoints, which should have hints. It sets trafficDistribution
-// to distribution, because a proxy may ignore the hints of a Service that did not ask for them.
+// exposeWithHints creates a NodePort Service and an EndpointSlice with the given endpoints, which should have hints. It also sets
+// trafficDistribution, because a proxy may ignore the hints of a Service that did not ask for them.
 func exposeWithHints(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), withTrafficDistribution(distribution))))
@@ -125,7 +125,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
 		}})
 
-	// The client's node has no endpoint, because a proxy that uses nodeName instead of hints would prefer it. That is tested elsewhere.
+	// The client's node has no endpoint, because a proxy that uses nodeName instead of hints would prefer a local endpoint. That is tested elsewhere.
 	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
 		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
 			When("the Services are created",

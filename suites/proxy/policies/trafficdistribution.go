@@ -23,9 +23,9 @@ func exposeWithDistribution(ctx context.Context, net *check.Network, app, distri
 	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
 }
 
-// zoneLayout names three nodes: near and neighbour share a zone, and far is in another.
+// zoneLayout names three nodes: the nodes near and neighbor share a zone, and the node far is in another zone.
 type zoneLayout struct {
-	near, neighbour, far string
+	near, neighbor, far string
 }
 
 func newZoneLayout(net *check.Network) zoneLayout {
@@ -45,7 +45,7 @@ func newZoneLayout(net *check.Network) zoneLayout {
 func expectSameZonePreferred(ctx context.Context, net *check.Network, distribution string) {
 	ginkgo.GinkgoHelper()
 	in := newZoneLayout(net)
-	pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
+	pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
 	svc := exposeWithDistribution(ctx, net, "app", distribution)
 	near, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.far)
 	calls := func(wantNear, wantFar check.Want) []check.Case {
@@ -77,14 +77,14 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.ProxyTrafficDistributionSameNode, "prefers ready endpoints on the client's node with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbour, in.far)
+			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
 			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
-			near, neighbour, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbour), net.ClientPod(ctx, in.far)
+			near, neighbor, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbor), net.ClientPod(ctx, in.far)
 			calls := func(wantNear check.Want) []check.Case {
 				at := check.ServiceAddress(svc, kit.ExposedPort)
 				return []check.Case{
 					{From: near, To: at, Want: wantNear}, {From: near, To: at, Protocol: corev1.ProtocolUDP, Want: wantNear},
-					{From: neighbour, To: at, Want: kit.OnlyBy(3, pods[1])}, {From: far, To: at, Want: kit.OnlyBy(3, pods[2])},
+					{From: neighbor, To: at, Want: kit.OnlyBy(3, pods[1])}, {From: far, To: at, Want: kit.OnlyBy(3, pods[2])},
 				}
 			}
 			net.Expect(ctx, "the Service is created", calls(kit.OnlyBy(3, pods[0]))...)
@@ -96,8 +96,8 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 		})
 })
 
-// nodesAndZones returns the node names and the distinct zone names. It skips the check unless the nodes are in two or more zones.
-func nodesAndZones(net *check.Network) (names, zones []string) {
+// nodeAndZoneNames returns the node names and the distinct zone names. It skips the check unless the nodes are in two or more zones.
+func nodeAndZoneNames(net *check.Network) (names, zones []string) {
 	ginkgo.GinkgoHelper()
 	for _, n := range net.Nodes() {
 		names = append(names, n.Name)
@@ -136,7 +136,7 @@ func countHintsByZone(found []discoveryv1.EndpointSlice) map[string]int {
 	return count
 }
 
-// expectHintsForZones waits until every endpoint has a hint, and every zone is named in one.
+// expectHintsForZones waits until every endpoint has a hint, and every zone appears in some hint.
 func expectHintsForZones(ctx context.Context, net *check.Network, svc *corev1.Service, what string, zones []string) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
@@ -148,7 +148,7 @@ func expectHintsForZones(ctx context.Context, net *check.Network, svc *corev1.Se
 var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // a node without a zone, added by a concurrent check, would disable the hints
 		func(ctx context.Context, net *check.Network) {
-			names, zones := nodesAndZones(net)
+			names, zones := nodeAndZoneNames(net)
 			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
 			kit.PodObjects(ctx, net, "few", 1, names...)
 			many := net.Expose(ctx, kit.Exposed("many", withTopologyModeAuto(), check.Headless()))
@@ -162,13 +162,13 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 
 	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // the check disables the hints of all Services for a while
 		func(ctx context.Context, net *check.Network) {
-			names, zones := nodesAndZones(net)
+			names, zones := nodeAndZoneNames(net)
 			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
 			many := net.Expose(ctx, kit.Exposed("many", withTopologyModeAuto(), check.Headless()))
 			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			setZoneLabel(ctx, net, node.Name, "")
-			net.Poll(ctx, 5*time.Second, func() bool { // wait for the hints to vanish; if they stay, 5s is enough to have seen the node
+			net.Poll(ctx, 5*time.Second, func() bool { // wait for the hints to vanish; if they stay, 5s lets the controller see the node
 				return countHintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == endpointCountForHints
 			})
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("many"), check.Headless()))
