@@ -13,28 +13,28 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// sharedPortNumber is used as both source and destination port. It is the SIP port, where that is common, and binding it needs no privileges.
-const sharedPortNumber = 5060
+// sourceAndDestinationPort is the SIP port. SIP clients often use it as their source port too, and binding it needs no privileges.
+const sourceAndDestinationPort = 5060
 
 var _ = ginkgo.Describe("a client whose own port is that of the Service", func() {
 	check.It(spec.ProxyRedirectTransparent, "answers a client whose source port equals the destination port, on every Service address",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
-			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, sharedPortNumber, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, sharedPortNumber, check.BackendPort))
+			ports := check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, sourceAndDestinationPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, sourceAndDestinationPort, check.BackendPort))
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", ports)
 			want := check.AnsweredBy(pods...)
-			cases := kit.EachWay(check.ServiceAddress(svc, sharedPortNumber), want, clients...)
+			cases := kit.EachWay(check.ServiceAddress(svc, sourceAndDestinationPort), want, clients...)
 			for i, from := range kit.Outsiders(net) {
 				for k, a := range addresses {
 					from.Address = k // a separate source IP for each destination, or the connections would collide at the backend
-					cases = append(cases, kit.EachWay(netip.AddrPortFrom(a, sharedPortNumber), want, from)...)
+					cases = append(cases, kit.EachWay(netip.AddrPortFrom(a, sourceAndDestinationPort), want, from)...)
 				}
 				from.Address = 0
 				for k := range 2 {
 					cases = append(cases, check.Case{From: from, To: kit.OnNodePort(net, i, svc, k), Protocol: kit.InTurn(k), Want: want})
 				}
 			}
-			// Wait for the Service on random source ports first. On a fixed port, conntrack would keep routing like the first, failed attempt.
+			// Wait for the Service on random source ports first. With a fixed port, retries would reuse the conntrack entry of a failed attempt.
 			net.Expect(ctx, "the Service is created", cases...)
 			equal := slices.Clone(cases)
 			for i := range equal {

@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			self, other, to := check.FromPod(pods[0]), pods[1], check.ServiceAddress(svc, kit.ExposedPort)
-			reached := func(from candidate.Client) bool { // one connection at a time, because those to itself may time out
+			reached := func(from candidate.Client) bool { // one connection at a time, because connections routed back to the client pod may time out
 				for range check.TrialsUntil(0.5) {
 					if net.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP})[0][0].Pod == other.PodName {
 						return true

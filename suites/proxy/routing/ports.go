@@ -16,7 +16,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-func answeredOnPort(port int, pods ...candidate.Pod) check.Want {
+func wantResponseOnPort(port int, pods ...candidate.Pod) check.Want {
 	return check.AllOf(check.AnsweredBy(pods...), check.OnPort(port))
 }
 
@@ -82,9 +82,9 @@ var _ = ginkgo.Describe("the ports of a Service", func() {
 			var cases, changed []check.Case
 			for _, c := range clients {
 				cases = append(cases,
-					check.Case{From: c, To: check.ServiceAddress(same, 9090), Want: answeredOnPort(9090, pods...)},
-					check.Case{From: c, To: check.ServiceAddress(other, 80), Want: answeredOnPort(check.BackendPort, pods...)})
-				changed = append(changed, check.Case{From: c, To: check.ServiceAddress(other, 80), Want: answeredOnPort(9090, pods...)})
+					check.Case{From: c, To: check.ServiceAddress(same, 9090), Want: wantResponseOnPort(9090, pods...)},
+					check.Case{From: c, To: check.ServiceAddress(other, 80), Want: wantResponseOnPort(check.BackendPort, pods...)})
+				changed = append(changed, check.Case{From: c, To: check.ServiceAddress(other, 80), Want: wantResponseOnPort(9090, pods...)})
 			}
 			net.Expect(ctx, "Services are created", cases...)
 			net.Change(ctx, other.Name, `{"spec":{"ports":[{"port":80,"targetPort":9090}]}}`)

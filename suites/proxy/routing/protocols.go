@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
-func expectForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
+// expectProtocolForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
+func expectProtocolForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
 	// The pods listen on a port for the protocol, and on the TCP port that the control probes use.
 	ports := []candidate.PodPort{{Protocol: protocol, Number: 9090}, {Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
@@ -51,7 +51,7 @@ func expectForwarded(ctx context.Context, net *check.Network, protocol corev1.Pr
 
 var _ = ginkgo.Describe("a port of a Service", func() {
 	check.It(spec.ProxyTCPForwarded, "forwards TCP to a Service's endpoints and keeps connections open when another Service is created", func(ctx context.Context, net *check.Network) {
-		expectForwarded(ctx, net, corev1.ProtocolTCP)
+		expectProtocolForwarded(ctx, net, corev1.ProtocolTCP)
 		pod := net.Backends(ctx, "kept", net.Node(1))[0]
 		svc := net.Expose(ctx, kit.Exposed("kept", kit.OnNodePorts()))
 		kept := []check.Case{
@@ -61,6 +61,6 @@ var _ = ginkgo.Describe("a port of a Service", func() {
 		net.Expect(ctx, "a second Service is created", kept...)
 		net.Expect(ctx, "a third Service is created", append(kept, kit.CaughtUp(ctx, net, pod, check.Host(net.Node(0)))...)...)
 	})
-	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectForwarded(ctx, net, corev1.ProtocolUDP) })
-	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectForwarded(ctx, net, corev1.ProtocolSCTP) })
+	check.It(spec.ProxyUDPForwarded, "forwards UDP from a cluster IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectProtocolForwarded(ctx, net, corev1.ProtocolUDP) })
+	check.It(spec.ProxySCTPForwarded, "forwards SCTP from a cluster IP, node port and external IP to the Service's endpoints", func(ctx context.Context, net *check.Network) { expectProtocolForwarded(ctx, net, corev1.ProtocolSCTP) })
 })

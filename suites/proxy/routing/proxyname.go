@@ -30,15 +30,15 @@ var _ = ginkgo.Describe("the label headless", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 			callers := append(clients, kit.Hosts(net)...)
-			labelled, later := net.Expose(ctx, kit.Exposed("app", kit.WithLabel(corev1.IsHeadlessService, ""))), net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
+			labeled, later := net.Expose(ctx, kit.Exposed("app", kit.WithLabel(corev1.IsHeadlessService, ""))), net.Expose(ctx, kit.Exposed("later", kit.Selecting("app")))
 			served := func(svc *corev1.Service) []check.Case {
 				return kit.ToClusterIP(svc, check.AnsweredBy(pods...), callers...)
 			}
-			net.Expect(ctx, "Services with and without the label are created", append(served(labelled), served(later)...)...)
+			net.Expect(ctx, "Services with and without the label are created", append(served(labeled), served(later)...)...)
 			net.Change(ctx, later.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":""}}}`)
 			kit.Settled(ctx, net, pods[0], callers...)
 			net.ExpectNow(ctx, "the label is set", served(later)...)
-			net.Change(ctx, labelled.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":null}}}`)
-			net.Expect(ctx, "the label is removed", served(labelled)...)
+			net.Change(ctx, labeled.Name, `{"metadata":{"labels":{"`+corev1.IsHeadlessService+`":null}}}`)
+			net.Expect(ctx, "the label is removed", served(labeled)...)
 		})
 })
