@@ -32,7 +32,7 @@ func (cp *ControlPlane) AddressObject(ctx context.Context, ip string) types.UID 
 	return object.UID
 }
 
-// TakenAgain reports whether the IPAddress object for ip has been replaced: it exists, but its UID is no longer the given one. That
+// TakenAgain reports whether the IPAddress object for ip has been replaced: it exists, but no longer has the given UID. That
 // proves that ip was released and reallocated, and is recorded as evidence. A check that relies on this must also call StaysFree.
 func (cp *ControlPlane) TakenAgain(ctx context.Context, ip string, object types.UID) bool {
 	ginkgo.GinkgoHelper()
@@ -58,7 +58,7 @@ func (cp *ControlPlane) StaysFree(ctx context.Context, ip string) {
 			To(gomega.BeTrue(), "a Service owns %s, which was released and reallocated", ip)
 	})
 	if unmet != "" {
-		failLater(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet, Observations: cases})
+		recordFailureAndContinue(Finding{Requirement: spec.AllocFreedStaysFree, Message: unmet, Observations: cases})
 		return
 	}
 	ShownFree()

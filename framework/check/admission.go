@@ -20,8 +20,8 @@ import (
 // admission returns the known effects of the cluster's admission control, or nil if it has none.
 func admission() *candidate.Admission { return setup.admission }
 
-// admissionTrials returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
-func admissionTrials() []admissionTrial {
+// admissionTrialServices returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
+func admissionTrialServices() []admissionTrial {
 	return []admissionTrial{
 		{"", Service("trial")},
 		{spec.FeatureExternalIPs, Service("trial", With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{unassignedIPv4.String()} }))},
@@ -43,7 +43,7 @@ type admissionTrial struct {
 // FindAdmission finds out what admission control does to Services, with dry runs in a temporary namespace. Call it before a run. An API
 // server that wrongly adds metadata looks the same as admission control, so the run prints what was found.
 //
-// accepted lists the optional features that were tried and that the API server accepts.
+// The result accepted lists the optional features that were tried and that the API server accepts.
 func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (found *candidate.Admission, accepted []string, err error) {
 	what := c.Describe()
 	var lease candidate.ControlPlane
@@ -91,7 +91,7 @@ func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, wha
 	if what.Admission != nil { // keep the restrictions that the candidate's description already lists
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
-	for _, t := range admissionTrials() {
+	for _, t := range admissionTrialServices() {
 		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
 		switch {
 		case err != nil:

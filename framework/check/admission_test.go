@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// admissionStub is a candidate whose API server passes each Service to admit, which may modify or reject it.
+// admissionStub is a candidate whose API server passes each Service to the admit callback, which may modify or reject it.
 type admissionStub struct {
 	admit    func(*corev1.Service) (code int, message string)
 	server   *httptest.Server

@@ -31,7 +31,7 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	return other
 }
 
-// secondServerLease is the same lease, reached through another API server.
+// secondServerLease wraps a lease so that its requests go to a second API server.
 type secondServerLease struct {
 	candidate.ControlPlane
 	access candidate.Access

@@ -9,13 +9,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AssertAbout records a result for requirement id alone, and the check continues. failure is the failure message, or "" for a pass.
+// AssertAbout records a result for requirement id alone, and the check continues. Pass the failure message, or "" if id is met.
 func AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	As("").AssertAbout(id, failure)
 }
 
-// NotStored asserts that a rejected create stored no Service. Otherwise it fails a separate requirement, deletes the Service and returns.
+// NotStored asserts that a rejected create stored no Service. If one was stored, it records a failure, deletes the Service and returns.
 func (cp *ControlPlane) NotStored(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
 	if a := cp.Get(ctx, name); a.Accepted() {

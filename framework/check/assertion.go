@@ -55,7 +55,7 @@ func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any)
 	return a
 }
 
-// recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. Passing costs no formatting.
+// recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. A pass formats nothing.
 type recordingAssertion struct {
 	g       *recordingGomega
 	offset  int
@@ -130,7 +130,7 @@ type failedAssertion struct {
 	description []any
 }
 
-// toCase converts the failed assertion to a verdict.Case. step describes what the check was waiting for, and may be empty.
+// toCase converts the failed assertion to a verdict.Case. The optional parameter step says what the check was waiting for.
 func (f *failedAssertion) toCase(step string) (c verdict.Case) {
 	defer func() { // a panic while formatting would make the check inconclusive instead of failed
 		if recover() != nil {

@@ -19,18 +19,18 @@ type casePoller struct {
 	probes []candidate.Probe // one for each case
 	within time.Duration
 	// A scout is a single request that is sent before a case's full sample. scoutTimeout is the timeout of the next scouts, and
-	// timedOutScouts has the outcomes of the latest scouts that timed out, by case index.
+	// timedOutScouts holds the outcomes of the latest scouts that timed out, keyed by case index.
 	scoutTimeout   time.Duration
 	timedOutScouts map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
-	// stages has the stage that each case has reached. It is nil unless there are more than manyCasesThreshold cases.
+	// stages holds the stage that each case has reached. It is nil unless there are more than manyCasesThreshold cases.
 	stages []pollStage
-	// someNodeLags cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
-	someNodeLags func() bool
-	// elapsed is how long the wait had lasted when the current poll began. firewallTried is set by verifyKnownFirewall.
-	elapsed       time.Duration
-	firewallTried bool
+	// isAnyNodeLagging cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
+	isAnyNodeLagging func() bool
+	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall is set by verifyKnownFirewall.
+	elapsed           time.Duration
+	hasTestedFirewall bool
 	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll with full samples.
 	sent                   []Case
 	outcomes, fullOutcomes [][]candidate.Outcome
@@ -53,7 +53,7 @@ func (p *casePoller) casesBeforeStage(s pollStage) []int {
 	return slices.DeleteFunc(indexesUpTo(len(p.cases)), func(i int) bool { return p.stages != nil && p.stages[i] >= s })
 }
 
-// advanceStage moves the cases with the indexes in sent to stage s, and then resets those in unmet to the start.
+// advanceStage moves the cases that were sent to stage s, and then resets the unmet ones to the start. Both slices hold case indexes.
 func (p *casePoller) advanceStage(s pollStage, sent, unmet []int) {
 	if p.stages == nil {
 		return
@@ -75,8 +75,8 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 	return outcomes, failed, r.Relapses
 }
 
-// awaitUnless sends the cases until they all pass, the time limit expires, or known returns true. It returns the last outcomes.
-// failed is nil on success, and otherwise has all the cases as they were last sent.
+// awaitUnless sends the cases until they all pass, the time limit expires, or the predicate known returns true. It returns the last outcomes.
+// The result failed is nil on success, and otherwise holds all the cases as they were last sent.
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
@@ -91,7 +91,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 		p.stages = make([]pollStage, len(cases))
 	}
 	begun, superseded := false, false
-	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.timeoutExtender(ctx, what), Replicas: 2}
+	w := wait.Wait{Limit: within, Interval: n.Patiently(pollInterval), Extend: p.newTimeoutExtender(ctx, what), Replicas: 2}
 	w.Confirm = func(samples int) bool { return within == 0 || superseded || p.confirm(ctx, samples) }
 	if known != nil {
 		w.Known = func() bool { return known(p.sent, p.outcomes) }
@@ -100,7 +100,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	defer stop()
 	var fullPollDue time.Duration
 	r := w.Until(clock, func(decisive bool) bool {
-		if !decisive && p.someNodeLags != nil && clock.Elapsed() < fullPollDue && p.someNodeLags() {
+		if !decisive && p.isAnyNodeLagging != nil && clock.Elapsed() < fullPollDue && p.isAnyNodeLagging() {
 			return false
 		}
 		superseded, begun = begun && cases[0].superseded != nil && cases[0].superseded(), true
@@ -127,12 +127,12 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	if p.within > 0 {
 		var unmet []int
 		open := p.casesBeforeStage(stageScouted)
-		silent, unmet = p.scout(ctx, open)
+		silent, unmet = p.sendScouts(ctx, open)
 		p.advanceStage(stageScouted, open, unmet)
 		if len(unmet) > 0 && !decisive {
 			p.timedOutScouts = silent
 			p.verifyKnownFirewall(ctx)
-			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.scout(ctx, some); return still })
+			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.sendScouts(ctx, some); return still })
 			return false
 		}
 	}
@@ -154,7 +154,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 		}
 	}
 	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendUnlessKnown(ctx, known, p.probes))
-	if !allMet(p.cases, p.outcomes) && (decisive || onlyRateLimited(p.cases, p.outcomes)) {
+	if !allCasesMet(p.cases, p.outcomes) && (decisive || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
 		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.within, p.cases, p.outcomes))
 	}
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
@@ -169,11 +169,11 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 }
 
 // confirm reports whether the cases still pass with a few more requests. A case that may have passed by chance gets at least
-// the number of requests in samples. Each case goes through a single node, so a working proxy cannot hide a broken one.
+// as many requests as the parameter samples says. Each case goes through a single node, so a working proxy cannot hide a broken one.
 func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
 	for open := p.casesBeforeStage(stageVerified); len(open) > 0; {
-		again, seen := p.recheck(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
+		again, seen := p.recheckCases(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
 		seen = p.discountRouterErrors(ctx, again, p.retryLostRequests(ctx, p.within, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
@@ -192,9 +192,9 @@ func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	return true
 }
 
-// timeoutExtender returns the function to call when the time limit expires. That function sends control requests to rule out a
+// newTimeoutExtender returns the function to call when the time limit expires. That function sends control requests to rule out a
 // broken environment, and returns extra time if a proxy is still starting or is short of CPU.
-func (p *casePoller) timeoutExtender(ctx context.Context, what string) func(time.Duration) time.Duration {
+func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
 	done := p.within == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
@@ -217,7 +217,7 @@ func (p *casePoller) timeoutExtender(ctx context.Context, what string) func(time
 // fullPollInterval is how often all cases are sent while some still fail, so that their conntrack entries and session affinity do not expire.
 const fullPollInterval = time.Second
 
-// watchOneCasePerNode sets someNodeLags to a function that resends one failing case per node, which saves requests between full polls.
+// watchOneCasePerNode sets isAnyNodeLagging to a function that resends one failing case per node, which saves requests between full polls.
 // stillUnmet sends the cases with the given indexes and returns those that fail. These results never pass or fail the assertion.
 func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []int) {
 	nodes := map[string]bool{}
@@ -227,19 +227,19 @@ func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []i
 		nodes[node] = true
 		return known
 	})
-	p.someNodeLags = nil
+	p.isAnyNodeLagging = nil
 	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline needs every case in every poll
-		p.someNodeLags = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
+		p.isAnyNodeLagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }
 
-// firstScoutTimeout is the initial timeout of the single requests that scout sends. It doubles after each timeout, up to DefaultProbeTimeout.
+// firstScoutTimeout is the initial timeout of the single requests that sendScouts sends. It doubles after each timeout, up to DefaultProbeTimeout.
 const firstScoutTimeout = 100 * time.Millisecond
 
-// scout sends a single request for each of the given cases that expects a response. It returns the outcomes of the requests
+// sendScouts sends a single request for each of the given cases that expects a response. It returns the outcomes of the requests
 // that timed out, and the indexes of the cases that already fail. This is much cheaper than sending full samples to a Service
 // that is not programmed yet, where every request would time out.
-func (p *casePoller) scout(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
+func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
 	ginkgo.GinkgoHelper()
 	cases = slices.DeleteFunc(slices.Clone(cases), func(i int) bool { return p.cases[i].Want.Silent })
 	if len(cases) == 0 || p.virtual { // timeouts cost nothing on a virtual clock
@@ -252,7 +252,7 @@ func (p *casePoller) scout(ctx context.Context, cases []int) (silent map[int][]c
 	silent = map[int][]candidate.Outcome{}
 	for k, os := range p.Send(ctx, scouts...) {
 		i := cases[k]
-		still, ok := p.cases[i].Want.forRecheck()
+		still, ok := p.cases[i].Want.recheckExpectation()
 		switch {
 		case ok && still.Met(os): // a timeout can meet the expectation too, as on the former address of a load balancer
 		case os[0].Result == candidate.Dropped:
@@ -293,12 +293,12 @@ func (n *Network) sendUnlessKnown(ctx context.Context, known map[int][]candidate
 	return outcomes
 }
 
-// recheck sends each case again, with a small sample where possible. It returns the cases, with Want adjusted to that, and the outcomes.
-func (n *Network) recheck(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
+// recheckCases sends each case again, with a small sample where possible. It returns the cases, with Want adjusted to match, and the outcomes.
+func (n *Network) recheckCases(ctx context.Context, cases []Case, probes []candidate.Probe) ([]Case, [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	cases, probes = slices.Clone(cases), slices.Clone(probes)
 	for i := range cases {
-		if still, ok := cases[i].Want.forRecheck(); ok {
+		if still, ok := cases[i].Want.recheckExpectation(); ok {
 			if still.Text == "" {
 				still.Text, still.readableText = cases[i].Want.Text, cases[i].Want.readableText
 			}
@@ -309,7 +309,7 @@ func (n *Network) recheck(ctx context.Context, cases []Case, probes []candidate.
 	return cases, n.Send(ctx, probes...)
 }
 
-func allMet(cases []Case, outcomes [][]candidate.Outcome) bool {
+func allCasesMet(cases []Case, outcomes [][]candidate.Outcome) bool {
 	return len(unmetIndexes(indexesUpTo(len(cases)), cases, outcomes)) == 0
 }
 

@@ -85,7 +85,7 @@ var _ = ginkgo.Describe("polling in real time", func() {
 })
 
 var _ = ginkgo.Describe("a wait with many cases", func() {
-	// many returns the body of a check that probes many ports. answer gives the outcome of the nth request to a port.
+	// many returns the body of a check that probes many ports. The callback gives the outcome of the nth request to a port.
 	many := func(answer func(port, n int) candidate.Outcome) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			fakeCandidate.nextClusterIPs = []string{serviceVIP.Addr().String()}

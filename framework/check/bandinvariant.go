@@ -25,9 +25,9 @@ type bandInvariant struct {
 	pools []*bandedPool
 	// rangesChanged is set once the check has written an IPAddress or a ServiceCIDR.
 	rangesChanged atomic.Bool
-	// unaccounted is an upper bound on the number of addresses or ports that are held by writes in flight, or leaked by failed writes.
-	unaccounted atomic.Int64
-	mu          sync.Mutex
+	// maxPendingAllocations is an upper bound on the number of addresses or ports that are held by writes in flight, or leaked by failed writes.
+	maxPendingAllocations atomic.Int64
+	mu                    sync.Mutex
 }
 
 // bandedPool is a Service CIDR or the node port range.
@@ -36,7 +36,7 @@ type bandedPool struct {
 	upperBand                string
 	size                     int
 	inLowerBand, inUpperBand func(writes.Value) bool
-	// taken has each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
+	// taken holds each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
 	taken    map[writes.Value]bool
 	violated bool
 }
@@ -63,9 +63,9 @@ func (b *bandInvariant) initPools(cp *ControlPlane) {
 	})
 }
 
-// adjustUnaccounted adds (sign 1) or subtracts (sign -1) the most values that a request with this body can allocate from one pool.
-func (b *bandInvariant) adjustUnaccounted(body []byte, sign int) {
-	b.unaccounted.Add(int64(sign * (1 + bytes.Count(body, []byte(`"port"`)))))
+// adjustPendingAllocations changes b.maxPendingAllocations by the most addresses or ports that a request with this body can allocate. sign is 1 or -1.
+func (b *bandInvariant) adjustPendingAllocations(body []byte, sign int) {
+	b.maxPendingAllocations.Add(int64(sign * (1 + bytes.Count(body, []byte(`"port"`)))))
 }
 
 func (b *bandInvariant) markTaken(values ...writes.Value) {
@@ -110,7 +110,7 @@ func (b *bandInvariant) hasRoom(p *bandedPool) bool {
 	if !b.cp.exclusive {
 		headroom = max(headroom, sharedHeadroom)
 	}
-	return p.size-len(p.taken)-int(b.unaccounted.Load()) > headroom
+	return p.size-len(p.taken)-int(b.maxPendingAllocations.Load()) > headroom
 }
 
 // markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. With a
@@ -128,7 +128,7 @@ func (b *bandInvariant) markClusterValuesTaken(ctx context.Context) bool {
 		return apierrors.IsNotFound(err)
 	}
 	for i := range addresses.Items {
-		ip, _ := netip.ParseAddr(addresses.Items[i].Name) // any other name is in no band
+		ip, _ := netip.ParseAddr(addresses.Items[i].Name) // an invalid name gives the zero Addr, which is in no band
 		b.markTaken(writes.Value{IP: ip})
 	}
 	return true

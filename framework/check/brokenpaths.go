@@ -23,8 +23,8 @@ type trafficPath struct {
 	client          string // "pod", "host" or "external"
 	destinationKind string // NodePort, ExternalIPs or LoadBalancer; empty for a cluster IP
 	protocol        corev1.Protocol
-	// laterPort says that the destination is not the first port of its Service.
-	laterPort bool
+	// isLaterPort says that the destination is not the first port of its Service.
+	isLaterPort bool
 }
 
 func (n *Network) pathOf(c *Case) trafficPath {
@@ -36,7 +36,7 @@ func (n *Network) pathOf(c *Case) trafficPath {
 	}
 	if features := n.featuresOfCase(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
 		p.destinationKind = features[0]
-		_, p.laterPort = n.laterPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
+		_, p.isLaterPort = n.laterPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
 	}
 	return p
 }
@@ -57,7 +57,7 @@ func (n *Network) noteLaterPorts(svc *corev1.Service) {
 // requirement returns the requirement that promises that the path works.
 func (p trafficPath) requirement() spec.ID {
 	// A pod's failure on a later port is not blamed on the optional path: it may be the only sign that the proxy mixes up ports.
-	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.laterPort) {
+	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isLaterPort) {
 		return id
 	}
 	switch {
@@ -96,17 +96,17 @@ func (n *Network) isPathBroken(c *Case) bool {
 	return known && !works && !n.isPod(c.To)
 }
 
-func answeredByPod(o candidate.Outcome) bool {
+func isAnsweredByPod(o candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod.Name != ""
 }
 
-// pathWorksInPart reports whether an external client got no response from an external or load balancer IP, although other
+// pathWorksPartly reports whether an external client got no response from an external or load balancer IP, although other
 // requests on the same path were answered. This happens when the path reaches the endpoints of only some nodes.
-func (n *Network) pathWorksInPart(c *Case, outcomes []candidate.Outcome) bool {
+func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	works, _ := n.pathStatus(c)
 	return (p.destinationKind == spec.FeatureExternalIPs || p.destinationKind == spec.FeatureLoadBalancer) && p.client == "external" && len(n.plane.Nodes()) > 1 &&
-		!c.Want.Silent && len(outcomes) > 0 && !everyOutcome(outcomes, answeredByPod) && (works || slices.ContainsFunc(outcomes, answeredByPod))
+		!c.Want.Silent && len(outcomes) > 0 && !allOutcomesMatch(outcomes, isAnsweredByPod) && (works || slices.ContainsFunc(outcomes, isAnsweredByPod))
 }
 
 // mayBeBrokenPath reports whether a broken path could explain the failure of a case: the path uses an optional feature,
@@ -117,8 +117,8 @@ func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	if current == nil || c.From.Balanced || n.isPod(c.To) {
 		return false
 	}
-	if known || (c.Want.Silent || !p.laterPort) && slices.ContainsFunc(outcomes, answeredByPod) {
-		return n.pathWorksInPart(c, outcomes)
+	if known || (c.Want.Silent || !p.isLaterPort) && slices.ContainsFunc(outcomes, isAnsweredByPod) {
+		return n.pathWorksPartly(c, outcomes)
 	}
 	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && id == c.Decides {
 		return p.protocol == corev1.ProtocolUDP // the case tests this path itself, so only broken UDP is another explanation
@@ -126,9 +126,9 @@ func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	return p.destinationKind != "" || p.protocol == corev1.ProtocolUDP
 }
 
-// plainCase adapts c for retrying its path with a plain Service. The result uses the primary IP family, uses TCP instead of
-// SCTP, and avoids the nodes whose proxy the check controls. pod replaces the client of c if that is a pod and must change.
-func (n *Network) plainCase(c Case, pod candidate.Client) Case {
+// caseForPlainService adapts c for retrying its path with a plain Service. The result uses the primary IP family, uses TCP instead of
+// SCTP, and avoids the nodes whose proxy the check controls. If a client pod must be replaced, the parameter pod is used.
+func (n *Network) caseForPlainService(c Case, pod candidate.Client) Case {
 	if c.Protocol == corev1.ProtocolSCTP {
 		c.Protocol = corev1.ProtocolTCP
 	}
@@ -155,7 +155,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		return n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("plain")}, Node: node, AnyName: true})
 	}
 	pods := []candidate.Pod{backendOn(n.Node(0))}
-	if slices.ContainsFunc(failed, func(i int) bool { return n.pathWorksInPart(&cases[i], outcomes[i]) }) {
+	if slices.ContainsFunc(failed, func(i int) bool { return n.pathWorksPartly(&cases[i], outcomes[i]) }) {
 		pods = append(pods, backendOn(n.otherNode(Host(n.Node(0)))))
 	}
 	answered := AnsweredBy(pods...)
@@ -174,12 +174,12 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 	base := []Case{toClusterIP(trafficPath{protocol: corev1.ProtocolTCP})}
 	var plain []Case
 	for _, i := range failed {
-		c, p := new(n.plainCase(cases[i], client)), n.pathOf(&cases[i])
+		c, p := new(n.caseForPlainService(cases[i], client)), n.pathOf(&cases[i])
 		p.protocol = c.probe().Protocol
 		if p.protocol == corev1.ProtocolTCP {
 			base = append(base, toClusterIP(p))
 		}
-		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).destinationLike(c, p), Protocol: p.protocol, Want: answered})
+		plain = append(plain, Case{Aside: true, From: c.From, To: serviceFor(p).matchingDestination(c, p), Protocol: p.protocol, Want: answered})
 	}
 	if slices.ContainsFunc(plain, func(c Case) bool { return c.Protocol == corev1.ProtocolUDP }) {
 		plain = append(plain, toClusterIP(trafficPath{protocol: corev1.ProtocolUDP}))
@@ -201,7 +201,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		if udpBroken && p.protocol == corev1.ProtocolUDP {
 			id = spec.ProxyUDPForwarded
 		}
-		works := slices.ContainsFunc(seen[k], answeredByPod) && (len(pods) == 1 || everyOutcome(seen[k], answeredByPod))
+		works := slices.ContainsFunc(seen[k], isAnsweredByPod) && (len(pods) == 1 || allOutcomesMatch(seen[k], isAnsweredByPod))
 		if works || slices.Contains(current.subject(), id) || !n.CanTest(id) {
 			continue
 		}
@@ -210,7 +210,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		if len(pods) > 1 { // report the original case, because an expectations file may describe it
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}
-		failLater(Finding{
+		recordFailureAndContinue(Finding{
 			Requirement: id, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: lines,
 			Observations: recorded, Context: n.trafficContext(recorded),
 		})
@@ -229,7 +229,7 @@ func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	svc.Spec.Selector = nil
-	if p.laterPort {
+	if p.isLaterPort {
 		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // no backend listens here
 	}
 	switch p.destinationKind {
@@ -253,8 +253,8 @@ func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []
 // NoLoadBalancerClass is a loadBalancerClass that nothing implements, so that a check can write the status itself.
 const NoLoadBalancerClass = "service-conformance/none"
 
-// destinationLike returns the address of this Service that is of the same kind as the destination of c.
-func (s plainService) destinationLike(c *Case, p trafficPath) netip.AddrPort {
+// matchingDestination returns the address of this Service that is of the same kind as the destination of c.
+func (s plainService) matchingDestination(c *Case, p trafficPath) netip.AddrPort {
 	switch p.destinationKind {
 	case "":
 		return ServiceAddress(s.Service, plainPort)

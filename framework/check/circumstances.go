@@ -23,7 +23,7 @@ func (r *running) noteFailureSettings(failures []Outcome) {
 // maxIndividualCreates is the most Services that a check creates one by one. A check that creates more is taking a statistical sample.
 const maxIndividualCreates = 8
 
-// settings returns the non-default settings that the check has used in Services and EndpointSlices. many is true if it
+// settings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
 // sent concurrent requests, or created a sample of Services with dynamic addresses.
 func (j *journal) settings() (settings []string, many bool) {
 	j.mu.Lock()

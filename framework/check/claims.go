@@ -36,7 +36,7 @@ func (s *Setup) claim() *verdict.Claim {
 	return &verdict.Claim{Profiles: placeholderIfEmpty(s.Profiles), Features: placeholderIfEmpty(s.Features), Unserved: s.ignored}
 }
 
-// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. In a Setup such a list claims nothing, but in a Claim it would claim all.
+// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. An empty list means "none" in a Setup, but would mean "all" in a Claim.
 func placeholderIfEmpty[T ~string](list []T) []T {
 	if list != nil && len(list) == 0 {
 		return []T{"nothing"}
@@ -64,15 +64,15 @@ func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
 // ClaimsByName reports whether the implementation explicitly lists profile p in its claim.
 func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, p) }
 
-var usesLock sync.Mutex
+var featureUsesLock sync.Mutex
 
 // noteFeatureUse adds an optional feature to the result's Uses, unless the running check tests that feature.
 func noteFeatureUse(feature string) {
 	if current == nil || testsFeature(current.declared, feature) {
 		return
 	}
-	usesLock.Lock()
-	defer usesLock.Unlock()
+	featureUsesLock.Lock()
+	defer featureUsesLock.Unlock()
 	if r := &current.result; !slices.Contains(r.Uses, feature) {
 		r.Uses = append(r.Uses, feature)
 		slices.Sort(r.Uses)
@@ -119,8 +119,8 @@ var featureWords = map[string][]string{
 	spec.FeatureTrafficDistribution: {"trafficDistribution"},
 }
 
-// headlessForms are the spellings of a headless Service in a JSON or YAML request body.
-var headlessForms = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterIP": "None"`), []byte("clusterIP: None")}
+// headlessSpellings are the spellings of a headless Service in a JSON or YAML request body.
+var headlessSpellings = [][]byte{[]byte(`"clusterIP":"None"`), []byte(`"clusterIP": "None"`), []byte("clusterIP: None")}
 
 func featuresOf(contentType string, body []byte, options []RequestOption) (features []string) {
 	for feature, words := range featureWords {
@@ -128,7 +128,7 @@ func featuresOf(contentType string, body []byte, options []RequestOption) (featu
 			features = append(features, feature)
 		}
 	}
-	if slices.ContainsFunc(headlessForms, func(form []byte) bool { return bytes.Contains(body, form) }) {
+	if slices.ContainsFunc(headlessSpellings, func(form []byte) bool { return bytes.Contains(body, form) }) {
 		features = append(features, spec.FeatureHeadlessService)
 	}
 	if strings.HasPrefix(contentType, string(types.ApplyPatchType)) {

@@ -44,7 +44,7 @@ func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 		return nil
 	}
 	var fresh, reused []netip.Addr
-	for _, offset := range cp.workerShareOf(spec.PortRange{First: 2, Last: b.Offset - 1}) {
+	for _, offset := range cp.workerPortsIn(spec.PortRange{First: 2, Last: b.Offset - 1}) {
 		addr := AddressPlus(b.Network, big.NewInt(int64(offset)))
 		if _, given := setup.givenIPs.Load(addr); given {
 			reused = append(reused, addr)
@@ -66,7 +66,7 @@ func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // a bitmap allocator covers at most 65536 addresses
 }
 
-// RequestFreeClusterIP calls request with an address from FreeClusterIPs, and returns that address and the response. After a rejection it
+// RequestFreeClusterIP calls the callback with an address from FreeClusterIPs, and returns that address and the response. After a rejection it
 // tries other addresses: a leaked address looks free on a server without IPAddress objects, and a random address may be in use.
 func (cp *ControlPlane) RequestFreeClusterIP(ctx context.Context, family corev1.IPFamily, request func(ip string) Response) (ip string, response Response) {
 	ginkgo.GinkgoHelper()

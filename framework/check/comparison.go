@@ -53,13 +53,13 @@ func describeMismatch(actual any, m types.GomegaMatcher, want bool) (c verdict.C
 	case *matchers.EqualMatcher:
 		if expected := reflect.Indirect(reflect.ValueOf(m.Expected)); want && v.IsValid() && expected.IsValid() && expected.Type() == v.Type() {
 			if left, right := fieldDifferences("", expected, v); len(left) > 0 {
-				c.Expected.Text, c.Observed.Text = listText(left, maxListedDifferences), listText(right, maxListedDifferences)
+				c.Expected.Text, c.Observed.Text = truncatedListText(left, maxListedDifferences), truncatedListText(right, maxListedDifferences)
 			}
 		}
 	case *matchers.HaveKeyWithValueMatcher:
 		if key := reflect.ValueOf(m.Key); v.Kind() == reflect.Map && key.IsValid() && key.Type() == v.Type().Key() {
 			if value := v.MapIndex(key); value.IsValid() {
-				c.Observed.Text = nestedText(key) + ": " + nestedText(value)
+				c.Observed.Text = nestedValueText(key) + ": " + nestedValueText(value)
 			} else if v.Len() > 0 {
 				c.Observed.Text = "no such key among " + entryCountText(v.Len())
 			}
@@ -133,7 +133,7 @@ func resolveGoField(v reflect.Value, path string) (string, reflect.Value) {
 	return strings.Join(names, "."), v
 }
 
-// fieldDifferences describes each field in which a and b differ, as "path: value". left has the values of a, and right those of b.
+// fieldDifferences describes each field in which a and b differ, as "path: value". It returns a's fields in left and b's in right.
 func fieldDifferences(path string, a, b reflect.Value) (left, right []string) {
 	if a.Kind() == reflect.Pointer && !a.IsNil() && !b.IsNil() {
 		a, b = a.Elem(), b.Elem()
@@ -142,9 +142,9 @@ func fieldDifferences(path string, a, b reflect.Value) (left, right []string) {
 		l, r := fieldDifferences(path, a, b)
 		left, right = append(left, l...), append(right, r...)
 	}
-	_, opaque := customText(a)
+	_, opaque := textFromOwnFormatter(a)
 	switch {
-	case strings.Count(path, ".") > maxDepth:
+	case strings.Count(path, ".") > maxValueDepth:
 	case a.Kind() == reflect.Struct && !opaque:
 		for i := range a.NumField() {
 			add(strings.Trim(path+"."+jsonName(a.Type().Field(i)), "."), a.Field(i), b.Field(i))
@@ -153,8 +153,8 @@ func fieldDifferences(path string, a, b reflect.Value) (left, right []string) {
 		for i := range a.Len() {
 			add(fmt.Sprintf("%s[%d]", path, i), a.Index(i), b.Index(i))
 		}
-	case path != "" && reflectedText(a) != reflectedText(b):
-		return []string{path + ": " + reflectedText(a)}, []string{path + ": " + reflectedText(b)}
+	case path != "" && reflectValueText(a) != reflectValueText(b):
+		return []string{path + ": " + reflectValueText(a)}, []string{path + ": " + reflectValueText(b)}
 	}
 	return left, right
 }
@@ -173,13 +173,13 @@ func entryCountText(n int) string {
 	return fmt.Sprintf("%d entries", n)
 }
 
-// comparatorWords has the words for each operator of BeNumerically and BeTemporally, and for its negation.
+// comparatorWords maps each operator of BeNumerically and BeTemporally to its wording and to the wording of its negation.
 var comparatorWords = map[string][2]string{
 	"==": {"", "not "}, "~": {"about ", "not about "},
 	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
 }
 
-// describeMatcher describes the values that satisfy m, or that do not if want is false. like is a sample of the actual value's type, or nil.
+// describeMatcher describes the values that satisfy m, or that do not if want is false. like is the actual value, or nil.
 func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	side := 1
 	if want {
@@ -222,7 +222,7 @@ func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.OrMatcher:
 		return each(m.Matchers, either(", or ", ", and "))
 	case *matchers.HaveFieldMatcher:
-		return lowerCamel(m.Field) + ": " + describeMatcher(asMatcher(m.Expected), want, nil)
+		return toLowerCamelCase(m.Field) + ": " + describeMatcher(asMatcher(m.Expected), want, nil)
 	case *matchers.EqualMatcher:
 		return either("", "a value other than ") + valueText(m.Expected)
 	case *matchers.BeEquivalentToMatcher:
@@ -277,7 +277,7 @@ func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.HaveKeyMatcher:
 		return either("the key ", "no key ") + valueText(m.Key)
 	case *matchers.HaveKeyWithValueMatcher:
-		return either("an entry ", "no entry ") + valueText(m.Key) + ": " + nestedText(reflect.ValueOf(m.Value))
+		return either("an entry ", "no entry ") + valueText(m.Key) + ": " + nestedValueText(reflect.ValueOf(m.Value))
 	case *matchers.ContainSubstringMatcher:
 		return either("text with ", "text without ") + quoted(m.Substr, m.Args)
 	case *matchers.HavePrefixMatcher:

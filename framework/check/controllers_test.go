@@ -11,7 +11,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the pace of the controllers", func() {
-	// slowly makes the EndpointSlices list the pod that measures controller latency only after the number of reads given in idle.
+	// slowly makes the EndpointSlices list the pod that measures controller latency only after the given number of reads.
 	slowly := func(net *Network, idle int) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{"10.96.0.9"}
@@ -50,13 +50,13 @@ var _ = ginkgo.Describe("the pace of the controllers", func() {
 			defer fakeCandidate.mu.Unlock()
 			return len(fakeCandidate.pods) > 0 // holds only once the baseline pod exists, which is after the limit
 		})
-	}, wantResult{verdict: Conformant, inspect: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: Conformant, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
 	declareCheck("leaves a demand unmet where they follow a plain pod", func(_ context.Context, net *Network) {
 		slowly(net, 0)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, inspect: hasPaceEvidence("reconciled a baseline pod")})
+	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed", "listed"}, extraAssertions: hasPaceEvidence("reconciled a baseline pod")})
 	declareCheck("leaves a demand unmet where they do nothing at all", func(_ context.Context, net *Network) {
 		slowly(net, 1<<30)
 		holds(net, func() bool { return false })
-	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed"}, inspect: hasPaceEvidence("did not reconcile a baseline pod")})
+	}, wantResult{verdict: NonConformant, message: []string{"a pod is listed"}, extraAssertions: hasPaceEvidence("did not reconcile a baseline pod")})
 })

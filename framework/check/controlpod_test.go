@@ -8,10 +8,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// poolingPlane is a data plane that pretends to reuse a pod from a pool whenever Pod.AnyName is set.
-type poolingPlane struct{ candidate.DataPlane }
+// poolingDataPlane is a data plane that pretends to reuse a pod from a pool whenever Pod.AnyName is set.
+type poolingDataPlane struct{ candidate.DataPlane }
 
-func (p poolingPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidate.Pod, error) {
+func (p poolingDataPlane) StartPod(ctx context.Context, pod candidate.Pod) (candidate.Pod, error) {
 	if pod.AnyName {
 		pod.Name = "pooled-" + pod.Name
 	}
@@ -22,7 +22,7 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 	// unanswered returns a check that expects responses from a pooled backend, in a network that drops all traffic except to reachable pods.
 	unanswered := func(reachable func(candidate.Pod) bool) TrafficBody {
 		return func(ctx context.Context, net *Network) {
-			net.plane = poolingPlane{net.plane}
+			net.plane = poolingDataPlane{net.plane}
 			fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
 				if !reachable(fakeCandidate.pods[p.To.Addr()]) {
 					return outcomeWith(candidate.Dropped)
@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("the control of a failure", func() {
 		wantResult{verdict: NonConformant})
 
 	declareCheck("starts no pod while the assertion holds", func(ctx context.Context, net *Network) {
-		net.plane = poolingPlane{net.plane}
+		net.plane = poolingDataPlane{net.plane}
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: Dropped()})
 		for _, p := range fakeCandidate.pods {
 			if !p.AnyName {

@@ -55,7 +55,7 @@ func (n *Network) Poll(ctx context.Context, within time.Duration, condition func
 	return n.waitUntil(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
 }
 
-// Converge polls until the assertions made with g hold, and records how long that took; what describes the change. It fails the
+// Converge polls until the assertions made with g hold, and records how long that took, labeled with the parameter what. It fails the
 // check if they do not hold within the limit, multiplied by the timeout factor. Time in which this process was stalled does not
 // count. If the API server failed to complete reads meanwhile, the check is inconclusive instead.
 func Converge(ctx context.Context, what string, within time.Duration, assertions func(g gomega.Gomega)) {
@@ -115,7 +115,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		recordConvergence(what, r.Took)
 		return "", nil
 	}
-	if short := meter.shortage(); short != "" && !onVirtualClock() {
+	if short := meter.describeShortage(); short != "" && !onVirtualClock() {
 		Abort("%s; %s", short, gomegatext.Plain(unmet))
 	}
 	if r.Limit < w.Limit {

@@ -50,8 +50,8 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	return evidence
 }
 
-// leaseUse summarizes how the check has used its lease so far.
-func (cp *ControlPlane) leaseUse(failed bool) candidate.Use {
+// leaseUsage summarizes how the check has used its lease so far.
+func (cp *ControlPlane) leaseUsage(failed bool) candidate.Use {
 	use := candidate.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
@@ -70,7 +70,7 @@ func (cp *ControlPlane) noteDisturbance() {
 	if summary := cp.others.summary(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
-	use := cp.leaseUse(ginkgo.CurrentSpecReport().Failed())
+	use := cp.leaseUsage(ginkgo.CurrentSpecReport().Failed())
 	use.LeftOut, use.Outage = r.unjudged, use.Outage || use.Failed && r.unknown != ""
 	r.disturbed = cp.disturbance(use)
 	if r.disturbed == "" && use.Failed && cp.others.stuckDeletionMessage.Load() != nil {
@@ -81,15 +81,15 @@ func (cp *ControlPlane) noteDisturbance() {
 	}
 }
 
-// undisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
-func (r *running) undisturbed() bool {
+// isUndisturbed reports whether nothing has interfered with the check so far, so that a failure it has just observed is real.
+func (r *running) isUndisturbed() bool {
 	if r.cp == nil || ended() || r.cp.others.stuckDeletionMessage.Load() != nil {
 		return false
 	}
 	if l, ok := r.cp.lease.(candidate.Living); ok && l.Alive(r.ctx) != nil {
 		return false
 	}
-	return r.cp.disturbance(r.cp.leaseUse(true)) == ""
+	return r.cp.disturbance(r.cp.leaseUsage(true)) == ""
 }
 
 // noteGoroutineFailure records that a goroutine of the check has ended early. If it is the first to do so, and the check is neither
@@ -97,7 +97,7 @@ func (r *running) undisturbed() bool {
 func (r *running) noteGoroutineFailure() {
 	first := false
 	note(func(l *ledger) { first, l.goroutineFailed = !l.goroutineFailed && r.unknown == "", true })
-	if first && r.ctx.Err() == nil && r.withheld.Load() == nil && r.undisturbed() {
+	if first && r.ctx.Err() == nil && r.withheld.Load() == nil && r.isUndisturbed() {
 		note(func(l *ledger) { l.confirmed = true })
 	}
 }

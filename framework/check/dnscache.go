@@ -10,10 +10,10 @@ import (
 // cacheDetector recognizes a DNS cache, such as NodeLocal DNSCache: it repeats an answer with a lower TTL, whereas an authoritative
 // server always gives the full TTL. A cached answer may be stale until its TTL expires, which is not a bug.
 type cacheDetector struct {
-	lookups     []Lookup
-	lastWrong   []candidate.Resolution // one for each lookup
-	longestTTL  int                    // the longest TTL of a cached answer, in seconds
-	waitGranted bool
+	lookups             []Lookup
+	lastWrongAnswers    []candidate.Resolution // one for each lookup
+	longestTTL          int                    // the longest TTL of a cached answer, in seconds
+	hasGrantedExtraWait bool
 }
 
 // observe compares each wrong answer with the previous one.
@@ -22,11 +22,11 @@ func (c *cacheDetector) observe(answers []candidate.Resolution) {
 		if l.Want.Met(l.Question, answers[i]) {
 			continue
 		}
-		before := c.lastWrong[i]
+		before := c.lastWrongAnswers[i]
 		if answers[i].TTL > 0 && answers[i].TTL < before.TTL && answers[i].Said == before.Said && slices.Equal(answers[i].Records, before.Records) {
 			c.longestTTL = max(c.longestTTL, before.TTL)
 		}
-		c.lastWrong[i] = answers[i]
+		c.lastWrongAnswers[i] = answers[i]
 	}
 }
 
@@ -35,9 +35,9 @@ const maxCacheWait = 30 * time.Second
 
 // extraWait returns how long cached answers may stay. It returns 0 if no cache was seen, and on every call but the first.
 func (c *cacheDetector) extraWait() time.Duration {
-	if c.waitGranted {
+	if c.hasGrantedExtraWait {
 		return 0
 	}
-	c.waitGranted = true
+	c.hasGrantedExtraWait = true
 	return min(maxCacheWait, time.Duration(c.longestTTL)*time.Second)
 }

@@ -20,7 +20,7 @@
 //   - [Service] builds a Service, and [ControlPlane.Arrange] creates one that is only set-up.
 //   - [BeAccepted] and [BeInvalid] match the [Response] to a request such as [ControlPlane.Create].
 //   - [Field] and [As] name the subject of an assertion, which its failure prints.
-//   - [Network] has the nodes, pods and clients that a traffic check gets.
+//   - [Network] provides the nodes, pods and clients that a traffic check gets.
 //   - [Network.Backends] starts pods, and [Network.Expose] creates their Service.
 //   - A [Case] is a client, a destination and an expected result, such as [AnsweredBy] or [Dropped].
 //   - [Network.Expect] waits until all its cases hold.

@@ -14,7 +14,7 @@ import (
 )
 
 // failIfAlwaysDropped fails the check's first requirement if the server closes the connection or stream on every retry of a write, as when its
-// handler panics, but responds to a control write in between. err is from the first try. Otherwise it returns, and the caller aborts.
+// handler panics, but responds to a control write in between. err is the first try's error. In any other case it just returns.
 func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
 	ginkgo.GinkgoHelper()
 	dropped := func(err error) bool {

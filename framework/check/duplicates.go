@@ -45,7 +45,7 @@ func (cp *ControlPlane) findDuplicateAllocations() (findings []Finding) {
 			findings = append(findings, Finding{Requirement: id, Message: gomegatext.Describe(what, c.Expected.Text, c.Observed.Text), Observations: []verdict.Case{c}, confirmed: true})
 		}
 	}
-	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.leaseUse(false).Namespaces}) != "" {
+	if len(findings) > 0 && cp.disturbance(candidate.Use{Namespaces: cp.leaseUsage(false).Namespaces}) != "" {
 		return nil // another client may have deleted the first Service, which would free its address
 	}
 	return findings

@@ -86,7 +86,7 @@ func overlapInTime(a, b candidate.Outcome) bool {
 }
 
 // stablePodAddress returns the address of a pod that only receives control requests, so the check's changes do not affect it.
-// The address is in the same IP family as like. The pod is not on the client's node, because most backends are not either.
+// It has the IP family of the parameter like. The pod is not on the client's node, because most backends are not either.
 func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, like netip.AddrPort) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	node := n.otherNode(from)
@@ -137,7 +137,7 @@ func (n *Network) sendDuringChange(ctx context.Context, send func(context.Contex
 					return
 				case <-ctx.Done():
 					return
-				case <-time.After(n.requestPause()):
+				case <-time.After(n.pauseBetweenRequests()):
 				}
 			}
 		})
@@ -152,8 +152,8 @@ func (n *Network) sendDuringChange(ctx context.Context, send func(context.Contex
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 
-// requestPause returns the pause between two probes of sendDuringChange. It is negligible on a simulated network.
-func (n *Network) requestPause() time.Duration {
+// pauseBetweenRequests returns the pause between two probes of sendDuringChange. It is negligible on a simulated network.
+func (n *Network) pauseBetweenRequests() time.Duration {
 	if n.virtual {
 		return 100 * time.Microsecond
 	}

@@ -41,7 +41,7 @@ type Case struct {
 	Unconnected bool
 	// ToExternalIP says that To is in spec.externalIPs. It is needed only if the Service was written without Expose or Change.
 	ToExternalIP bool
-	// Essential marks a case that the requirement cannot be tested without. Decides, if set, is the requirement that it tests; see About.
+	// Essential marks a case that the requirement cannot be tested without. Decides, if set, is the requirement that the case tests; see About.
 	Essential bool
 	Decides   spec.ID
 	// Circumstances are extra settings, not visible in any API object, that known deviations can match. Their Go type is not a stable API.
@@ -68,7 +68,7 @@ func (c *Case) probe() candidate.Probe {
 // the margin keeps a loaded machine from failing a check.
 const ConvergenceBound = 30 * time.Second
 
-// Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. what describes
+// Expect asserts that all cases hold together within ConvergenceBound, and still hold when they are sent again. The parameter what names
 // the change, such as "the Service is created", and labels the recorded convergence time. Expect returns the outcomes of the
 // last poll. On failure, the check ends with a table of expected and observed results. If a case expects no response, Expect
 // also verifies that its client can reach a pod IP. If the client cannot, the check is inconclusive.
@@ -83,7 +83,7 @@ func (n *Network) ExpectNow(ctx context.Context, what string, cases ...Case) [][
 	return n.ExpectWithin(ctx, what, 0, cases...)
 }
 
-// ExpectWithin is Expect with a custom time limit. A case has no outcomes if it was left out, because it needs
+// ExpectWithin is like Expect, with a custom time limit. A case has no outcomes if it was left out, because it needs
 // something that is not claimed or not available, or if its failure counted against another requirement.
 func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Duration, cases ...Case) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
@@ -124,7 +124,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 
 // creditCase records that case c passed, as evidence for its network path and for the requirement that it tests.
 func (n *Network) creditCase(c *Case, outcomes []candidate.Outcome) {
-	if slices.ContainsFunc(outcomes, answeredByPod) && !n.isPod(c.To) && !n.isPathBroken(c) {
+	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.isPod(c.To) && !n.isPathBroken(c) {
 		n.notePathWorks(c, true)
 	}
 	switch {
@@ -172,7 +172,7 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 			if o.Result == candidate.Broken {
 				Abort("the test client (%s) could not send to %s/%s: %s", probes[i].From, probes[i].To, probes[i].Protocol, o.Error)
 			}
-			if o.Wire != probes[i].Wire && answeredByPod(o) {
+			if o.Wire != probes[i].Wire && isAnsweredByPod(o) {
 				Abort("the test client (%s) does not know the probe %q; use an agent of this release", probes[i].From, probes[i].Wire)
 			}
 		}
@@ -277,7 +277,7 @@ func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, ma
 	Record("controls", "in %d attempts, a client reached a pod (%s) at its pod IP and could not connect to a closed port", len(probes)/2, pods[0].Name)
 }
 
-// controlAddress returns the pod's IP and BackendPort, as the target of a control request. The IP is in the same family as the address like.
+// controlAddress returns the pod's IP and BackendPort, as the target of a control request. The parameter like selects the IP family.
 func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	family := familyOf(like)
@@ -298,7 +298,7 @@ func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, o
 		switch {
 		case c.Want.Met(outcomes[i]):
 			continue
-		case !slices.ContainsFunc(outcomes[i], byUnexpectedResponder):
+		case !slices.ContainsFunc(outcomes[i], isFromUnexpectedResponder):
 			return // this case fails regardless of unexpected responders
 		case n.isUnroutedExternal(c.From): // verifyUnroutedClients has already seen this client's connections refused
 			continue
@@ -319,14 +319,14 @@ func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, o
 		return
 	}
 	for i, o := range n.send(ctx, probes...) {
-		if byUnexpectedResponder(o[0]) {
+		if isFromUnexpectedResponder(o[0]) {
 			Abort("negative control: the client (%s) got a response from the unassigned address %s; the upstream network responds on any address, so unexpected responses cannot be attributed to the proxy", probes[i].From, probes[i].To)
 		}
 	}
 }
 
-// byUnexpectedResponder reports whether something other than a test pod answered a request or accepted its connection.
-func byUnexpectedResponder(o candidate.Outcome) bool {
+// isFromUnexpectedResponder reports whether something other than a test pod answered a request or accepted its connection.
+func isFromUnexpectedResponder(o candidate.Outcome) bool {
 	return o.Stranger || o.Result == candidate.Answered && o.Pod.Name == ""
 }
 
@@ -375,7 +375,7 @@ func (n *Network) handleFailedCases(ctx context.Context, what string, within tim
 		ginkgo.Fail(table)
 	}
 	for _, i := range unexplained {
-		failLater(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: seen, Observations: recorded, Context: n.trafficContext(recorded)})
+		recordFailureAndContinue(Finding{Requirement: cases[i].Decides, Message: table, Uses: n.featuresOfCase(&cases[i]), cases: seen, Observations: recorded, Context: n.trafficContext(recorded)})
 	}
 	return failed
 }
@@ -419,9 +419,9 @@ func describeOutcomes(outcomes []candidate.Outcome) string {
 		switch {
 		case o.HTTP != nil && o.Pod.Name == "":
 			text = describeHTTP(o.HTTP)
-		case byUnexpectedResponder(o) && o.Result == candidate.Answered:
+		case isFromUnexpectedResponder(o) && o.Result == candidate.Answered:
 			text = "answered by an unexpected responder"
-		case byUnexpectedResponder(o):
+		case isFromUnexpectedResponder(o):
 			text = "accepted by an unexpected responder, then " + text
 		case o.Mishap != "":
 			text = fmt.Sprintf("by %s, then %s", o.Pod.Name, o.Mishap)

@@ -108,7 +108,7 @@ type scriptedCandidate struct {
 
 const forbiddenPath = "/api/v1/namespaces/forbidden/services/there/proxy/"
 
-// cannedResponses has the API server's responses for some paths, in order. The last response is repeated.
+// cannedResponses maps a URL path to the fake API server's responses, in order. The last response is repeated.
 var cannedResponses = map[string][]string{
 	forbiddenPath:                       {`{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Forbidden","code":403,"details":{"kind":"services"}}`},
 	"/api/v1/namespaces/denied/pods":    {`{"kind":"Status","apiVersion":"v1","status":"Failure","code":400,"message":"admission webhook \"no.pods\" denied the request: none here"}`},
@@ -181,30 +181,30 @@ func (s *scriptedCandidate) DataPlane(context.Context, candidate.DataPlaneReques
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pods, s.respond, s.readyAddresses, s.calls, s.virtualTime = map[netip.Addr]candidate.Pod{}, nil, nil, 0, 0
-	return &scriptedPlane{scriptedCandidate: s}, nil
+	return &scriptedDataPlane{scriptedCandidate: s}, nil
 }
 
-// scriptedPlane panics if a check calls a method that is not implemented here.
-type scriptedPlane struct {
+// scriptedDataPlane panics if a check calls a method that is not implemented here.
+type scriptedDataPlane struct {
 	candidate.DataPlane
 	*scriptedCandidate
 }
 
-func (p *scriptedPlane) Access() candidate.Access { return candidate.Access{URL: p.api.URL} }
-func (p *scriptedPlane) ServiceCIDRs() []netip.Prefix {
+func (p *scriptedDataPlane) Access() candidate.Access { return candidate.Access{URL: p.api.URL} }
+func (p *scriptedDataPlane) ServiceCIDRs() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/24")}
 }
-func (p *scriptedPlane) NodePorts() (first, last int) { return 30000, 32767 }
-func (p *scriptedPlane) Nodes() []candidate.Node {
+func (p *scriptedDataPlane) NodePorts() (first, last int) { return 30000, 32767 }
+func (p *scriptedDataPlane) Nodes() []candidate.Node {
 	return []candidate.Node{{Name: "node-0"}, {Name: "node-1"}, {Name: "node-2"}}
 }
-func (p *scriptedPlane) ExternalAddresses() []netip.Addr { return nil }
-func (p *scriptedPlane) Release()                        {}
-func (p *scriptedPlane) Diagnose(_ context.Context, a netip.AddrPort) (string, error) {
+func (p *scriptedDataPlane) ExternalAddresses() []netip.Addr { return nil }
+func (p *scriptedDataPlane) Release()                        {}
+func (p *scriptedDataPlane) Diagnose(_ context.Context, a netip.AddrPort) (string, error) {
 	return "the rules of " + a.String(), nil
 }
 
-func (p *scriptedPlane) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
+func (p *scriptedDataPlane) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a := netip.AddrFrom4([4]byte{10, 1, 0, byte(1 + len(p.pods))})
@@ -213,21 +213,21 @@ func (p *scriptedPlane) StartPod(_ context.Context, pod candidate.Pod) (candidat
 	return pod, nil
 }
 
-func (p *scriptedPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+func (p *scriptedDataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	p.mu.Lock()
 	name := candidate.PodName{Namespace: "elsewhere", Name: node + "-client-" + strconv.Itoa(1+len(p.pods))}
 	p.mu.Unlock()
 	return p.StartPod(ctx, candidate.Pod{PodName: name, Node: node, Ports: ports})
 }
 
-func (p *scriptedPlane) Pass(_ context.Context, d time.Duration) error {
+func (p *scriptedDataPlane) Pass(_ context.Context, d time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.virtualTime += d
 	return nil
 }
 
-func (p *scriptedPlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+func (p *scriptedDataPlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.calls++
@@ -262,10 +262,10 @@ var (
 )
 
 type wantResult struct {
-	verdict Verdict
-	reason  string   // a prefix of the reason
-	message []string // parts of the failure message, in order
-	inspect func(t *testing.T, f checkRun)
+	verdict         Verdict
+	reason          string   // a prefix of the reason
+	message         []string // parts of the failure message, in order
+	extraAssertions func(t *testing.T, f checkRun)
 }
 
 var wantResults = map[string]wantResult{}
@@ -286,7 +286,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 
 	declareCheck("that is silent holds beside controls", func(ctx context.Context, net *Network) {
 		net.Expect(ctx, "nothing", silence)
-	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if !hasControls(f.Result) {
 			t.Errorf("no controls among %+v", f.Evidence)
 		}
@@ -387,7 +387,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("is not violated by a packet that is lost once", func(ctx context.Context, net *Network) {
 		fakeCandidate.respond = lossy(24, true)
 		net.Expect(ctx, "nothing", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a")), Shots: 24})
-	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if !slices.ContainsFunc(f.Evidence, func(e Evidence) bool { return e.Name == "lost packets" }) {
 			t.Errorf("the loss is not among the evidence: %+v", f.Evidence)
 		}
@@ -606,7 +606,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	}, wantResult{verdict: NonConformant, message: []string{"answered by an unexpected responder"}})
 	declareCheck("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
-	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, inspect: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, extraAssertions: func(t *testing.T, f checkRun) {
 		if f.calls != 2 || f.virtualTime != 0 { // one poll, and one call for the controls
 			t.Errorf("looked %d times in %s", f.calls, f.virtualTime)
 		}
@@ -622,7 +622,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		if len(os) != 1 || len(os[0]) != 7 || os[0][6].Pod.Name != "a" {
 			ginkgo.Fail("the outcomes are not those of the look that decided: " + describeOutcomes(os[0]))
 		}
-	}, wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
@@ -675,7 +675,7 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 			"after: the Service is created\nnot met within 30s\n", "✗  host of node-0  10.96.0.7:80/TCP", "answered by backend", "3× dropped",
 			"✓  host of node-0  10.1.0.1:8080/TCP",
 		},
-		inspect: func(t *testing.T, f checkRun) {
+		extraAssertions: func(t *testing.T, f checkRun) {
 			if !slices.Contains(f.Evidence, Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControls(f.Result) {
 				t.Errorf("evidence %+v: not the controls and the diagnosis of what is unmet alone", f.Evidence)
 			}
@@ -751,8 +751,8 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 					t.Errorf("the demand is said to stand at %s", f.Failure.Location)
 				}
 			}
-			if want.inspect != nil {
-				want.inspect(t, f)
+			if want.extraAssertions != nil {
+				want.extraAssertions(t, f)
 			}
 		})
 	}

@@ -9,11 +9,11 @@ import (
 // and then no other checks run. They are not in the catalogue, so other runs and certificates do not count them as missing.
 func Exploring() Option { return func(d *Declaration) { d.exploring = true } }
 
-// Explore calls round until the time for exploring is up, or until round returns false. Each round must delete its Services.
+// Explore calls the callback, once per round, until it returns false or Setup.Explore has elapsed. Each round must delete its Services.
 func (cp *ControlPlane) Explore(round func() (goOn bool)) {
 	for start := time.Now(); round() && time.Since(start) < setup.Explore; {
 		Progress(int(time.Since(start).Seconds()), int(setup.Explore.Seconds()), "s of exploring")
-		cp.invariants.forget()
+		cp.invariants.resetTracking()
 		dropRepeatedEvidence()
 	}
 }
@@ -31,15 +31,15 @@ func dropRepeatedEvidence() {
 	})
 }
 
-// forget clears the tracked Services and allocations. Otherwise a long check would soon count every value of a range as
+// resetTracking clears the tracked Services and allocations. Otherwise a long check would soon count every value of a range as
 // possibly taken, and stop verifying that the upper band is used first.
-func (m *invariants) forget() {
+func (m *invariants) resetTracking() {
 	m.mu.Lock()
 	clear(m.services)
 	m.mu.Unlock()
 	m.bands.mu.Lock()
 	defer m.bands.mu.Unlock()
-	m.bands.unaccounted.Store(0)
+	m.bands.maxPendingAllocations.Store(0)
 	for _, p := range m.bands.pools {
 		clear(p.taken)
 	}

@@ -126,7 +126,7 @@ func (n *Network) sendRemoval(ctx context.Context, method, name, contentType str
 	}
 }
 
-// doWithRetries is like Do, for a setup request. It retries after a server error or timeout. again is true if it retried, in
+// doWithRetries is like Do, for a setup request. It retries after a server error or timeout, and reports whether it retried, in
 // which case an earlier try may have taken effect; see candidate.Insist.
 func (n *Network) doWithRetries(ctx context.Context, method, path, contentType string, body []byte) (a Response, again bool) {
 	ginkgo.GinkgoHelper()

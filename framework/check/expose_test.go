@@ -136,7 +136,7 @@ func TestArrangementsEnd(t *testing.T) {
 	})
 }
 
-// endsCheck reports whether do ends the check, which it does by panicking.
+// endsCheck reports whether the callback ends the check. Ending a check always panics.
 func endsCheck(do func()) (ended bool) {
 	defer func() { ended = recover() != nil }()
 	do()

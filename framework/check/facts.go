@@ -23,8 +23,8 @@ import (
 
 // This file derives the facts of each case (bug.Facts): the structured description that known deviations are matched against.
 
-// withCluster calls f with a model of the check's Services and endpoints, after applying all changes recorded so far.
-func (j *journal) withCluster(f func(*recap.Cluster)) {
+// withClusterModel calls f with a model of the check's Services and endpoints, after applying all changes recorded so far.
+func (j *journal) withClusterModel(f func(*recap.Cluster)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.cluster == nil {
@@ -41,21 +41,21 @@ func (j *journal) withCluster(f func(*recap.Cluster)) {
 	f(j.cluster)
 }
 
-// follow queues a pod action, write or Service read of a traffic check for withCluster to apply later. The caller holds j.mu.
+// follow queues a pod action, write or Service read of a traffic check for withClusterModel to apply later. The caller holds j.mu.
 func (j *journal) follow(e *entry) {
 	if j.traffic && (e.pod != nil || e.code/100 == 2 && (e.writes() || e.method == http.MethodGet && strings.Contains(e.target, "/services/"))) {
 		j.changes = append(j.changes, e)
 	}
 }
 
-// FactsOf returns the facts of a failed case. observed is the kind of wrong result, such as bug.NoAnswer. The type is not a stable API.
+// FactsOf returns the facts of a failed case. The parameter observed is a kind of wrong result, such as bug.NoAnswer. Facts is not a stable API.
 func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 	f := n.trafficFacts(&c, nil)
 	f.Observed = observed
 	return f
 }
 
-// trafficFacts returns the facts that known deviations match for case c. wrong has the outcomes of c if it failed, and is nil otherwise.
+// trafficFacts returns the facts that known deviations match for case c. Pass the outcomes of c if it failed, and nil otherwise.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
 	n.withRoute(c, func(route *recap.Route) {
 		f = route.Facts
@@ -66,7 +66,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	return f
 }
 
-// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. failed comes from awaitUnless.
+// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. See awaitUnless for failed.
 func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
@@ -85,7 +85,7 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
 	node := slices.IndexFunc(n.plane.Nodes(), func(node candidate.Node) bool { return node.Name == cmp.Or(to.Node, from.Node) })
-	n.journal.withCluster(func(cluster *recap.Cluster) {
+	n.journal.withClusterModel(func(cluster *recap.Cluster) {
 		route := cluster.Route(new(c.probe()), from, to)
 		route.When.Add(c.Circumstances)
 		route.When.Flag("afterFirstNode", node > 0)
@@ -107,17 +107,17 @@ func (c *Case) recapExpectation(buffer []candidate.Outcome) recap.Expectation {
 	return recap.Expectation{Accepts: always(cmp.Or(c.Want.Still, &c.Want)), Sticky: always(&c.Want), AboutSource: c.Want.AboutSource}
 }
 
-func (n *Network) recordedLookups(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
+func (n *Network) lookupsToReportCases(step string, within time.Duration, relapses int, lookups []Lookup, answers []candidate.Resolution) (cases []verdict.Case) {
 	for i, l := range lookups {
 		c := verdict.Case{
 			Met: l.Want.Met(l.Question, answers[i]), Step: step, Waited: within.Seconds(), Unstable: relapses > maxStableRelapses,
 			Subject: fmt.Sprintf("the DNS response to %s %s", l.Type, l.Name), Facts: bug.Facts{Request: string(l.Type)},
 			Expected: verdict.Observation{Text: l.Want.Text}, Observed: verdict.Observation{Text: describeAnswer(answers[i])},
 		}
-		n.journal.withCluster(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
+		n.journal.withClusterModel(func(cluster *recap.Cluster) { c.Facts.When = cluster.Named(l.Name) })
 		if !c.Met {
 			c.Line = formatSymptomLine(step, within, relapses, l.Name, string(l.Type), c.Expected.Text, c.Observed.Text)
-			c.Facts.Observed = cmp.Or(wrongResultByDNSAnswer[answers[i].Said], bug.NoAnswer)
+			c.Facts.Observed = cmp.Or(wrongResultByDNSStatus[answers[i].Said], bug.NoAnswer)
 			if l.Want.Absent && answers[i].Said == candidate.Found {
 				c.Facts.Observed = bug.Unexpected
 			}
@@ -127,7 +127,7 @@ func (n *Network) recordedLookups(step string, within time.Duration, relapses in
 	return cases
 }
 
-var wrongResultByDNSAnswer = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
+var wrongResultByDNSStatus = map[candidate.Said]string{candidate.Found: bug.WrongValue, candidate.NoName: bug.NXDomain, candidate.NoRecords: bug.Missing}
 
 // facts describes a wrong response for matching known deviations. field is the field that the server should have rejected, or "" if unknown.
 func (a Response) facts(field string) bug.Facts {
@@ -197,7 +197,7 @@ func (s *Subject) Kind(observed string) *Subject {
 // Kind returns a Subject that only sets the kind of wrong result, such as bug.Leaked. The assertion's description says what was examined.
 func Kind(observed string) *Subject { return &Subject{kind: observed} }
 
-// completeFacts adds the subject's field, object and request to c.Facts, which so far has only what the matcher revealed.
+// completeFacts adds the subject's field, object and request to c.Facts, which so far holds only what the matcher revealed.
 func (s *Subject) completeFacts(c *verdict.Case) {
 	f := &c.Facts
 	if s.object != nil {
@@ -230,7 +230,7 @@ func (r *running) addCheckFacts(o *Outcome) {
 			c.Facts.Value = ""
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
-			r.cp.journal.withCluster(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
+			r.cp.journal.withClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
 			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits it if a helper Service has no affinity
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}

@@ -35,7 +35,7 @@ func (r *running) addFailureContext(failures []Outcome) {
 		case r.declared.Traffic:
 			o.Context = r.cp.trafficContext(o.Observations)
 		default:
-			o.Context = r.cp.requestsBefore(r.cp.journal, o)
+			o.Context = r.cp.contextOfAPIFailure(r.cp.journal, o)
 		}
 	}
 }
@@ -113,8 +113,8 @@ func (e *entry) request() recap.Request {
 	}
 }
 
-// requestsBefore describes what led to the failure o of an API check: the requests up to the wrong response, and any relevant allocation range.
-func (cp *ControlPlane) requestsBefore(j *journal, o *Outcome) *verdict.Context {
+// contextOfAPIFailure describes what led to the failure o of an API check: the requests up to the wrong response, and any relevant allocation range.
+func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *Outcome) *verdict.Context {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)

@@ -78,7 +78,7 @@ type Observation struct {
 	Outcomes []candidate.Outcome
 	// Failure is the failure message, a table of the expected and observed result. It is empty if the case passed.
 	Failure string
-	// Case has the expected and observed result in structured form, for Finding.Observations. Its Go type is not a stable API.
+	// Case holds the expected and observed result in structured form, for Finding.Observations. Its Go type is not a stable API.
 	Case verdict.Case
 }
 
@@ -88,7 +88,7 @@ func (n *Network) Await(ctx context.Context, what string, within time.Duration, 
 	return n.AwaitUnless(ctx, what, within, nil, cases...)
 }
 
-// AwaitUnless is like Await, but gives up after a quarter of the time limit if known returns true for every failing case. known may be nil.
+// AwaitUnless is like Await, but gives up after a quarter of the time limit if the optional predicate accepts every failing case.
 func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Duration, known func(index int, o Observation) bool, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
@@ -126,17 +126,17 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	for i := range s.cases {
 		p.probes = append(p.probes, s.cases[i].probe())
 	}
-	silent, _ := p.scout(ctx, indexesUpTo(len(s.cases)))
+	silent, _ := p.sendScouts(ctx, indexesUpTo(len(s.cases)))
 	outcomes := n.sendUnlessKnown(ctx, silent, p.probes)
 	n.notePasses(s.cases, nil, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
-// observations returns a slice of length count, with the result of sent[k] at index places[k]. The other elements are zero.
+// observations returns count observations, with the result of sent[k] at index places[k]. The other elements are zero.
 func (n *Network) observations(what string, waited wait.Result, count int, places []int, sent []Case, outcomes [][]candidate.Outcome) []Observation {
 	Asserted()
 	all := make([]Observation, count)
-	for k, c := range n.recordedCases(what, waited.Limit, 0, sent, outcomes) {
+	for k, c := range n.toReportCases(what, waited.Limit, 0, sent, outcomes) {
 		o := &all[places[k]]
 		o.Outcomes, o.Case = outcomes[k], c
 		if !c.Met {
@@ -160,7 +160,7 @@ type Finding struct {
 	Context *verdict.Context
 
 	cases []CaseSeen
-	// journal has the requests that led to a Violation.
+	// journal holds the requests that led to a Violation.
 	journal *journal
 	// confirmed is set if nothing had disturbed the check when it made the finding.
 	confirmed bool

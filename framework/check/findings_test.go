@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("Await", func() {
 			}
 			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.virtual = false // the advance requests of casePoller.scout are sent only on a real clock
+		net.virtual = false // the advance requests of casePoller.sendScouts are sent only on a real clock
 		seen := net.Await(ctx, "a change", time.Nanosecond,
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 			Case{From: Host("node-0"), To: slow, Want: AnsweredBy(podNamed(pod.Name))},
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("Await", func() {
 	declareCheck("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {
 		Concurrently(2, func(i int) { gomega.Expect(i).To(gomega.BeZero(), "the second step") })
 		Record("went on", "after the failure")
-	}, wantResult{verdict: NonConformant, message: []string{"the second step"}, inspect: func(t *testing.T, f checkRun) {
+	}, wantResult{verdict: NonConformant, message: []string{"the second step"}, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Untested) > 0 || len(f.Evidence) > 0 {
 			t.Errorf("untested: %+v, evidence: %+v", f.Untested, f.Evidence)
 		}

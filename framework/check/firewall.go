@@ -30,7 +30,7 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 				continue
 			}
 			tried[path[0]] = true
-			if everyOutcome(slices.Concat(n.send(ctx, path...)...), dropped) {
+			if allOutcomesMatch(slices.Concat(n.send(ctx, path...)...), dropped) {
 				Abort("positive control: the network drops %s from the client (%s) to %s, which no Service has; allow it in the firewall, or see --host-ports",
 					path[0].Protocol, path[0].From, path[0].To)
 			}
@@ -38,11 +38,11 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 	}
 }
 
-// verifyKnownFirewall runs verifyNoFirewall after a tenth of the wait, for scouts that timed out with a protocol that the network
+// verifyKnownFirewall runs verifyNoFirewall after a tenth of the wait, if advance requests timed out over a protocol that the network
 // was found to block before the run. It saves the rest of a wait that would end with the same control.
 func (p *casePoller) verifyKnownFirewall(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if p.firewallTried || p.elapsed < p.within/10 {
+	if p.hasTestedFirewall || p.elapsed < p.within/10 {
 		return
 	}
 	var cases []Case
@@ -52,7 +52,7 @@ func (p *casePoller) verifyKnownFirewall(ctx context.Context) {
 			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.timedOutScouts[i])
 		}
 	}
-	p.firewallTried = len(cases) > 0
+	p.hasTestedFirewall = len(cases) > 0
 	p.verifyNoFirewall(ctx, cases, outcomes)
 }
 

@@ -31,22 +31,22 @@ type foreignMetadata struct {
 	sentBodies         [][]byte // the check's request bodies that contain labels, annotations or finalizers
 	ownsNamespace      func(namespace string) bool
 	foreignKeys        map[string]bool // the label keys, annotation keys and finalizers that other writers added
-	addedAfterCreate   map[string]bool // for each new key, whether it first appeared after its Service was created
+	isAddedAfterCreate map[string]bool // for each new key, whether it first appeared after its Service was created
 	providerFinalizers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
-	listeners          map[types.NamespacedName]healthListener
+	healthListeners    map[types.NamespacedName]healthCheckPortState
 	versions           map[types.UID][]seenVersion
-	releasedAt         map[string]time.Time // when a delayed deletion released each address and node port
-	mayFill            bool                 // the check has the ranges to itself, and may exhaust one
+	releaseTimes       map[string]time.Time // when a delayed deletion released each address and node port
+	mayFill            bool                 // the check has exclusive use of the Service CIDR and node ports, and may exhaust them
 
-	retriedWrites        atomic.Int64
+	retriedWriteCount    atomic.Int64
 	annotationBytes      atomic.Int64 // the size of the foreign annotations on the last Service seen
 	stuckDeletionMessage atomic.Pointer[string]
 }
 
 func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *foreignMetadata {
 	f := &foreignMetadata{
-		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, addedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{candidate.BalancerCleanup: true},
-		listeners: map[types.NamespacedName]healthListener{}, versions: map[types.UID][]seenVersion{}, releasedAt: map[string]time.Time{},
+		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{candidate.BalancerCleanup: true},
+		healthListeners: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
 	}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
@@ -56,7 +56,7 @@ func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace str
 	return f
 }
 
-// seenVersion maps a real resourceVersion to the one shown to the check. It has digests of the visible and the hidden part of that Service.
+// seenVersion maps a real resourceVersion to the one shown to the check. It holds digests of the visible and the hidden part of that Service.
 type seenVersion struct {
 	version, shown string
 	own, foreign   [sha256.Size]byte
@@ -104,11 +104,11 @@ func (f *foreignMetadata) hasForeignKeys() bool {
 func (f *foreignMetadata) summary() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.addedAfterCreate)), func(key string) bool { return !f.addedAfterCreate[key] })
+	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.isAddedAfterCreate)), func(key string) bool { return !f.isAddedAfterCreate[key] })
 	if len(added) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.retriedWrites.Load())
+	return fmt.Sprintf("they added %s to Services; %d writes were repeated after a conflict with that", strings.Join(added, ", "), f.retriedWriteCount.Load())
 }
 
 // isForeign reports whether a key belongs to another writer. A key is classified once, when it is first seen.
@@ -116,14 +116,14 @@ func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
 	if f.isCheckKey(key) {
 		return false
 	}
-	if _, seen := f.addedAfterCreate[key]; !seen && !f.foreignKeys[key] {
-		f.addedAfterCreate[key] = len(f.versions[s.Metadata.UID]) > 0
-		if f.addedAfterCreate[key] {
+	if _, seen := f.isAddedAfterCreate[key]; !seen && !f.foreignKeys[key] {
+		f.isAddedAfterCreate[key] = len(f.versions[s.Metadata.UID]) > 0
+		if f.isAddedAfterCreate[key] {
 			f.foreignKeys[key] = true
 			otherWriterActive.Store(true)
 		}
 	}
-	s.touchedByOtherWriter = s.touchedByOtherWriter || f.addedAfterCreate[key]
+	s.touchedByOtherWriter = s.touchedByOtherWriter || f.isAddedAfterCreate[key]
 	return f.foreignKeys[key]
 }
 
@@ -138,7 +138,7 @@ func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 }
 
 // splitForeignMetadata decodes a Service of the check and moves its foreign metadata aside. It returns nil for any other
-// object. stored is false if the Service is the result of a dry run.
+// object. The parameter stored is false if the Service is the result of a dry run.
 func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serviceState {
 	var s serviceState
 	if json.Unmarshal(object, &s) != nil || s.Spec == nil || !f.ownsNamespace(s.Metadata.Namespace) {
@@ -150,7 +150,7 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
 	var svcSpec corev1.ServiceSpec
 	if bytes.Contains(s.Spec, []byte(corev1.ServiceTypeLoadBalancer)) {
-		_ = json.Unmarshal(s.Spec, &svcSpec) // reporting a malformed spec is up to the check
+		_ = json.Unmarshal(s.Spec, &svcSpec) // the check reports a malformed spec
 	}
 	if stored {
 		f.noteHealthCheck(m, &svcSpec)
@@ -172,9 +172,9 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 		m.DeletionTimestamp, m.DeletionGracePeriodSeconds = nil, nil
 	}
 	m.ResourceVersion = f.shownVersion(&s, stored)
-	if stored && !s.heldByForeignFinalizers && len(f.releasedAt) > 0 {
+	if stored && !s.heldByForeignFinalizers && len(f.releaseTimes) > 0 {
 		for _, held := range s.allocations() {
-			delete(f.releasedAt, held)
+			delete(f.releaseTimes, held)
 		}
 	}
 	return &s
@@ -232,8 +232,8 @@ func (s *serviceState) hide(object []byte) []byte {
 	return editMember(object, "metadata", func([]byte) []byte { return mustJSON(&s.Metadata) })
 }
 
-// restore adds the hidden foreign metadata back to the JSON metadata of an update request.
-func (s *serviceState) restore(metadata []byte) []byte {
+// restoreForeignMetadata adds the hidden foreign metadata back to the JSON metadata of an update request.
+func (s *serviceState) restoreForeignMetadata(metadata []byte) []byte {
 	for name, entries := range map[string]map[string]string{"labels": s.foreign.Labels, "annotations": s.foreign.Annotations} {
 		for key, value := range entries {
 			metadata = editMember(metadata, name, func(m []byte) []byte { return editMember(m, key, func([]byte) []byte { return mustJSON(value) }) })
@@ -320,7 +320,7 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 
 func (s *serviceState) allocations() []string {
 	var svcSpec corev1.ServiceSpec
-	_ = json.Unmarshal(s.Spec, &svcSpec) // reporting a malformed spec is up to the check
+	_ = json.Unmarshal(s.Spec, &svcSpec) // the check reports a malformed spec
 	all := append(slices.Clip(svcSpec.ClusterIPs), fmt.Sprint(svcSpec.HealthCheckNodePort))
 	for _, p := range svcSpec.Ports {
 		all = append(all, fmt.Sprint(p.NodePort))
@@ -332,7 +332,7 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, value := range s.allocations() {
-		f.releasedAt[value] = time.Now()
+		f.releaseTimes[value] = time.Now()
 	}
 }
 
@@ -341,10 +341,10 @@ func (f *foreignMetadata) noteReleased(s *serviceState) {
 func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.releasedAt, func(_ string, at time.Time) bool { return time.Since(at) > maxReleaseDelay })
+	maps.DeleteFunc(f.releaseTimes, func(_ string, at time.Time) bool { return time.Since(at) > maxReleaseDelay })
 	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
-	for value, at := range f.releasedAt {
+	for value, at := range f.releaseTimes {
 		// A check that fills a range has the server to itself, so the release is quick and a shorter time limit applies.
 		if full && time.Since(at) < 2*maxWriterDelay || taken && (slices.Contains(named, value) || slices.Contains(named, ":"+value)) {
 			return true

@@ -66,7 +66,7 @@ func FuzzForeignMetadata(f *testing.F) {
 func TestADelayedReleaseExplainsAFullRangeOnlyInACheckThatFillsIt(t *testing.T) {
 	for _, mayFill := range []bool{false, true} {
 		f := newForeignMetadata(nil, anyNamespace)
-		f.mayFill, f.releasedAt["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // recent, however slow the test is
+		f.mayFill, f.releaseTimes["10.96.1.1"] = mayFill, time.Now().Add(time.Hour) // recent, however slow the test is
 		if retried := f.isReleasePending([]byte(`{}`), []byte("failed to allocate a serviceIP: range is full")); retried != mayFill {
 			t.Errorf("may fill the range: %t, retried: %t", mayFill, retried)
 		}

@@ -93,7 +93,7 @@ func collapseWhitespace(text string) string { return strings.Join(strings.Fields
 
 const setUpFailurePrefix = "the set-up failed, before the change that the check is about"
 
-// symptomLines returns the lines that a known deviation's symptom regexp must match: one per failed case, or else the whole message.
+// symptomLines returns the lines that the symptom regexp of an expectations entry must match: one per failed case, or else the whole message.
 func symptomLines(message string, cases []verdict.Case) (lines []string) {
 	for i := range cases {
 		if line := cases[i].Line; line != "" && !slices.Contains(lines, line) {
@@ -116,7 +116,7 @@ func formatSymptomLine(step string, within time.Duration, relapses int, cells ..
 	return collapseWhitespace(heading + " ✗ | " + strings.Join(cells, " | "))
 }
 
-// addSymptomLines sets the Line of each failed case in recorded to the text of its row in the failure table. Cases may share a row.
+// addSymptomLines sets the Line of each recorded case that failed to the text of its row in the failure table. Cases may share a row.
 func addSymptomLines(recorded []verdict.Case, within time.Duration, relapses int, failed []Case, outcomes [][]candidate.Outcome) {
 	rows := groupIntoRows(failed, outcomes)
 	for i := range recorded {
@@ -137,9 +137,9 @@ func addSymptomLines(recorded []verdict.Case, within time.Duration, relapses int
 // check. It considers only deviations that have a `symptom` regexp or no description at all.
 //
 // Deprecated: Use [KnownBug], which matches facts instead of a message.
-func KnownSymptom(message string) bool { return knownSymptom(symptomLinesOfMessage(message)) }
+func KnownSymptom(message string) bool { return matchesKnownSymptom(symptomLinesOfMessage(message)) }
 
-func knownSymptom(lines []string) bool {
+func matchesKnownSymptom(lines []string) bool {
 	for glob, symptoms := range setup.KnownSymptoms {
 		if current == nil || !slices.Contains(current.declared.Requirements, spec.ID(glob)) && !spec.MatchesCheck(spec.Glob(glob), current.declared.Name) {
 			continue

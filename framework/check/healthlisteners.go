@@ -14,8 +14,8 @@ import (
 // port when it is deleted (pkg/node/healthcheck_service.go). After a change of type, the port would stay bound on every node. A
 // check still detects that bug, but its cleanup then releases the port, by creating and deleting a Service of the same name.
 
-// healthListener records the last healthCheckNodePort of a Service, and whether an update has ever removed that port from the Service.
-type healthListener struct {
+// healthCheckPortState records the last healthCheckNodePort of a Service, and whether an update has ever removed that port from the Service.
+type healthCheckPortState struct {
 	port        int32
 	portRemoved bool
 }
@@ -23,17 +23,17 @@ type healthListener struct {
 // noteHealthCheck tracks the health check node port of a stored Service. The caller holds f.mu.
 func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
 	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
-	if l, known := f.listeners[name]; known || s.HealthCheckNodePort != 0 {
-		f.listeners[name] = healthListener{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}
+	if l, known := f.healthListeners[name]; known || s.HealthCheckNodePort != 0 {
+		f.healthListeners[name] = healthCheckPortState{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}
 	}
 }
 
 // reopenHealthChecks recreates and deletes each Service that had lost its health check node port. It reports whether there were any.
 func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string) (created bool) {
 	cp.others.mu.Lock()
-	listeners := maps.Clone(cp.others.listeners)
+	healthListeners := maps.Clone(cp.others.healthListeners)
 	cp.others.mu.Unlock()
-	for name, l := range listeners {
+	for name, l := range healthListeners {
 		if name.Namespace != namespace || !l.portRemoved {
 			continue
 		}

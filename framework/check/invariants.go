@@ -41,7 +41,7 @@ type trackedService struct {
 	// requirementIfChanged is the requirement that is violated if a read returns a Service that differs from stored. The last write sets it.
 	requirementIfChanged spec.ID
 	// A write that got no response never counts as ended, because the server may still store it.
-	writesBegun, writesEnded int
+	begunWriteCount, endedWriteCount int
 }
 
 func newInvariants(cp *ControlPlane, what *candidate.Description) *invariants {
@@ -65,7 +65,7 @@ func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 // serviceRequestPathPattern matches the path of a Service request, and captures the namespace, name and subresource.
 var serviceRequestPathPattern = regexp.MustCompile(`/api/v1/namespaces/([^/]+)/services/?([^/]*)(/status)?$`)
 
-// observe is called before a request is sent. The caller passes the response to the returned function, with code 0 if there was none.
+// observe is called before a request is sent. The caller passes the response to the returned function, or code 0 for no response.
 func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) func(code int, body []byte) {
 	write, query := q.Method != http.MethodGet, q.URL.Query()
 	target := serviceRequestPathPattern.FindStringSubmatch(q.URL.Path)
@@ -109,13 +109,13 @@ func (x *serviceRequest) request() writes.Request {
 	return writes.Request{Method: x.method, ContentType: x.contentType, Body: x.body, FieldManager: x.query.Get("fieldManager")}
 }
 
-func (x *serviceRequest) allocates() bool {
+func (x *serviceRequest) mayAllocate() bool {
 	return x.method != http.MethodGet && x.method != http.MethodDelete
 }
 
 func (x *serviceRequest) begin() {
-	if x.allocates() {
-		x.bands.adjustUnaccounted(x.body, 1)
+	if x.mayAllocate() {
+		x.bands.adjustPendingAllocations(x.body, 1)
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -128,7 +128,7 @@ func (x *serviceRequest) begin() {
 	}
 	x.before = *x.service
 	if x.method != http.MethodGet {
-		x.service.writesBegun++
+		x.service.begunWriteCount++
 	}
 }
 
@@ -140,10 +140,10 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	if x.method != http.MethodGet {
 		own = 1
 		if code != 0 && code <= http.StatusInternalServerError {
-			t.writesEnded++
+			t.endedWriteCount++
 		}
 	}
-	if x.before.writesBegun != x.before.writesEnded || t.writesBegun != x.before.writesBegun+own || t.writesBegun != t.writesEnded {
+	if x.before.begunWriteCount != x.before.endedWriteCount || t.begunWriteCount != x.before.begunWriteCount+own || t.begunWriteCount != t.endedWriteCount {
 		t.stored = nil
 		return nil
 	}
@@ -194,7 +194,7 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 			for _, v := range x.bands.check(ctx, now, w) {
 				x.add(x.entry, v)
 			}
-			x.bands.adjustUnaccounted(x.body, -1)
+			x.bands.adjustPendingAllocations(x.body, -1)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func KnownInAnyForm(id spec.ID) bool {
 
 // Known reports whether this failed case matches a known deviation from requirement id.
 func (o *Observation) Known(id spec.ID) bool {
-	return KnownBug(id, o.Case.Facts) || KnownInAnyForm(id) && knownSymptom([]string{o.Case.Line})
+	return KnownBug(id, o.Case.Facts) || KnownInAnyForm(id) && matchesKnownSymptom([]string{o.Case.Line})
 }
 
 // onlyKnownFailures reports whether every failed case matches a known deviation of the running check, so that the wait can end
@@ -35,7 +35,7 @@ func (o *Observation) Known(id spec.ID) bool {
 func onlyKnownFailures(message string, cases ...verdict.Case) bool {
 	o := Outcome{Observations: cases}
 	current.addCheckFacts(&o)
-	return knownSymptom(symptomLines(message, cases)) || !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
+	return matchesKnownSymptom(symptomLines(message, cases)) || !slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
 		return !KnownBug(current.declared.Requirements[0], f)
 	})
 }

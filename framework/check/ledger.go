@@ -31,12 +31,12 @@ type ledger struct {
 	// gaps are requirements whose essential cases could not run.
 	gaps    []Gap
 	omitted []Omission
-	// partlyProven maps each requirement that the assertions prove only in part to the reason.
-	partlyProven map[spec.ID]string
-	// inconclusive has the reason for each requirement that the check could neither pass nor fail.
+	// partialProofReasons maps each requirement that the assertions prove only in part to the reason.
+	partialProofReasons map[spec.ID]string
+	// inconclusive maps each requirement that the check could neither pass nor fail to the reason.
 	inconclusive map[spec.ID]string
-	// environmentError is set if the check was ended by an error of the environment, rather than by a response of the implementation.
-	environmentError bool
+	// hadEnvironmentError is set if the check was ended by an error of the environment, rather than by a response of the implementation.
+	hadEnvironmentError bool
 	// stoppedEarly is set if FailWith ended the check before it had tested its declared requirements.
 	stoppedEarly bool
 	// findings are failures after which the check went on.
@@ -76,7 +76,7 @@ func endIfGoroutineFailed() {
 	}
 }
 
-// note calls change with the ledger of the running check, while holding its lock. It does nothing if no check is running.
+// note calls the callback with the ledger of the running check, while holding its lock. It does nothing if no check is running.
 func note(change func(l *ledger)) {
 	if r := current; r != nil {
 		r.ledger.mu.Lock()
@@ -91,7 +91,7 @@ func Asserted() { note(func(l *ledger) { l.assertions++ }) }
 func noteError(err error) {
 	var status apierrors.APIStatus
 	note(func(l *ledger) {
-		l.environmentError = l.environmentError || !errors.As(err, &status) || apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
+		l.hadEnvironmentError = l.hadEnvironmentError || !errors.As(err, &status) || apierrors.IsUnauthorized(err) || apierrors.IsForbidden(err)
 	})
 }
 
@@ -144,11 +144,11 @@ func Probing(id spec.ID, assertions func()) {
 	if err := gomega.InterceptGomegaFailure(assertions); err != nil {
 		f := Finding{Requirement: id, Message: gomegatext.Plain(err.Error())}
 		note(func(l *ledger) { f.Observations, l.cases = current.markReassigned(id, l.cases), nil })
-		failLater(f)
+		recordFailureAndContinue(f)
 	}
 }
 
-// markReassigned notes in each failed case the requirements that were being tested, if it now counts against id instead. It returns cases.
+// markReassigned sets Formerly to the requirements under test in each failed case that counts against id instead. It returns cases.
 func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.subject(), id) {
@@ -165,11 +165,11 @@ func Shown(ids ...spec.ID) { Deciding(Asserted, ids...) }
 // are reported as passing in part, unless another check proves them fully.
 func InPart(why string, ids ...spec.ID) {
 	note(func(l *ledger) {
-		if l.partlyProven == nil {
-			l.partlyProven = map[spec.ID]string{}
+		if l.partialProofReasons == nil {
+			l.partialProofReasons = map[spec.ID]string{}
 		}
 		for _, id := range ids {
-			l.partlyProven[id] = why
+			l.partialProofReasons[id] = why
 		}
 	})
 }
@@ -195,8 +195,8 @@ func (r *running) subject() []spec.ID {
 	return slices.DeleteFunc(slices.Clone(r.declared.Requirements), func(id spec.ID) bool { return slices.Contains(r.declared.aside, id) })
 }
 
-// assertedAbout reports whether the finished check made any assertion about requirement id.
-func (r *running) assertedAbout(id spec.ID) bool {
+// hasAssertedAbout reports whether the finished check made any assertion about requirement id.
+func (r *running) hasAssertedAbout(id spec.ID) bool {
 	d := r.declared
 	return slices.Contains(r.passedRequirements, id) || !d.builtIn() ||
 		r.assertions > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
@@ -247,13 +247,13 @@ func recordOmission(o Omission) {
 	})
 }
 
-// failLater records a failure of one requirement, and lets the check go on with the others.
-func failLater(f Finding) {
+// recordFailureAndContinue records a failure of one requirement, and lets the check go on with the others.
+func recordFailureAndContinue(f Finding) {
 	ginkgo.GinkgoHelper()
 	if current == nil {
 		ginkgo.Fail(f.Message)
 	}
-	f.confirmed = current.undisturbed()
+	f.confirmed = current.isUndisturbed()
 	note(func(l *ledger) {
 		if !slices.ContainsFunc(l.findings, func(g Finding) bool { return g.Requirement == f.Requirement && g.Message == f.Message }) {
 			l.findings = append(l.findings, f)

@@ -30,7 +30,7 @@ func (n *Network) PodsLive(ctx context.Context) {
 	}
 }
 
-// firstEndedPod returns the first pod in started that belongs to the namespace and has no running Pod among objects.
+// firstEndedPod returns the first started pod that belongs to the namespace and has no Pod object in the Running phase.
 func firstEndedPod(objects []corev1.Pod, started []candidate.Pod, namespace string) (candidate.Pod, bool) {
 	for _, p := range started {
 		running := slices.ContainsFunc(objects, func(o corev1.Pod) bool { return o.Name == p.Name && o.Status.Phase == corev1.PodRunning })

@@ -99,7 +99,7 @@ func SemanticVersion() RecordsWant {
 	}}
 }
 
-// wantExactRecords expects exactly the records in want, in any order, for the queried name and type. reduced clears the fields to ignore.
+// wantExactRecords expects exactly the records in want, in any order, for the queried name and type. The callback clears ignored fields.
 func wantExactRecords(want []candidate.Record, reduced func(candidate.Record) candidate.Record) RecordsWant {
 	var texts []string
 	for _, r := range want {
@@ -150,7 +150,7 @@ func SomeRecords(n int) RecordsWant {
 }
 
 // ExpectRecords asserts that the cluster DNS answers all lookups as expected within ConvergenceBound, and repeats them to cover every
-// replica. what describes the change, and labels the recorded convergence time. It returns the last answers. The check is inconclusive if
+// replica. The parameter what labels the recorded convergence time. It returns the last answers. The check is inconclusive if
 // the DNS does not respond, or if a lookup expects no records and the "kubernetes" Service does not resolve either.
 func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
@@ -160,7 +160,7 @@ func (n *Network) ExpectRecords(ctx context.Context, what string, lookups ...Loo
 // ExpectRecordsWithin is like ExpectRecords, with a custom time limit.
 func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound time.Duration, lookups ...Lookup) []candidate.Resolution {
 	ginkgo.GinkgoHelper()
-	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, lastWrong: make([]candidate.Resolution, len(lookups))}
+	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, lastWrongAnswers: make([]candidate.Resolution, len(lookups))}
 	var got []candidate.Resolution
 	// ask sends every lookup the given number of times, and reports whether all answers were right. A wrong answer is left in got.
 	ask := func(times int) bool {
@@ -194,14 +194,14 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		return more
 	}}
 	if n.expectsFailure(bound) {
-		w.Known = func() bool { return onlyKnownFailures("", n.recordedLookups(what, within, 0, lookups, got)...) }
+		w.Known = func() bool { return onlyKnownFailures("", n.lookupsToReportCases(what, within, 0, lookups, got)...) }
 	}
 	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
 	n.verifyDNSWorks(ctx, lookups, got)
 	if !r.Met {
 		within += r.Limit - w.Limit
 		n.journalFailedQueries(lookups, got)
-		noteCases(n.recordedLookups(what, within, r.Relapses, lookups, got)...)
+		noteCases(n.lookupsToReportCases(what, within, r.Relapses, lookups, got)...)
 		ginkgo.Fail(answersTable(what, within, r.Relapses, lookups, got))
 	}
 	Asserted()

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-func (p *scriptedPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
+func (p *scriptedDataPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.calls++
@@ -133,7 +133,7 @@ func bodyExpectingRecords(resolver func(candidate.Question) candidate.Resolution
 
 var _ = ginkgo.Describe("records", func() {
 	declareCheck("that are as demanded are met without a control", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.7") }, appLookup),
-		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if hasControls(f.Result) || len(f.Convergence) != 1 || f.calls != 3 {
 				t.Errorf("%d looks, %+v", f.calls, f.Result)
 			}
@@ -143,12 +143,12 @@ var _ = ginkgo.Describe("records", func() {
 			return emptyAnswer(candidate.Failed)
 		}
 		return answerWithAddresses(q.Name, "10.96.0.7")
-	}, appLookup), wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+	}, appLookup), wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 		if len(f.Convergence) != 1 || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 6 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
 	}})
-	// stale returns a resolver that gives an outdated address until the given time. ttl returns the TTL of that answer over time.
+	// stale returns a resolver that gives an outdated address until the given time. The callback ttl gives that answer's TTL over time.
 	stale := func(until time.Duration, ttl func(spent time.Duration) int) func(candidate.Question) candidate.Resolution {
 		return func(q candidate.Question) candidate.Resolution {
 			if fakeCandidate.virtualTime >= until {
@@ -161,7 +161,7 @@ var _ = ginkgo.Describe("records", func() {
 	}
 	ages := func(spent time.Duration) int { return 30 - int(spent/time.Second)%30 }
 	declareCheck("that a cache has kept are waited for until their time is over", bodyExpectingRecords(stale(45*time.Second, ages), appLookup),
-		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if len(f.Evidence) != 1 || f.Evidence[0].Name != "cache" || len(f.Convergence) != 1 || f.Convergence[0].Seconds < 44 {
 				t.Errorf("evidence %+v, convergence %+v", f.Evidence, f.Convergence)
 			}
@@ -190,7 +190,7 @@ var _ = ginkgo.Describe("records", func() {
 		bodyExpectingRecords(func(candidate.Question) candidate.Resolution { return emptyAnswer(candidate.Unanswered) }, appLookup),
 		wantResult{verdict: Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
 	declareCheck("that are not there are absent beside a control", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.NoName)), deletedServiceLookup),
-		wantResult{verdict: Conformant, inspect: func(t *testing.T, f checkRun) {
+		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
 			if !hasControls(f.Result) {
 				t.Error("without a control")
 			}

@@ -12,7 +12,7 @@ import (
 )
 
 // retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a backend stalled
-// by load is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. If within is 0, the cases
+// by load is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. Without a time limit, the cases
 // already had the long timeout, so only UDP cases, which had no retransmissions, and rate-limited rejections are retried.
 func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
@@ -21,11 +21,11 @@ func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, c
 	for i, c := range cases {
 		switch got := outcomes[i]; { //nolint:gosec // each case has its outcomes
 		case c.Want.Met(got):
-		case refusalsRateLimited(&c, got):
+		case mayBeICMPRateLimited(&c, got):
 			rounds[turn[c.From]] = append(rounds[turn[c.From]], i)
 			turn[c.From]++
 		case (within > 0 || c.Protocol == corev1.ProtocolUDP) && onlyFewRequestsLost(&c, got),
-			within > 0 && len(cases) > manyCasesThreshold && lostInBurst(got):
+			within > 0 && len(cases) > manyCasesThreshold && mayBeLostInBurst(got):
 			rounds[0] = append(rounds[0], i)
 		}
 	}
@@ -88,25 +88,25 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 			unaccepted++
 		}
 	}
-	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/requestsPerLoss) {
+	if c.Want.Silent || lost == 0 || len(rest) == 0 || unaccepted > max(1, len(outcomes)/requestsPerToleratedLoss) {
 		return false
 	}
-	if still, ok := c.Want.forRecheck(); ok {
+	if still, ok := c.Want.recheckExpectation(); ok {
 		return still.Met(rest)
 	}
 	return c.Want.Met(rest)
 }
 
-// lostInBurst reports whether all requests of a case timed out, but there were so few that a burst of other traffic can explain it.
-func lostInBurst(outcomes []candidate.Outcome) bool {
+// mayBeLostInBurst reports whether all requests of a case timed out, but there were so few that a burst of other traffic can explain it.
+func mayBeLostInBurst(outcomes []candidate.Outcome) bool {
 	return len(outcomes) <= retryBatchSize && Dropped().Met(outcomes)
 }
 
-// refusalsRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
+// mayBeICMPRateLimited reports whether rate limiting can explain the timeouts of a case that should be rejected. Linux
 // sends a peer about one ICMP error a second (icmp_ratelimit), and proxies also reject TCP connections with such
 // errors. The previous poll, or another check with the same client, may have used up all of them.
-func refusalsRateLimited(c *Case, outcomes []candidate.Outcome) bool {
-	return c.Want.ConnectionRefused && everyOutcome(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
+func mayBeICMPRateLimited(c *Case, outcomes []candidate.Outcome) bool {
+	return c.Want.ConnectionRefused && allOutcomesMatch(outcomes, func(o candidate.Outcome) bool { return isRefused(o) || o.Result == candidate.Dropped })
 }
 
 // sawRefusal reports whether any request of the client was refused. It looks at all cases, because the ICMP rate limit is per client.
@@ -121,21 +121,21 @@ func sawRefusal(cases []Case, outcomes [][]candidate.Outcome, client candidate.C
 
 func isRefused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
 
-// onlyRateLimited reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
+// allFailuresMayBeRateLimited reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
 // before a change takes effect, a retry would only wait in vain.
-func onlyRateLimited(cases []Case, outcomes [][]candidate.Outcome) bool {
+func allFailuresMayBeRateLimited(cases []Case, outcomes [][]candidate.Outcome) bool {
 	for i := range cases {
-		if !cases[i].Want.Met(outcomes[i]) && (!refusalsRateLimited(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {
+		if !cases[i].Want.Met(outcomes[i]) && (!mayBeICMPRateLimited(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {
 			return false
 		}
 	}
 	return true
 }
 
-// A case is retried if at most one in requestsPerLoss requests was lost. udpRetransmissions is how many times a datagram is
+// A case is retried if at most one in requestsPerToleratedLoss requests was lost. udpRetransmissions is how many times a datagram is
 // resent before it counts as lost. retryBatchSize is how many requests of a retry are sent sequentially.
 const (
-	requestsPerLoss    = 12
-	udpRetransmissions = 4
-	retryBatchSize     = 4
+	requestsPerToleratedLoss = 12
+	udpRetransmissions       = 4
+	retryBatchSize           = 4
 )

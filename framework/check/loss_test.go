@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-type fixedResultPlane struct {
+type fixedResultDataPlane struct {
 	candidate.DataPlane
 	result candidate.Result
 }
 
-func (p fixedResultPlane) Send(_ context.Context, probes []candidate.Probe) (outcomes [][]candidate.Outcome, _ error) {
+func (p fixedResultDataPlane) Send(_ context.Context, probes []candidate.Probe) (outcomes [][]candidate.Outcome, _ error) {
 	for _, probe := range probes {
 		outcomes = append(outcomes, slices.Repeat([]candidate.Outcome{{Result: p.result}}, probe.Count))
 	}
@@ -30,8 +30,8 @@ func TestARejectionIsRetriedIfTheClientGotNoICMPErrorAtAll(t *testing.T) {
 		}{
 			{candidate.Dropped, candidate.Refused, true}, {candidate.Dropped, candidate.Dropped, false}, {candidate.Answered, candidate.Refused, false},
 		} {
-			n := &Network{plane: fixedResultPlane{result: c.retry}}
-			if got := allMet(cases, n.retryLostRequests(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
+			n := &Network{plane: fixedResultDataPlane{result: c.retry}}
+			if got := allCasesMet(cases, n.retryLostRequests(t.Context(), within, cases, [][]candidate.Outcome{{{Result: c.first}}})); got != c.met {
 				t.Errorf("within %s, %s and then %s: met is %t", within, c.first, c.retry, got)
 			}
 		}
@@ -49,8 +49,8 @@ func TestAShortCaseThatTimedOutIsRetriedOnlyAmongMany(t *testing.T) {
 	} {
 		cases, outcomes := slices.Repeat([]Case{{Want: want}}, c.cases), slices.Repeat([][]candidate.Outcome{{{Result: candidate.Answered}}}, c.cases)
 		outcomes[0] = []candidate.Outcome{{Result: candidate.Dropped}, {Result: candidate.Dropped}}
-		n := &Network{plane: fixedResultPlane{result: c.retry}}
-		if got := allMet(cases, n.retryLostRequests(t.Context(), time.Minute, cases, outcomes)); got != c.met {
+		n := &Network{plane: fixedResultDataPlane{result: c.retry}}
+		if got := allCasesMet(cases, n.retryLostRequests(t.Context(), time.Minute, cases, outcomes)); got != c.met {
 			t.Errorf("%+v: met is %t", c, got)
 		}
 	}

@@ -38,24 +38,24 @@ type Network struct {
 	// timeoutFactor multiplies every time limit.
 	timeoutFactor int
 
-	mu               sync.Mutex
-	pods             []candidate.Pod            // the pods that are running
-	nodes            []candidate.Node           // the nodes that the check has added
-	hostPorts        []int32                    // the ports that HostPort hands out, next one first
-	ownNodes         int                        // how many nodes the check may add
-	sharedPods       map[candidate.PodName]bool // pods that are shared with other checks
-	pooledPods       map[candidate.PodName]bool // pods that Start got from a pool
-	freeExternalIPs  []netip.Addr               // the addresses that ExternalAddress can still return
-	stablePods       map[string]candidate.Pod   // the targets of During's control requests, by node
-	unassignedErrors map[clientFamily]string    // the ICMP error that each client gets for an unassigned address
-	usedClusterIPs   map[string]bool            // cluster IPs that Services of the check have had
-	clientPods       map[candidate.PodName]bool // the check's own client pods
-	terminatingPods  map[candidate.PodName]bool // pods that the check has begun to terminate
-	featureByAddress map[netip.Addr]string      // whether each address is an external IP or a load balancer IP
-	hasClusterPolicy map[int32]bool             // whether each node port of the check has externalTrafficPolicy Cluster
-	pathWorks        map[trafficPath]bool       // whether each path that the check has tried works
-	startups         map[string]proxyStartup    // the proxies that the check has started, by node
-	recorder         *timeline.Recorder         // nil unless the check keeps a timeline
+	mu                      sync.Mutex
+	pods                    []candidate.Pod              // the pods that are running
+	nodes                   []candidate.Node             // the nodes that the check has added
+	hostPorts               []int32                      // the ports that HostPort hands out, next one first
+	ownNodes                int                          // how many nodes the check may add
+	sharedPods              map[candidate.PodName]bool   // pods that are shared with other checks
+	pooledPods              map[candidate.PodName]bool   // pods that Start got from a pool
+	freeExternalIPs         []netip.Addr                 // the addresses that ExternalAddress can still return
+	stablePods              map[string]candidate.Pod     // the targets of During's control requests, by node
+	unassignedAddressErrors map[clientAndIPFamily]string // the ICMP error that each client gets for an unassigned address
+	usedClusterIPs          map[string]bool              // cluster IPs that Services of the check have had
+	clientPods              map[candidate.PodName]bool   // the check's own client pods
+	terminatingPods         map[candidate.PodName]bool   // pods that the check has begun to terminate
+	featureByAddress        map[netip.Addr]string        // whether each address is an external IP or a load balancer IP
+	hasClusterPolicy        map[int32]bool               // whether each node port of the check has externalTrafficPolicy Cluster
+	pathWorks               map[trafficPath]bool         // whether each path that the check has tried works
+	startups                map[string]proxyStartup      // the proxies that the check has started, by node
+	recorder                *timeline.Recorder           // nil unless the check keeps a timeline
 }
 
 // BackendPort is the default port of backends.
@@ -69,7 +69,7 @@ var defaultPorts = []candidate.PodPort{
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
 	return &Network{
 		ControlPlane: cp, plane: plane, description: what, virtual: what.Simulated(), timeoutFactor: max(1, what.Patience),
-		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedErrors: map[clientFamily]string{}, stablePods: map[string]candidate.Pod{},
+		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedAddressErrors: map[clientAndIPFamily]string{}, stablePods: map[string]candidate.Pod{},
 		clientPods: map[candidate.PodName]bool{}, pooledPods: map[candidate.PodName]bool{}, terminatingPods: map[candidate.PodName]bool{},
 	}
 }
@@ -95,7 +95,7 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 // proxies have caught up. Call the returned function to end the section.
 func (n *Network) Aside() (end func()) { return n.journal.aside() }
 
-// WithoutControllers stops the endpoint controllers, calls do, and starts them again. Keep do short: all checks share the controllers.
+// WithoutControllers stops the endpoint controllers, runs the callback, and starts them again. Keep it short: all checks share them.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check restarts the endpoint controllers")
@@ -127,7 +127,7 @@ func AddressOf(addresses []netip.Addr, family corev1.IPFamily) netip.Addr {
 	return netip.Addr{}
 }
 
-// ExternalAddress is ExternalAddressOf for the primary IP family.
+// ExternalAddress returns an unused external IP of the primary IP family; see ExternalAddressOf.
 func (n *Network) ExternalAddress() netip.Addr { return n.ExternalAddressOf(n.PrimaryFamily()) }
 
 // ExternalAddressOf returns an unused address that external clients route to their gateway node, for use as an external IP.
@@ -316,7 +316,7 @@ func (n *Network) Patiently(bound time.Duration) time.Duration {
 	return bound * time.Duration(n.timeoutFactor)
 }
 
-// Pass lets time pass on the candidate's clock.
+// Pass sleeps for d on the implementation's clock, which may be virtual.
 func (n *Network) Pass(ctx context.Context, d time.Duration) {
 	ginkgo.GinkgoHelper()
 	if !n.virtual {

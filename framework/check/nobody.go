@@ -20,7 +20,7 @@ var (
 	unassignedIPv6 = netip.MustParseAddr("2001:db8:dead::113")
 )
 
-// unassignedAddress returns an unused address in the same IP family as like. It prefers one in the cluster's networks, to keep probes inside.
+// unassignedAddress returns an unused address in the IP family of the given one. It prefers the cluster's networks, so probes stay in them.
 func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr {
 	for _, a := range what.Nobody {
 		if a.Is6() == like.Is6() {
@@ -58,7 +58,7 @@ func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcom
 	var marked [][]candidate.Outcome
 	for i, seen := range outcomes {
 		if c := &cases[i]; c.Want.ConnectionRefused && slices.ContainsFunc(seen, unreachable) {
-			icmpError := n.unassignedError(ctx, c)
+			icmpError := n.icmpErrorForUnassignedAddress(ctx, c)
 			seen = slices.Clone(seen)
 			for k, o := range seen {
 				if unreachable(o) && unreachableErrorText(&o) == icmpError {
@@ -80,21 +80,21 @@ func unreachableErrorText(o *candidate.Outcome) string {
 	return o.Error
 }
 
-// clientFamily is a client and an IP family. The network's response to an unassigned address is probed once for each.
-type clientFamily struct {
+// clientAndIPFamily is a client and an IP family. The network's response to an unassigned address is probed once for each.
+type clientAndIPFamily struct {
 	from candidate.Client
 	ipv6 bool
 }
 
-// unassignedError returns the ICMP error that the client of c gets for an unassigned address, or noICMPError if it gets none.
-func (n *Network) unassignedError(ctx context.Context, c *Case) string {
+// icmpErrorForUnassignedAddress returns the ICMP error that the client of c gets for an unassigned address, or noICMPError if it gets none.
+func (n *Network) icmpErrorForUnassignedAddress(ctx context.Context, c *Case) string {
 	ginkgo.GinkgoHelper()
 	if n.isUnroutedExternal(c.From) { // this client may send only to nodes and load balancers
 		return noICMPError
 	}
-	key := clientFamily{c.From, c.To.Addr().Is6()}
+	key := clientAndIPFamily{c.From, c.To.Addr().Is6()}
 	n.mu.Lock()
-	icmpError, known := n.unassignedErrors[key]
+	icmpError, known := n.unassignedAddressErrors[key]
 	n.mu.Unlock()
 	if !known {
 		p := c.probe()
@@ -105,7 +105,7 @@ func (n *Network) unassignedError(ctx context.Context, c *Case) string {
 			icmpError = unreachableErrorText(&o)
 		}
 		n.mu.Lock()
-		n.unassignedErrors[key] = icmpError
+		n.unassignedAddressErrors[key] = icmpError
 		n.mu.Unlock()
 	}
 	return icmpError

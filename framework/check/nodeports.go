@@ -21,8 +21,8 @@ import (
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.workerNodePorts()
-	if safe := cp.safeNodePorts; safe != nil && len(cp.workerShareOf(*safe)) >= n { // these ports are safe to use, since on such a cluster no check allocates dynamically
-		own = cp.workerShareOf(*safe)
+	if safe := cp.safeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n { // these ports are safe to use, since on such a cluster no check allocates dynamically
+		own = cp.workerPortsIn(*safe)
 	}
 	var held map[int32]bool
 	if cp.chosePorts.Swap(true) { // on later calls, skip ports in use: a dry run on another API server may miss recent allocations
@@ -66,7 +66,7 @@ func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 	return cp.unusedNodePorts(ctx)[0]
 }
 
-// RequestUnusedNodePort calls request with a lower-band port that no Service has, and returns the port and the response. It skips ports
+// RequestUnusedNodePort calls the callback with a lower-band port that no Service has, and returns the port and the response. It skips ports
 // that the server has leaked. Unlike FreeNodePorts, it makes no trial request first, so it suits checks that test requesting a port.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
 	ginkgo.GinkgoHelper()
@@ -74,7 +74,7 @@ func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(
 	for _, p := range unused {
 		port = int(p)
 		response = request(port)
-		if !alreadyAllocated(response) {
+		if !isAlreadyAllocatedRejection(response) {
 			return port, response
 		}
 	}
@@ -98,12 +98,12 @@ const maxLeakedNodePorts = 3
 // abortIfLeaked ends the check as inconclusive if the rejected ports are already allocated, and so few that the server may have leaked them.
 func abortIfLeaked(rejected []int32, last Response) {
 	ginkgo.GinkgoHelper()
-	if len(rejected) <= maxLeakedNodePorts && alreadyAllocated(last) {
+	if len(rejected) <= maxLeakedNodePorts && isAlreadyAllocatedRejection(last) {
 		Abort("node ports %v are allocated although no Service has them, and this worker has no others; lower --parallel, or rerun after the API server has released them", rejected)
 	}
 }
 
-func alreadyAllocated(r Response) bool {
+func isAlreadyAllocatedRejection(r Response) bool {
 	return !r.Accepted() && strings.Contains(r.String(), "already allocated")
 }
 
@@ -137,22 +137,22 @@ func (cp *ControlPlane) workerNodePorts() (own []int32) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	band := cmp.Or(NodePortBand(first, last), last-first+1)
-	own = cp.workerShareOf(spec.PortRange{First: first, Last: first + band - 1})
+	own = cp.workerPortsIn(spec.PortRange{First: first, Last: first + band - 1})
 	if len(own) == 0 {
 		Abort("no node port in %d-%d is left%s", first, first+band-1, shardAdvice())
 	}
 	return own
 }
 
-// workerShareOf returns the ports of a range that no other process or shard of the run uses, in random order.
-func (cp *ControlPlane) workerShareOf(ports spec.PortRange) []int32 {
-	return cp.workerShareInShard(setup.Beside, ports)
+// workerPortsIn returns the ports of a range that no other process or shard of the run uses, in random order.
+func (cp *ControlPlane) workerPortsIn(ports spec.PortRange) []int32 {
+	return cp.workerPortsInShard(setup.Beside, ports)
 }
 
-func (cp *ControlPlane) workerShareInShard(shard candidate.Shard, ports spec.PortRange) (own []int32) {
+func (cp *ControlPlane) workerPortsInShard(shard candidate.Shard, ports spec.PortRange) (own []int32) {
 	suite, _ := ginkgo.GinkgoConfiguration()
 	from, share := shard.Share(ports.Size())
-	mine := shareOfProcess(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
+	mine := processSharePredicate(from, share, max(1, suite.ParallelTotal), max(1, suite.ParallelProcess))
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
 	for _, i := range cp.Rand().Perm(ports.Size()) {
@@ -175,7 +175,7 @@ func (n *Network) HostPort() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.hostPorts == nil {
-		n.hostPorts = n.workerShareInShard(shard, ports)
+		n.hostPorts = n.workerPortsInShard(shard, ports)
 	}
 	if len(n.hostPorts) == 0 {
 		Abort("no host port in %s is left for this worker; widen --host-ports or lower --parallel", ports)
@@ -194,9 +194,9 @@ func NodePortBand(first, last int) int {
 	return min(max(16, size/32), 128)
 }
 
-// shareOfProcess returns a function that reports whether a number belongs to a worker process. The size numbers from
-// first on are dealt out to the processes in turn. process counts from 1.
-func shareOfProcess(first, size, processes, process int) func(number int) bool {
+// processSharePredicate returns a function that reports whether a number belongs to a worker process. The range that starts at first and
+// has the given size is divided round-robin among the processes, which are numbered from 1.
+func processSharePredicate(first, size, processes, process int) func(number int) bool {
 	return func(number int) bool {
 		i := number - first
 		return i >= 0 && i < size && i%processes == process-1

@@ -14,7 +14,7 @@ func TestProcessesOfShardsShareNoNodePort(t *testing.T) {
 		for i, n := range processes {
 			first, size := candidate.Shard{Index: i + 1, Of: len(processes)}.Share(band)
 			for p := range n {
-				mine, has := shareOfProcess(first, size, n, p+1), 0
+				mine, has := processSharePredicate(first, size, n, p+1), 0
 				for number := range band {
 					if mine(number) {
 						owners[number]++

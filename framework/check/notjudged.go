@@ -113,7 +113,7 @@ func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.Skip(fmt.Sprintf(format, args...))
 }
 
-// cannot skips the check because of a *candidate.UnavailableError.
+// cannot ends the check as not tested or not applicable, as described by a *candidate.UnavailableError.
 func cannot(err error) {
 	ginkgo.GinkgoHelper()
 	u := candidate.AsUnavailable(err)

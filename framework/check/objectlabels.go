@@ -22,7 +22,7 @@ import (
 )
 
 // labeling is a transport that adds the labels that a cluster requires (candidate.Metadata) to the objects that checks write, and
-// removes them from the objects that checks read. So no check has to know about them.
+// removes them from the objects that checks read. Checks therefore need not know about these labels.
 type labeling struct {
 	next   http.RoundTripper
 	labels map[string]string
@@ -129,7 +129,7 @@ func (l labeling) addToJSON(object []byte) []byte {
 	})
 }
 
-// editMember replaces the value of a member of a JSON object by what edit returns. edit gets nil for a member that is
+// editMember replaces the value of a member of a JSON object by the callback's result. The callback gets nil for a member that is
 // missing, which is then added. A missing or null object counts as empty, and any other value is returned as it is.
 func editMember(object []byte, name string, edit func(value []byte) []byte) []byte {
 	if object == nil || string(object) == "null" {

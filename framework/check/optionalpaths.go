@@ -29,7 +29,7 @@ var unservedPathOmission = Omission{Reason: "the implementation does not serve e
 // optionalPath returns the path of case c, and whether c may be skipped if the implementation does not serve that path.
 func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 	p := n.pathOf(c)
-	p.laterPort = false
+	p.isLaterPort = false
 	if c.ToExternalIP {
 		p.destinationKind = spec.FeatureExternalIPs
 	}
@@ -53,7 +53,7 @@ func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcom
 	var failed []Case
 	for i := range outcomes {
 		if p, optional := n.optionalPath(&cases[i]); optional {
-			switch met, answered := cases[i].Want.Met(outcomes[i]), slices.ContainsFunc(outcomes[i], answeredByPod); {
+			switch met, answered := cases[i].Want.Met(outcomes[i]), slices.ContainsFunc(outcomes[i], isAnsweredByPod); {
 			case met && answered:
 				n.triedPaths.Store(p, true)
 			case !met && !answered:
@@ -112,7 +112,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	reached, _, _ := n.await(ctx, what, bound, controls)
 	seen, _, _ := n.await(ctx, what, bound/4, trials)
 	for i := range trials {
-		if p, _ := n.optionalPath(&trials[i]); controls[i].Want.Met(reached[i]) && !slices.ContainsFunc(seen[i], answeredByPod) {
+		if p, _ := n.optionalPath(&trials[i]); controls[i].Want.Met(reached[i]) && !slices.ContainsFunc(seen[i], isAnsweredByPod) {
 			setup.unserved.Store(p, true)
 			Record("optional path", "a %s does not reach the external IP of a plain Service over %s", p.client, p.protocol)
 		}

@@ -113,7 +113,7 @@ func (x *serviceExchange) do(request *http.Request, body []byte) (*http.Response
 	return response, text, err
 }
 
-// read gets the Service at the given path. It returns its state, or nil if that cannot be read, and the status code.
+// read gets the Service at the given path. It returns the Service's state, or nil if unreadable, and the status code.
 func (x *serviceExchange) read(service string) (*serviceState, int) {
 	request := x.request.Clone(x.request.Context())
 	request.Method, request.Body, request.GetBody, request.ContentLength = http.MethodGet, nil, nil, 0
@@ -160,7 +160,7 @@ func (x *serviceExchange) send(body []byte) (response *http.Response, text []byt
 		if conflicts == maxConflictRetries {
 			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.summary())
 		}
-		x.retriedWrites.Add(1)
+		x.retriedWriteCount.Add(1)
 	}
 }
 
@@ -189,7 +189,7 @@ func (x *serviceExchange) rebaseWrite(body []byte, now *serviceState) []byte {
 		body = slices.Concat(body[:m[2]], []byte(now.version), body[m[3]:])
 	}
 	if x.request.Method == http.MethodPut {
-		body = editMember(body, "metadata", now.restore)
+		body = editMember(body, "metadata", now.restoreForeignMetadata)
 	}
 	if x.setsFinalizers(body) {
 		body = keepFinalizers(types.PatchType(x.request.Header.Get("Content-Type")), body, now, x.ownsFinalizer)

@@ -46,7 +46,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		return Outcome{State: verdict.Inapplicable, Reason: cmp.Or(r.reason, verdict.Unsupported), Evidence: report.Failure.Message}
 	case interrupted(report.State):
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Interrupted, Evidence: Interrupted}
-	case r.unknown != "" && r.reason == "" && !r.transient && !r.environmentError:
+	case r.unknown != "" && r.reason == "" && !r.transient && !r.hadEnvironmentError:
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.unknown}
 	case r.unknown != "":
 		r.transient = r.transient || errors.Is(context.Cause(r.ctx), errTimedOut) // the timeout may have caused the error
@@ -139,7 +139,7 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 	return id
 }
 
-// outcomeOf returns the outcome of requirement id, which has not failed. end is how the check as a whole ended.
+// outcomeOf returns the outcome of requirement id, which has not failed. The parameter end is the outcome of the whole check.
 func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
 	switch {
@@ -156,10 +156,10 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
 		}
 		return Outcome{State: verdict.NotReached}
-	case !r.assertedAbout(id):
+	case !r.hasAssertedAbout(id):
 		return Outcome{State: verdict.NoCase, Evidence: noAssertionReason}
-	case r.partlyProven[id] != "":
-		return Outcome{State: verdict.Bounded, Evidence: r.partlyProven[id]}
+	case r.partialProofReasons[id] != "":
+		return Outcome{State: verdict.Bounded, Evidence: r.partialProofReasons[id]}
 	}
 	return Outcome{State: verdict.Held}
 }
@@ -182,7 +182,7 @@ func (r *running) buildFailure(failures []Outcome, end Outcome, location string)
 	return f
 }
 
-// setUpRequirementToBlame returns the requirement to blame instead of those in subject if the check failed during its set-up, or else "".
+// setUpRequirementToBlame returns the requirement to blame instead of the given ones if the check failed during its set-up, or else "".
 func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 	if !r.failedInSetUp {
 		return ""
@@ -190,7 +190,7 @@ func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 	return setUpRequirementOf(subject)
 }
 
-// setUpRequirementOf returns the Requirement.SetUp of the requirements in subject. It returns "" if any of them has none that the run can test.
+// setUpRequirementOf returns the Requirement.SetUp of the given requirements. It returns "" if any of them lacks a SetUp that the run can test.
 func setUpRequirementOf(subject []spec.ID) (behind spec.ID) {
 	for _, id := range subject {
 		behind = spec.Default().Get(id).SetUp

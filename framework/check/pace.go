@@ -20,7 +20,7 @@ const baselineWaitFactor = 4
 
 // measureProxyLatency tests whether the nodes with failing cases keep up with changes at all. It creates a trivial (baseline) Service and
 // returns how long these nodes take to serve it, which the caller adds to its time limit. If they never serve it while other nodes pass,
-// their proxies are overloaded or down, and the check is inconclusive. If no node passes, it waits only for the duration in within, and
+// their proxies are overloaded or down, and the check is inconclusive. If no node passes, it waits only for the original time limit, and
 // the failure stands. forStartup, the time already granted for proxy startup, is deducted so that the check can fail before it times out.
 func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup time.Duration, cases []Case, outcomes [][]candidate.Outcome) time.Duration {
 	ginkgo.GinkgoHelper()

@@ -18,8 +18,8 @@ const realTimeLimit = 50 * time.Millisecond
 
 var _ = ginkgo.Describe("the pace of nodes", func() {
 	plain := netip.MustParseAddrPort("10.96.0.9:80")
-	// served sets up the fake nodes. Every node serves the Service under test, but the node named in last does so only once
-	// caughtUp returns true. A node serves the baseline Service, which measures its latency, if follows returns true for that node.
+	// served sets up the fake nodes. Every node serves the Service under test, but the given node does so only once
+	// caughtUp returns true. A node serves the baseline Service, which measures its latency, if the follows callback accepts it.
 	served := func(net *Network, last string, follows func(node string) bool, caughtUp func() bool) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{plain.Addr().String()}
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 	declareCheck("leaves a demand unmet that one node does not meet, where that node follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", everywhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
-	}, wantResult{verdict: NonConformant, message: []string{"node-2"}, inspect: hasPace})
+	}, wantResult{verdict: NonConformant, message: []string{"node-2"}, extraAssertions: hasPace})
 	declareCheck("leaves a demand unmet that no node meets, where none follows a plain Service", func(ctx context.Context, net *Network) {
 		served(net, "node-2", nowhere, never)
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-2")...)
@@ -87,5 +87,5 @@ var _ = ginkgo.Describe("the pace of nodes", func() {
 		exposed := false
 		served(net, "node-2", func(string) bool { exposed = true; return true }, func() bool { return exposed })
 		net.ExpectWithin(ctx, "the Service is created", realTimeLimit, cases("node-0", "node-2")...)
-	}, wantResult{verdict: Conformant, inspect: hasPace})
+	}, wantResult{verdict: Conformant, extraAssertions: hasPace})
 })

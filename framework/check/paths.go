@@ -17,18 +17,18 @@ import (
 
 // The kinds of traffic that cannot be tested in some environments, each with its reason.
 var (
-	noExternalClient = Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: adviceByCapability[spec.ExternalClient]}
-	noRoutedClient   = Omission{
+	noExternalClientOmission = Omission{Path: "external clients", Reason: "this machine cannot reach the node ports of the cluster", TestedBy: adviceByCapability[spec.ExternalClient]}
+	noRoutedClientOmission   = Omission{
 		Path:   "external clients to external IPs, load balancer IPs that a check sets, cluster IPs and pod IPs",
 		Reason: "no external client has routes through the nodes", TestedBy: ByOutside,
 	}
-	oneSourceAddress = Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: ByOutside}
-	noThirdNode      = Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: adviceByCapability[spec.ThreeNodes]}
-	noSecondNode     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: adviceByCapability[spec.TwoNodes]}
+	oneSourceAddressOmission = Omission{Path: "external clients with several source IPs", Reason: "the external client has one address", TestedBy: ByOutside}
+	noThirdNodeOmission      = Omission{Path: "a third node", Reason: "fewer than three nodes can run test pods", TestedBy: adviceByCapability[spec.ThreeNodes]}
+	noSecondNodeOmission     = Omission{Path: "traffic between nodes", Reason: "only one node can run test pods", TestedBy: adviceByCapability[spec.TwoNodes]}
 )
 
 var omissionByCapability = map[spec.Capability]Omission{
-	spec.TwoNodes: noSecondNode, spec.ThreeNodes: noThirdNode, spec.ExternalClient: noExternalClient, spec.RoutedClient: noRoutedClient,
+	spec.TwoNodes: noSecondNodeOmission, spec.ThreeNodes: noThirdNodeOmission, spec.ExternalClient: noExternalClientOmission, spec.RoutedClient: noRoutedClientOmission,
 }
 
 // Omissions returns the paths that the traffic checks leave out on a candidate.
@@ -37,15 +37,15 @@ func Omissions(what *candidate.Description) (all []Omission) {
 	case !what.Has(spec.DataPlane):
 		return nil
 	case !what.Has(spec.ExternalClient):
-		all = append(all, noExternalClient)
+		all = append(all, noExternalClientOmission)
 	case !what.Has(spec.RoutedClient):
-		all = append(all, noRoutedClient, oneSourceAddress)
+		all = append(all, noRoutedClientOmission, oneSourceAddressOmission)
 	}
 	switch {
 	case !what.Has(spec.TwoNodes):
-		all = append(all, noSecondNode)
+		all = append(all, noSecondNodeOmission)
 	case !what.Has(spec.ThreeNodes):
-		all = append(all, noThirdNode)
+		all = append(all, noThirdNodeOmission)
 	}
 	return all
 }
@@ -108,7 +108,7 @@ func (n *Network) selectCases(cases []Case) (s caseSelection) {
 	return s
 }
 
-// clientFor returns the client to use for from in this environment, or an Omission if there is none. The host network of
+// clientFor returns the client that stands in for the given one in this environment, or an Omission if there is none. The host network of
 // another node can stand in for a missing external client, but only for a node port with externalTrafficPolicy Cluster. A proxy
 // may apply that policy to traffic from nodes even if the Service says Local.
 func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate.Client, *Omission) {
@@ -118,13 +118,13 @@ func (n *Network) clientFor(from candidate.Client, to netip.AddrPort) (candidate
 	if from.Gateway == "" || n.description.Has(spec.RoutedClient) {
 		return from, nil
 	}
-	node, missing := n.sharedNodeWithAddress(to.Addr()), noExternalClient
+	node, missing := n.sharedNodeWithAddress(to.Addr()), noExternalClientOmission
 	if n.description.Has(spec.ExternalClient) {
 		switch {
 		case node == "":
-			missing = noRoutedClient
+			missing = noRoutedClientOmission
 		case from.Address != 0:
-			missing = oneSourceAddress
+			missing = oneSourceAddressOmission
 		default:
 			return from, nil
 		}
@@ -145,7 +145,7 @@ func (n *Network) needTwoNodesIfLocal(svc *corev1.Service) {
 	local := svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal ||
 		svc.Spec.InternalTrafficPolicy != nil && *svc.Spec.InternalTrafficPolicy == corev1.ServiceInternalTrafficPolicyLocal
 	if local && !n.description.Has(spec.TwoNodes) {
-		LeaveUnjudged(noSecondNode.TestedBy, "%s", noSecondNode.Reason)
+		LeaveUnjudged(noSecondNodeOmission.TestedBy, "%s", noSecondNodeOmission.Reason)
 	}
 }
 
@@ -302,7 +302,7 @@ func (n *Network) verifyUnroutedClients(ctx context.Context, cases []Case) {
 			continue
 		}
 		if !n.description.Has(spec.ExternalClient) {
-			LeaveUnjudged(noExternalClient.TestedBy, "%s, so a missing response proves nothing", noExternalClient.Reason)
+			LeaveUnjudged(noExternalClientOmission.TestedBy, "%s, so a missing response proves nothing", noExternalClientOmission.Reason)
 		}
 		done = append(done, to)
 		_, last := n.NodePorts()
@@ -326,16 +326,16 @@ func (n *Network) Nodes() []candidate.Node {
 	nodes := n.plane.Nodes()
 	switch {
 	case !n.description.Has(spec.TwoNodes):
-		recordOmission(noSecondNode)
+		recordOmission(noSecondNodeOmission)
 		return []candidate.Node{nodes[0], nodes[0], nodes[0]}
 	case !n.description.Has(spec.ThreeNodes):
-		recordOmission(noThirdNode)
+		recordOmission(noThirdNodeOmission)
 		return []candidate.Node{nodes[0], nodes[1], nodes[1]}
 	}
 	return nodes
 }
 
-// DistinctNodes is Nodes without repeats.
+// DistinctNodes is like Nodes, but lists each node only once.
 func (n *Network) DistinctNodes() []candidate.Node {
 	return slices.CompactFunc(slices.Clone(n.Nodes()), func(a, b candidate.Node) bool { return a.Name == b.Name })
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/definition"
 )
 
-// declared holds the checks of the imported suites. Each build of Ginkgo's spec tree fills building, and all keeps the first complete list.
+// declared holds the checks of the imported suites. Building Ginkgo's spec tree fills declared.building; declared.all keeps the first full list.
 var declared struct{ all, building []Declaration }
 
 // All returns every check of the imported suites, in order of declaration and without regard to any run.
 func All() []Declaration {
-	return slices.DeleteFunc(allWithExploring(), func(d Declaration) bool { return d.exploring })
+	return slices.DeleteFunc(allChecksIncludingExploring(), func(d Declaration) bool { return d.exploring })
 }
 
-func allWithExploring() []Declaration {
+func allChecksIncludingExploring() []Declaration {
 	if declared.all == nil {
 		if declared.building == nil {
 			runs := inTurn
@@ -42,7 +42,7 @@ func preview() {
 type Plan []Declaration
 
 // Plan returns the plan of a run with this setup. It does not configure or start the run.
-func (s *Setup) Plan() Plan { return s.plan(allWithExploring()) }
+func (s *Setup) Plan() Plan { return s.plan(allChecksIncludingExploring()) }
 
 func (s *Setup) plan(checks []Declaration) Plan {
 	checks = slices.DeleteFunc(checks, func(d Declaration) bool { return d.exploring && s.Explore == 0 })
@@ -68,7 +68,7 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	}
 }
 
-// SerialOn reports whether the check must run alone. serviceCIDR is the CIDR that it runs on, and own is the cluster's CIDR.
+// SerialOn reports whether the check must run alone. serviceCIDR is the CIDR that it runs on, and the parameter own is the cluster's.
 func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
@@ -113,7 +113,7 @@ func (p Plan) Index() (all []definition.Check) {
 	return all
 }
 
-// cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. others is true if d is
+// cidrsOf returns the Service CIDRs on which this run executes check d, with "" if d specifies none. The result others is true if d is
 // skipped because it needs CIDRs that the run does not include.
 func (s *Setup) cidrsOf(d *Declaration) (cidrs []string, others bool) {
 	if d.exploring != (s.Explore > 0) || s.Select != nil && !s.Select(*d) {

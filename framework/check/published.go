@@ -15,7 +15,7 @@ import (
 const maxAddressChanges = 5
 
 // ExpectAtPublished is like ExpectWithin, for addresses that the implementation may replace, such as those of a load balancer. While the
-// cases fail, it calls published. If that returns a different, non-empty list, it updates *addresses and starts over with casesAt.
+// cases fail, it calls the published callback. If that returns a different, non-empty list, it updates *addresses and starts over with casesAt.
 func (n *Network) ExpectAtPublished(ctx context.Context, what string, within time.Duration, addresses *[]netip.Addr, published func() []netip.Addr,
 	casesAt func([]netip.Addr) []Case,
 ) [][]candidate.Outcome {

@@ -10,7 +10,7 @@ import (
 )
 
 var _ = ginkgo.Describe("an assertion on published addresses", func() {
-	// Only vip works, and it is not the address that was published first.
+	// Only serviceVIP works, and it is not the address that was published first.
 	stale, other := netip.MustParseAddr("10.96.0.8"), netip.MustParseAddr("10.96.0.9")
 	publishing := func(inTurn ...[]netip.Addr) TrafficBody {
 		return func(ctx context.Context, net *Network) {

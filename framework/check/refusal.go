@@ -21,7 +21,7 @@ type refusedOverMatcher struct{ types.GomegaMatcher }
 
 var portMentionPattern = regexp.MustCompile(`(?i)(\b|node)ports?\b`)
 
-// BeRefusedNodePort is BeRefusedOver for a nodePort or healthCheckNodePort that is in use or out of range. The requirements
+// BeRefusedNodePort is like BeRefusedOver, for a nodePort or healthCheckNodePort that is in use or out of range. The requirements
 // api-node-port-client-error and api-health-check-node-port-client-error test the status code. kube-apiserver returns 500 for an unavailable
 // healthCheckNodePort, and for an update that repeats a nodePort (pkg/registry/core/service/storage/alloc.go, v1.37.1, lines 510, 840 and 875).
 func BeRefusedNodePort() types.GomegaMatcher { return BeRefusedOver(portMentionPattern) }

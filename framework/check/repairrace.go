@@ -25,7 +25,7 @@ func WithoutDelay(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutDelayKey{}, true)
 }
 
-// RaceRepairLoop calls test twice, each time with the cluster IPs that its updates should request, n in total. The first call
+// RaceRepairLoop runs the callback twice, each time with the cluster IPs that its updates should request, n in total. The first call
 // gets addresses in the lower band, so that a server with the repair loop race fails before it can endanger other Services. The
 // second call gets empty strings, which request dynamic allocation.
 func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
@@ -52,7 +52,7 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 }
 
 func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper) {
-	if !x.allocates() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
+	if !x.mayAllocate() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
 		return
 	}
 	if svc := x.serviceGainingAddress(); svc != nil {
@@ -97,7 +97,7 @@ type serverClock struct {
 	now time.Time
 }
 
-// waitUntilSecondEnds blocks until the server's clock is past the second in created. It reads that clock by sending the request get.
+// waitUntilSecondEnds blocks until the server's clock is past the second of the given creation time. It reads that clock with a GET request.
 func (c *serverClock) waitUntilSecondEnds(created time.Time, get *http.Request, send func(*http.Request) (*http.Response, error)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

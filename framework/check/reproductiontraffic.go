@@ -51,7 +51,7 @@ func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
 	}
 }
 
-// noteProbes adds a traffic assertion to the journal. failed is nil if the assertion passed, and otherwise has the cases as last sent.
+// noteProbes adds a traffic assertion to the journal. If it failed, the parameter failed holds the cases as last sent.
 func (n *Network) noteProbes(what string, within time.Duration, cases, failed []Case, outcomes [][]candidate.Outcome) {
 	if failed != nil {
 		cases = failed
@@ -91,7 +91,7 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 				t.Steps = append(t.Steps, step)
 			}
 			if e.probes.failed && len(step.Probes) == 0 {
-				return transcriptWithObstacle("the failed probes need " + e.probes.unscriptableNeeds())
+				return transcriptWithObstacle("the failed probes need " + e.probes.describeUnscriptableNeeds())
 			}
 			if e.probes.failed {
 				return t
@@ -106,8 +106,8 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 	return transcriptWithObstacle("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
 }
 
-// unscriptableNeeds explains why a reproduction script cannot send the failed cases, by listing what they need, such as "UDP".
-func (s *probesSent) unscriptableNeeds() string {
+// describeUnscriptableNeeds explains why a reproduction script cannot send the failed cases, by listing what they need, such as "UDP".
+func (s *probesSent) describeUnscriptableNeeds() string {
 	var needs []string
 	for i := range s.cases {
 		switch c := &s.cases[i]; {
@@ -150,13 +150,13 @@ func addressTexts(addresses []netip.Addr) (texts []string) {
 	return texts
 }
 
-// topology has the nodes and pods that can take part in a connection.
+// topology holds the nodes and pods that can take part in a connection.
 type topology struct {
 	nodes []candidate.Node
 	pods  []candidate.Pod
 }
 
-// step returns a transcript step with the probes that a reproduction script can send. For a failed assertion, it has only the failed probes.
+// step returns a transcript step with the probes that a reproduction script can send. For a failed assertion, only the failed probes are kept.
 func (t *topology) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {
@@ -180,8 +180,8 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 		}
 	}()
 	p = transcript.Probe{Pod: c.From.Pod.Name, Node: c.From.Node, To: c.To.String(), Count: max(3, c.probe().Count), Failed: failed}
-	p.Answered = everyOutcome(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
-	single, ok := c.Want.forRecheck()
+	p.Answered = allOutcomesMatch(observed, func(o candidate.Outcome) bool { return o.Result == candidate.Answered })
+	single, ok := c.Want.recheckExpectation()
 	if !ok {
 		single = c.Want
 	}
@@ -267,7 +267,7 @@ func isForbiddenOutcome(allowed []string, o *candidate.Outcome, own netip.Addr) 
 	return o.Pod.Name != "" && !slices.Contains(allowed, name) && !slices.Contains(allowed, name+source)
 }
 
-// violatedSpread returns the distribution over pods (each pod, or one pod) that want requires and the observed outcomes violate, or "".
+// violatedSpread returns the distribution over pods (each pod, or one pod) that the expectation requires and the observed outcomes violate, or "".
 func violatedSpread(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
 	if len(answers) < 2 {
 		return ""

@@ -54,7 +54,7 @@ func (cp *ControlPlane) NeedAddresses(ctx context.Context, n int) {
 	}
 }
 
-// NeedNodePorts is NeedAddresses for node ports.
+// NeedNodePorts ends the check as not tested if the node port range is too full for n more ports; see NeedAddresses.
 func (cp *ControlPlane) NeedNodePorts(ctx context.Context, n int) {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()

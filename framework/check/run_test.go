@@ -46,7 +46,7 @@ func TestAnErrorAfterTheTimeoutIsRetried(t *testing.T) {
 	for cause, want := range map[error]bool{errTimedOut: true, errRunEnded: false} {
 		ctx, end := context.WithCancelCause(t.Context())
 		end(cause)
-		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{environmentError: true}}
+		r := &running{ctx: ctx, unknown: "cannot send probes", ledger: ledger{hadEnvironmentError: true}}
 		current = r
 		r.finalOutcome(&ginkgo.SpecReport{State: types.SpecStateFailed})
 		if r.transient != want {

@@ -81,7 +81,7 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 		return svc
 	}
 	svc, used := svc.DeepCopy(), cp.NodePortsInUse(ctx)
-	free := slices.DeleteFunc(cp.workerShareOf(*cp.safeNodePorts), func(port int32) bool { return used[port] })
+	free := slices.DeleteFunc(cp.workerPortsIn(*cp.safeNodePorts), func(port int32) bool { return used[port] })
 	for i, field := range hazard.DynamicNodePorts(svc) {
 		if i < len(free) { // if none is left, the transport from guard blocks the request
 			*field = free[i]

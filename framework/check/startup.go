@@ -15,7 +15,7 @@ const maxStartupTime = baselineWaitFactor * ConvergenceBound
 
 type proxyStartup struct {
 	deadline time.Time
-	// served has the paths on which a case has passed since the proxy started. A failure on one of them gets no extra time.
+	// served holds the paths on which a case has passed since the proxy started. A failure on one of them gets no extra time.
 	served map[trafficPath]bool
 }
 
@@ -82,7 +82,7 @@ func (n *Network) noteServed(cases []Case) {
 }
 
 // startupTimeLeft returns how much longer to wait for failing cases whose proxy may still be starting. The result is capped at
-// a multiple of the original time limit, within, so that a short wait stays short.
+// a multiple of the original time limit, so that a short wait stays short.
 func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [][]candidate.Outcome) (left time.Duration) {
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])

@@ -11,16 +11,16 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-type restartablePlane struct {
+type restartableDataPlane struct {
 	candidate.DataPlane
 	candidate.NodeOwner
 }
 
-func (restartablePlane) StartProxy(context.Context, string, candidate.ProxyConfiguration) error {
+func (restartableDataPlane) StartProxy(context.Context, string, candidate.ProxyConfiguration) error {
 	return nil
 }
 
-func (restartablePlane) AddNode(_ context.Context, node candidate.Node, _ candidate.ProxyConfiguration) (candidate.Node, error) {
+func (restartableDataPlane) AddNode(_ context.Context, node candidate.Node, _ candidate.ProxyConfiguration) (candidate.Node, error) {
 	return node, nil
 }
 
@@ -41,7 +41,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 		"fails if it is late after its startup deadline": {"add expire", true, fails},
 	} {
 		declareCheck(name, func(ctx context.Context, net *Network) {
-			net.virtual, net.plane = false, restartablePlane{DataPlane: net.plane}
+			net.virtual, net.plane = false, restartableDataPlane{DataPlane: net.plane}
 			baseline := netip.MustParseAddrPort("10.96.0.9:80")
 			fakeCandidate.nextClusterIPs = []string{baseline.Addr().String()}
 			serving := true

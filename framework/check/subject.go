@@ -93,7 +93,7 @@ func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	case failure == "":
 		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, id) })
 	default:
-		failLater(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failedCase(failure)}})
+		recordFailureAndContinue(Finding{Requirement: id, Message: failure, Observations: []verdict.Case{s.failedCase(failure)}})
 	}
 }
 
@@ -182,15 +182,15 @@ func fieldNamed(v reflect.Value, name string) reflect.Value {
 func jsonName(f reflect.StructField) string {
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	if name == "" && !f.Anonymous {
-		return lowerCamel(f.Name)
+		return toLowerCamelCase(f.Name)
 	}
 	return name
 }
 
-// leadingCapitals matches the start of each name in a path of Go names, such as "UID" or "Spec.IPMode".
-var leadingCapitals = regexp.MustCompile(`\b(?:IP|UID|API|[A-Z])`)
+// leadingCapitalsPattern matches the start of each name in a path of Go names, such as "UID" or "Spec.IPMode".
+var leadingCapitalsPattern = regexp.MustCompile(`\b(?:IP|UID|API|[A-Z])`)
 
-// lowerCamel spells Go names as the API does.
-func lowerCamel(path string) string {
-	return leadingCapitals.ReplaceAllStringFunc(path, strings.ToLower)
+// toLowerCamelCase spells Go names as the API does.
+func toLowerCamelCase(path string) string {
+	return leadingCapitalsPattern.ReplaceAllStringFunc(path, strings.ToLower)
 }

@@ -49,15 +49,15 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 			return nil, err
 		}
 		for i, os := range outcomes {
-			asked[i].Says = describeUnassigned(os[0])
+			asked[i].Says = describeUnassignedOutcome(os[0])
 		}
 		found = append(found, asked...)
 	}
 	return slices.DeleteFunc(found, func(s candidate.Surrounding) bool { return s.Says == "" }), nil
 }
 
-// describeUnassigned describes the outcome of a probe to an unassigned address. It returns "" if the client could not send.
-func describeUnassigned(o candidate.Outcome) string {
+// describeUnassignedOutcome describes the outcome of a probe to an unassigned address. It returns "" if the client could not send.
+func describeUnassignedOutcome(o candidate.Outcome) string {
 	switch {
 	case o.Result == candidate.Broken:
 		return ""

@@ -16,7 +16,7 @@ type (
 	Segment = timeline.Segment
 )
 
-// markStep adds a mark with the text in what to the timeline, unless all the cases are helper cases (Case.Aside).
+// markStep adds a mark with the given text to the timeline, unless all the cases are helper cases (Case.Aside).
 func (n *Network) markStep(what string, cases []Case) {
 	relevant := false
 	for _, c := range cases {

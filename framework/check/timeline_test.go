@@ -15,7 +15,7 @@ import (
 var _ = ginkgo.Describe("a check with a timeline", func() {
 	const id = "proxy-clusterip-reachable"
 	text := "keeps who answered whom, and not what its controls met"
-	wantResults[id+": "+text] = wantResult{verdict: NonConformant, message: []string{"after: the pod is replaced"}, inspect: func(t *testing.T, f checkRun) {
+	wantResults[id+": "+text] = wantResult{verdict: NonConformant, message: []string{"after: the pod is replaced"}, extraAssertions: func(t *testing.T, f checkRun) {
 		i := slices.IndexFunc(f.Evidence, func(e Evidence) bool { return e.Timeline != nil })
 		if i < 0 {
 			t.Fatalf("no timeline among %+v", f.Evidence)

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// recordedCases converts the cases of a traffic assertion for the report. relapses is how often they all held and then failed again.
-func (n *Network) recordedCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
+// toReportCases converts the cases of a traffic assertion for the report. relapses counts how often all passed and then failed again.
+func (n *Network) toReportCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (all []verdict.Case) {
 	for i := range cases {
 		c := &cases[i]
 		all = append(all, verdict.Case{
@@ -64,7 +64,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the history of who had the address.
+// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the journal's record of the address.
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
@@ -98,7 +98,7 @@ func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all [
 			}
 		case o.HTTP != nil:
 			t.Result = describeHTTP(o.HTTP)
-		case byUnexpectedResponder(o):
+		case isFromUnexpectedResponder(o):
 			t.Result = "accepted by something that is no backend"
 		}
 		k := slices.IndexFunc(all, func(other verdict.Tally) bool { other.Count = 0; return other == t })
@@ -141,5 +141,5 @@ func (n *Network) addressWithNode(a netip.Addr) string {
 
 // describeCases returns the cases of a failed assertion in three forms: a formatted table, the rows of that table, and structured records.
 func (n *Network) describeCases(step string, within time.Duration, relapses int, cases []Case, outcomes [][]candidate.Outcome) (string, []CaseSeen, []verdict.Case) {
-	return formatCaseTable(step, within, relapses, cases, outcomes), rowsForReport(cases, outcomes), n.recordedCases(step, within, relapses, cases, outcomes)
+	return formatCaseTable(step, within, relapses, cases, outcomes), tableRowsForReport(cases, outcomes), n.toReportCases(step, within, relapses, cases, outcomes)
 }

@@ -144,7 +144,7 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-// await reports whether the backend answers some probe before the limit. If answered is false, it waits for an unanswered probe instead.
+// await reports whether the backend answers some probe before the limit. With answered=false, it waits for an unanswered probe.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
 	clock := &planeClock{pass: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
@@ -164,13 +164,13 @@ func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered 
 
 // planeClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
 type planeClock struct {
-	pass   func(time.Duration) error
-	passed time.Duration
-	err    error
+	pass    func(time.Duration) error
+	elapsed time.Duration
+	err     error
 }
 
-func (c *planeClock) Elapsed() time.Duration { return c.passed }
+func (c *planeClock) Elapsed() time.Duration { return c.elapsed }
 
 func (c *planeClock) Sleep(d time.Duration) {
-	c.passed, c.err = c.passed+d, errors.Join(c.err, c.pass(d))
+	c.elapsed, c.err = c.elapsed+d, errors.Join(c.err, c.pass(d))
 }

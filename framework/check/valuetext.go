@@ -21,10 +21,10 @@ const (
 )
 
 // valueText formats a value as one line of flow-style YAML, with the API's field names and without unset fields.
-func valueText(v any) string { return reflectedText(reflect.ValueOf(v)) }
+func valueText(v any) string { return reflectValueText(reflect.ValueOf(v)) }
 
-func reflectedText(v reflect.Value) string {
-	switch text := nestedText(v); {
+func reflectValueText(v reflect.Value) string {
+	switch text := nestedValueText(v); {
 	case text == "null", text == `""` && v.Kind() == reflect.String:
 		return notSetText
 	case text == "[]", text == "{}" && v.Kind() == reflect.Map:
@@ -36,8 +36,8 @@ func reflectedText(v reflect.Value) string {
 	}
 }
 
-// customText formats a value whose type has its own text form, such as an IP address or an IntOrString. It returns false for other values.
-func customText(v reflect.Value) (string, bool) {
+// textFromOwnFormatter formats a value whose type has its own text form, such as an IP address or an IntOrString. It returns false for other values.
+func textFromOwnFormatter(v reflect.Value) (string, bool) {
 	if !v.IsValid() || !v.CanInterface() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return "", false
 	}
@@ -59,17 +59,17 @@ func customText(v reflect.Value) (string, bool) {
 	return "", false
 }
 
-func nestedText(v reflect.Value) string { return textAtDepth(v, 0) }
+func nestedValueText(v reflect.Value) string { return textAtDepth(v, 0) }
 
-// maxDepth limits the recursion, because a value may refer to itself.
-const maxDepth = 12
+// maxValueDepth limits the recursion, because a value may refer to itself.
+const maxValueDepth = 12
 
 func textAtDepth(v reflect.Value, depth int) string {
 	depth++
-	if depth > maxDepth {
+	if depth > maxValueDepth {
 		return "..."
 	}
-	if text, ok := customText(v); ok {
+	if text, ok := textFromOwnFormatter(v); ok {
 		return text
 	}
 	var parts []string
@@ -86,13 +86,13 @@ func textAtDepth(v reflect.Value, depth int) string {
 		for i := range v.Len() {
 			parts = append(parts, textAtDepth(v.Index(i), depth))
 		}
-		return "[" + listText(parts, maxListedEntries) + "]"
+		return "[" + truncatedListText(parts, maxListedEntries) + "]"
 	case reflect.Map:
 		for key, value := range v.Seq2() {
 			parts = append(parts, textAtDepth(key, depth)+": "+textAtDepth(value, depth))
 		}
 		slices.Sort(parts)
-		return "{" + listText(parts, maxListedEntries) + "}"
+		return "{" + truncatedListText(parts, maxListedEntries) + "}"
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if name := jsonName(v.Type().Field(i)); !v.Field(i).IsZero() && name != "managedFields" {
@@ -104,7 +104,7 @@ func textAtDepth(v reflect.Value, depth int) string {
 	return fmt.Sprint(v)
 }
 
-func listText(parts []string, limit int) string {
+func truncatedListText(parts []string, limit int) string {
 	if len(parts) > limit {
 		parts = append(parts[:limit], fmt.Sprintf("and %d more", len(parts)-limit))
 	}

@@ -28,7 +28,7 @@ var buildVersion = sync.OnceValue(func() string {
 })
 
 func versionOfBuild(info *debug.BuildInfo, archived string) string {
-	// The archive comes first: if it is unpacked into another repository, Go may stamp that repository's commit.
+	// Prefer the version from git archive: if an archive is unpacked into another repository, Go may stamp that repository's commit.
 	if version := versionOfArchive(archived); version != "" {
 		return version
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Violation is a response that contradicts the model of writes.
+// Violation is an API response that contradicts what package writes predicts for a Service.
 type Violation struct {
 	// Breaks lists the violated requirements, the most specific first. The violation is reported under one with the highest level.
 	Breaks []spec.ID
@@ -36,18 +36,18 @@ func (v *Violation) Key() string {
 	return fmt.Sprint(v.Breaks[0], " ", highestLevel(v.Breaks), " ", recap.FieldName(v.Field), " ", v.Kind)
 }
 
-// Trial calls run, which tests one of a check's many cases, and returns the violations recorded meanwhile by the invariants or by
-// Violated. They fail the check only if passed to Report. The requests that run sends are left out of other failure reports.
+// Trial runs the callback, which tests one of a check's many cases, and returns the violations recorded meanwhile by the invariants or by
+// Violated. They fail the check only if passed to Report. The callback's requests are left out of other failure reports.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	m, forget := cp.invariants, cp.journal.aside()
-	earlier := m.swap(nil)
+	earlier := m.swapViolations(nil)
 	defer func() { // deferred, so that the violations are kept even if run aborts the check
-		rest := m.swap(nil)
-		m.swap(append(earlier, rest...))
+		rest := m.swapViolations(nil)
+		m.swapViolations(append(earlier, rest...))
 	}()
 	run()
 	forget()
-	return m.swap(nil)
+	return m.swapViolations(nil)
 }
 
 // Violating reports whether the running Trial has recorded a violation so far.
@@ -57,20 +57,20 @@ func (cp *ControlPlane) Violating() bool {
 	return len(cp.invariants.violations) > 0
 }
 
-// Unlisted calls steps and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
+// Unlisted runs the callback and leaves the requests that it sends out of failure reports. Use it, for example, for a cleanup.
 func (cp *ControlPlane) Unlisted(steps func()) {
 	defer cp.journal.aside()()
 	steps()
 }
 
-func (m *invariants) swap(violations []Violation) []Violation {
+func (m *invariants) swapViolations(violations []Violation) []Violation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	violations, m.violations = m.violations, violations
 	return violations
 }
 
-// Violated records what is wrong with a response.
+// Violated records the violation v for the API response a.
 func (cp *ControlPlane) Violated(a Response, v Violation) {
 	if a.withheld {
 		return
@@ -123,9 +123,9 @@ func (v *Violation) requirement() (best spec.ID) {
 	return best
 }
 
-// selected reports whether the violated requirement is selected for this run. It can be unselected because of --skip,
+// isSelected reports whether the violated requirement is selected for this run. It can be unselected because of --skip,
 // because --focus names another requirement of a generated check, or because only the proxy suite runs.
-func (v *Violation) selected() bool {
+func (v *Violation) isSelected() bool {
 	d := *current.declared
 	if slices.Contains(d.Requirements, v.requirement()) || setup.Select == nil {
 		return true
@@ -139,15 +139,15 @@ func (v *Violation) selected() bool {
 
 // Report records a violation returned by Trial as a failure of its requirement. The check continues.
 func (cp *ControlPlane) Report(v Violation) {
-	if v.requirement() != "" && v.selected() {
-		failLater(cp.finding(v))
+	if v.requirement() != "" && v.isSelected() {
+		recordFailureAndContinue(cp.finding(v))
 	}
 }
 
 // FailsRun reports whether v breaks a selected MUST requirement and is not a known deviation.
 func (cp *ControlPlane) FailsRun(v Violation) bool {
 	id := v.requirement()
-	if id == "" || !v.selected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
+	if id == "" || !v.isSelected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
 		return false
 	}
 	facts := cp.finding(v).Observations[0].Facts
@@ -177,12 +177,12 @@ func (cp *ControlPlane) finding(v Violation) Finding {
 		c.Facts.Observed = v.Kind
 	}
 	f.Observations = []verdict.Case{c}
-	f.Context = cp.requestsBefore(f.journal, &Outcome{Requirement: f.Requirement, Evidence: f.Message})
+	f.Context = cp.contextOfAPIFailure(f.journal, &Outcome{Requirement: f.Requirement, Evidence: f.Message})
 	return f
 }
 
-// restates reports whether a failed assertion of the check has already reported the same bug as v, at the same or a higher level.
-func (m *invariants) restates(v *Violation) bool {
+// isAlreadyReported reports whether a failed assertion of the check has already reported the same bug as v, at the same or a higher level.
+func (m *invariants) isAlreadyReported(v *Violation) bool {
 	var failed []spec.ID
 	note(func(l *ledger) {
 		if l.cases != nil && !current.declared.Traffic {
@@ -200,16 +200,16 @@ func (m *invariants) restates(v *Violation) bool {
 // conclude reports the violations that the invariants found in addition to the check's own assertions. Each worker
 // reports a bug only once, because otherwise a wrong default would fail every check.
 func (m *invariants) conclude() {
-	for _, v := range m.swap(nil) {
-		if m.restates(&v) || !v.selected() || !current.declared.builtIn() {
+	for _, v := range m.swapViolations(nil) {
+		if m.isAlreadyReported(&v) || !v.isSelected() || !current.declared.builtIn() {
 			continue
 		}
 		f := m.cp.finding(v)
 		facts := &f.Observations[0].Facts
 		facts.When, facts.Request = "", "" // cleared because they depend on which check sees the bug first
-		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.undisturbed() {
+		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.isUndisturbed() {
 			setup.violated.Store(fmt.Sprint(f.Requirement, *facts), true)
-			failLater(f)
+			recordFailureAndContinue(f)
 		}
 	}
 }

@@ -36,8 +36,8 @@ type Want struct {
 // recheckRequests is the maximum number of requests that are sent to confirm a pass, if the expectation allows a small sample.
 const recheckRequests = 4
 
-// forRecheck returns the expectation for a small sample. ok is false if confirming takes as many requests as the first poll.
-func (w *Want) forRecheck() (still Want, ok bool) {
+// recheckExpectation returns the expectation for a small sample. ok is false if confirming takes as many requests as the first poll.
+func (w *Want) recheckExpectation() (still Want, ok bool) {
 	switch {
 	case w.Still != nil:
 		return *w.Still, true
@@ -49,11 +49,11 @@ func (w *Want) forRecheck() (still Want, ok bool) {
 
 // AnsweredBy expects every request to be answered by one of the pods.
 func AnsweredBy(pods ...candidate.Pod) Want {
-	return Want{Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return everyOutcome(os, answeredBy(pods)) }}
+	return Want{Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return allOutcomesMatch(os, answeredByPredicate(pods)) }}
 }
 
-// validForFewRequests returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
-func validForFewRequests(w Want) Want {
+// withSmallRecheck returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
+func withSmallRecheck(w Want) Want {
 	still := w
 	w.Still = &still
 	return w
@@ -78,7 +78,7 @@ func AnsweredByEach(pods ...candidate.Pod) Want {
 		for _, o := range os {
 			seen[o.Pod] = true
 		}
-		return everyOutcome(os, answeredBy(pods)) && len(seen) == len(pods)
+		return allOutcomesMatch(os, answeredByPredicate(pods)) && len(seen) == len(pods)
 	}}
 }
 
@@ -102,19 +102,19 @@ func wantEvenShares(pods []candidate.Pod, tolerance float64) Want {
 		for _, o := range os {
 			count[o.Pod]++
 		}
-		return everyOutcome(os, answeredBy(pods)) && !slices.ContainsFunc(pods, func(p candidate.Pod) bool {
+		return allOutcomesMatch(os, answeredByPredicate(pods)) && !slices.ContainsFunc(pods, func(p candidate.Pod) bool {
 			return math.Abs(float64(count[p.PodName])/float64(len(os))-1/n) > t
 		})
 	}}
 }
 
-// AlwaysBySame expects all requests to be answered by the same pod, which is one of pods. Without session affinity,
+// AlwaysBySame expects all requests to be answered by the same one of the given pods. Without session affinity,
 // this happens by chance with a probability below FalseAlarm.
 func AlwaysBySame(pods ...candidate.Pod) Want {
-	return validForFewRequests(Want{
+	return withSmallRecheck(Want{
 		Text: "always answered by the same pod among " + joinPodNames(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
 		Met: func(os []candidate.Outcome) bool {
-			return everyOutcome(os, answeredBy(pods)) && everyOutcome(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
+			return allOutcomesMatch(os, answeredByPredicate(pods)) && allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })
 		},
 	})
 }
@@ -123,7 +123,7 @@ func AlwaysBySame(pods ...candidate.Pod) Want {
 // and neither does a network that has no route to the address.
 func ConnectionRefused() Want {
 	return Want{Text: "refused", Shots: 2, Silent: true, ConnectionRefused: true, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool {
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Refused || o.Result == candidate.Unreachable
 		})
 	}}
@@ -132,29 +132,29 @@ func ConnectionRefused() Want {
 // Dropped expects every request to time out.
 func Dropped() Want {
 	return Want{Text: "dropped", readableText: "no answer (dropped)", Shots: 1, Silent: true, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Result == candidate.Dropped })
 	}}
 }
 
 // Unanswered expects no request to be answered. Rejections and timeouts both meet it.
 func Unanswered() Want {
 	return Want{Text: "not answered", Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result != candidate.Answered })
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Result != candidate.Answered })
 	}}
 }
 
 // NotBy expects no request to be answered by any of the pods. An unanswered request meets it too.
 func NotBy(pods ...candidate.Pod) Want {
 	return Want{Text: "not answered by " + joinPodNames(pods), Shots: 2, Silent: true, Met: func(os []candidate.Outcome) bool {
-		by := answeredBy(pods)
-		return everyOutcome(os, func(o candidate.Outcome) bool { return !by(o) })
+		by := answeredByPredicate(pods)
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return !by(o) })
 	}}
 }
 
 // SeenFrom expects every request to be answered by a backend that saw one of the addresses as its source IP.
 func SeenFrom(addresses ...netip.Addr) Want {
 	return Want{Text: fmt.Sprintf("answered, seen from %s", joinAddresses(addresses)), readableText: "the backend sees source IP " + joinAddresses(addresses), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool {
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
 	}}
@@ -163,7 +163,7 @@ func SeenFrom(addresses ...netip.Addr) Want {
 // NotSeenFrom expects every request to be answered by a backend that saw none of the addresses as its source IP.
 func NotSeenFrom(addresses ...netip.Addr) Want {
 	return Want{Text: fmt.Sprintf("answered, not seen from %s", joinAddresses(addresses)), readableText: "the backend sees a source IP other than " + joinTruncated(addressTexts(addresses), 2), AboutSource: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool {
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool {
 			return o.Result == candidate.Answered && !slices.Contains(addresses, o.Source.Addr().Unmap())
 		})
 	}}
@@ -172,32 +172,32 @@ func NotSeenFrom(addresses ...netip.Addr) Want {
 // OnPort expects every request to be answered by a backend on this target port.
 func OnPort(port int) Want {
 	return Want{Text: fmt.Sprintf("answered on port %d", port), AboutPort: true, Shots: 3, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.PodPort == port })
 	}}
 }
 
-// Carrying expects every request to carry payload bytes to the backend and back unchanged.
+// Carrying expects every request to carry the given number of bytes to the backend and back unchanged.
 func Carrying(payload int) Want {
 	return Want{Text: fmt.Sprintf("carrying %d bytes each way", payload), Shots: 1, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.Payload == payload })
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Result == candidate.Answered && o.Payload == payload })
 	}}
 }
 
 // HTTPStatus expects every request, an HTTP GET, to get this status code.
 func HTTPStatus(code int) Want {
 	return Want{Text: fmt.Sprintf("HTTP %d", code), Shots: 1, Met: func(os []candidate.Outcome) bool {
-		return everyOutcome(os, func(o candidate.Outcome) bool { return o.HTTP != nil && o.HTTP.Code == code })
+		return allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.HTTP != nil && o.HTTP.Code == code })
 	}}
 }
 
-// AllOf expects the same requests to meet all of wants.
+// AllOf expects the same requests to meet all the given expectations.
 func AllOf(wants ...Want) Want {
 	all := Want{Met: func(os []candidate.Outcome) bool {
 		return !slices.ContainsFunc(wants, func(w Want) bool { return !w.Met(os) })
 	}}
 	rechecks := make([]Want, len(wants))
 	for i, w := range wants {
-		still, ok := w.forRecheck()
+		still, ok := w.recheckExpectation()
 		if !ok {
 			rechecks = nil
 			break
@@ -233,11 +233,11 @@ func (n *Network) NoEndpoints(declared string) Want {
 	return Unanswered()
 }
 
-func everyOutcome(os []candidate.Outcome, condition func(candidate.Outcome) bool) bool {
+func allOutcomesMatch(os []candidate.Outcome, condition func(candidate.Outcome) bool) bool {
 	return len(os) > 0 && !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !condition(o) })
 }
 
-func answeredBy(pods []candidate.Pod) func(candidate.Outcome) bool {
+func answeredByPredicate(pods []candidate.Pod) func(candidate.Outcome) bool {
 	return func(o candidate.Outcome) bool {
 		return o.Result == candidate.Answered && slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.PodName == o.Pod })
 	}

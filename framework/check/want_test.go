@@ -220,7 +220,7 @@ func TestEvenlyAcceptsAFairDraw(t *testing.T) {
 	}
 }
 
-// countRejectedSamples returns how many random samples fail Evenly if the first of n pods gets its even share multiplied by times.
+// countRejectedSamples returns how many random samples fail Evenly if the first of n pods gets the given multiple of an even share.
 func countRejectedSamples(n int, times float64) int {
 	pods := numberedPods(n)
 	w := Evenly(pods...)
@@ -282,7 +282,7 @@ func TestSecondLookIsSound(t *testing.T) {
 		"each and even": {AllOf(AnsweredByEach(pods...), Evenly(pods...)), pods, []candidate.Outcome{outcomeWith(candidate.Refused)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			still, ok := w.want.forRecheck()
+			still, ok := w.want.recheckExpectation()
 			if !ok {
 				t.Fatal("is looked at again with as many shots")
 			}
@@ -299,12 +299,12 @@ func TestSecondLookIsSound(t *testing.T) {
 	for name, w := range map[string]Want{
 		"by chance": unordered, "and another": AllOf(Evenly(pods...), unordered), "without shots of its own": {Met: unordered.Met},
 	} {
-		if _, ok := w.forRecheck(); ok {
+		if _, ok := w.recheckExpectation(); ok {
 			t.Errorf("%s: few shots do not decide what takes many", name)
 		}
 	}
 	few := Want{Shots: recheckRequests, Met: unordered.Met}
-	if _, ok := few.forRecheck(); !ok {
+	if _, ok := few.recheckExpectation(); !ok {
 		t.Error("a demand that takes few shots is not looked at again")
 	}
 }
