@@ -25,10 +25,10 @@ var errNoUpgrade = errors.New("the connection was not upgraded")
 // maxIdleAgentConnections is how many idle connections to one agent are kept. Concurrent checks share client pods.
 const maxIdleAgentConnections = 16
 
-// agentOverUpgradedConnections returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade
+// newUpgradingAgentClient returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade
 // fails, as with an older agent image, it uses fallback.
-func agentOverUpgradedConnections(config *rest.Config, proxyURL, token string, fallback *agent.Client) *agent.Client {
-	connected := httpAgent(&http.Client{Transport: &http.Transport{
+func newUpgradingAgentClient(config *rest.Config, proxyURL, token string, fallback *agent.Client) *agent.Client {
+	connected := newHTTPAgentClient(&http.Client{Transport: &http.Transport{
 		MaxIdleConnsPerHost: maxIdleAgentConnections, IdleConnTimeout: 2 * time.Minute, // shorter than the agent's idle timeout
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			conn, err := dialUpgraded(ctx, config, proxyURL+agent.PathConnect, token)

@@ -33,7 +33,7 @@ func TestCommandsShareOneProxiedRequest(t *testing.T) {
 		}))
 		t.Cleanup(proxy.Close)
 		connect := func(token string) *agent.Client {
-			return agentOverUpgradedConnections(&rest.Config{}, proxy.URL, token, httpAgent(proxy.Client(), proxy.URL, token))
+			return newUpgradingAgentClient(&rest.Config{}, proxy.URL, token, newHTTPAgentClient(proxy.Client(), proxy.URL, token))
 		}
 		client := connect("token")
 		for range 5 {

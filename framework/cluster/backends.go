@@ -23,10 +23,10 @@ import (
 // backends is the pool of reusable namespaces and of the idle backend pods in them.
 type backends struct {
 	namespaces namespacePool
-	pods       candidate.IdlePods[*pod] // by namespace and node
+	pods       candidate.IdlePods[*pod] // keyed by "namespace/node"
 
 	initCapacity sync.Once
-	room         *semaphore.Weighted // limits the backend pods per node; see reserveBackends
+	podSlots     *semaphore.Weighted // limits the backend pods per node; see reserveBackends
 }
 
 // pooledPodLabel marks the pooled pods, which stay when their namespace is cleaned.
@@ -92,7 +92,7 @@ func (c *Cluster) deleteAllSlices(ctx context.Context, name string) error {
 	}
 }
 
-// lendBackend returns an idle pooled pod that is configured like want, except for its name. It starts a new pod if none is idle.
+// lendBackend returns an idle pooled pod that matches the requested pod, except for its name. It starts a new pod if none is idle.
 func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candidate.Pod, error) {
 	key := want.Namespace + "/" + want.Node
 	for {
@@ -101,8 +101,8 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 		}
 		p, number, found := d.cluster.backends.pods.Take(key)
 		if !found {
-			p = &pod{Pod: want, cluster: d.cluster, readyBy: readyByGate, lent: true}
-			p.Name = fmt.Sprintf("backend-%s-%d", shortName(want.Node), number)
+			p = &pod{Pod: want, cluster: d.cluster, readinessMode: readyByGate, lent: true}
+			p.Name = fmt.Sprintf("backend-%s-%d", shortNodeName(want.Node), number)
 			if want.Unready { // start it ready and without labels, and add the labels once it is unready
 				p.Unready, p.Labels = false, nil
 			}

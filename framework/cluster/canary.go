@@ -32,8 +32,8 @@ type Canary struct {
 	// reachesBackend reports whether a client pod reaches the backend through a port of the Service.
 	reachesBackend  func(ctx context.Context, port int32) (bool, error)
 	setChangingPort func(ctx context.Context, port int32) error
-	// renew starts a new canary if a node drain or a deletion explains the failure, and otherwise returns nil. The field is optional.
-	renew func(ctx context.Context) (*Canary, error)
+	// replaceIfEvicted starts a new canary if a node drain or a deletion explains the failure, and otherwise returns nil. The field is optional.
+	replaceIfEvicted func(ctx context.Context) (*Canary, error)
 }
 
 // StartCanary creates the canary and waits until it serves. Close deletes it.
@@ -77,7 +77,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 		setChangingPort: func(ctx context.Context, port int32) error {
 			return candidate.Patch(ctx, services, svc.Name, types.JSONPatchType, fmt.Sprintf(`[{"op":"replace","path":"/spec/ports/1/port","value":%d}]`, port))
 		},
-		renew: func(ctx context.Context) (*Canary, error) {
+		replaceIfEvicted: func(ctx context.Context) (*Canary, error) {
 			c.detectLostNodesAndObjects(ctx)
 			if c.drains.since(began)+c.deletions.since(began) == "" {
 				return nil, nil
@@ -95,8 +95,8 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 func (c *Canary) Watch(ctx context.Context) error {
 	for {
 		err := c.watch(ctx)
-		if err != nil && c.renew != nil {
-			switch next, lost := c.renew(ctx); {
+		if err != nil && c.replaceIfEvicted != nil {
+			switch next, lost := c.replaceIfEvicted(ctx); {
 			case lost != nil:
 				return fmt.Errorf("the canary was evicted, and a new one does not work: %w", lost)
 			case next != nil:

@@ -43,9 +43,9 @@ func TestAnEvictedCanaryIsReplacedAndItsSuccessorStillNoticesHarm(t *testing.T) 
 			defer cancel()
 			canary := func(answers bool, successor *Canary) *Canary {
 				return &Canary{
-					reachesBackend:  func(context.Context, int32) (bool, error) { return answers, nil },
-					setChangingPort: func(context.Context, int32) error { return nil },
-					renew:           func(context.Context) (*Canary, error) { return successor, nil },
+					reachesBackend:   func(context.Context, int32) (bool, error) { return answers, nil },
+					setChangingPort:  func(context.Context, int32) error { return nil },
+					replaceIfEvicted: func(context.Context) (*Canary, error) { return successor, nil },
 				}
 			}
 			if got := fmt.Sprint(canary(false, canary(healthy, nil)).Watch(ctx)); !strings.Contains(got, want) {

@@ -87,12 +87,12 @@ func (c *Cluster) maxBackendsPerNode() int {
 
 // reserveBackends waits until the nodes have capacity for n more backend pods. If n exceeds the total capacity, it reserves all of it.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
-	c.backends.initCapacity.Do(func() { c.backends.room = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
+	c.backends.initCapacity.Do(func() { c.backends.podSlots = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
 	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.maxBackendsPerNode()))
-	if err := c.backends.room.Acquire(ctx, weight); err != nil {
+	if err := c.backends.podSlots.Acquire(ctx, weight); err != nil {
 		return nil, fmt.Errorf("wait for room for test pods: %w", err)
 	}
-	return sync.OnceFunc(func() { c.backends.room.Release(weight) }), nil
+	return sync.OnceFunc(func() { c.backends.podSlots.Release(weight) }), nil
 }
 
 // TrafficWorkers returns how many checks should run in parallel if some of them send traffic. It is lower if the nodes are nearly full.
@@ -131,7 +131,7 @@ func (c *Cluster) removeSurplusBackends(ctx context.Context, namespace string) {
 	}
 }
 
-// freePodCapacity deletes idle backend pods on the node, from the first pooled namespace that has any there.
+// freePodCapacity deletes idle backend pods on the node, from the first pooled namespace that has such pods.
 func (c *Cluster) freePodCapacity(ctx context.Context, node string) {
 	for _, namespace := range c.backends.namespaces.names() {
 		idle := c.backends.pods.Trim(namespace+"/"+node, 0)
@@ -144,7 +144,7 @@ func (c *Cluster) freePodCapacity(ctx context.Context, node string) {
 	}
 }
 
-// errNodeFull says that a kubelet rejected a pod for lack of room, and errOverQuota that a ResourceQuota did.
+// errNodeFull says that a kubelet rejected a pod for lack of room, and errOverQuota that a ResourceQuota rejected the pod.
 var (
 	errNodeFull  = errors.New("the node is full")
 	errOverQuota = errors.New("the namespace is at its quota")

@@ -24,7 +24,7 @@ const NoRunLasts = 24 * time.Hour
 // Connect returns a client for a kubeconfig or, if that is "", for the pod's service account. It sends no request.
 func Connect(kubeconfig string) (apiclient.Interface, error) { return ConnectTo(kubeconfig, "") }
 
-// ConnectTo is Connect for a named context of the kubeconfig.
+// ConnectTo is like Connect, but uses the given context of the kubeconfig.
 func ConnectTo(kubeconfig, contextName string) (apiclient.Interface, error) {
 	config, _, err := load(kubeconfig, contextName)
 	if err != nil {
@@ -47,10 +47,10 @@ func newClient(config *rest.Config) (apiclient.Interface, error) {
 	return apiclient.NewFor(config, client)
 }
 
-// Cleanup deletes the namespaces, IPAddresses and ServiceCIDRs that killed runs have left, and restores the DNS Service. The parameter older is
-// the minimum age of an object to delete; objects of a running test are deleted too if they are that old. Cleanup waits until the namespaces are
+// Cleanup deletes the namespaces, IPAddresses and ServiceCIDRs that killed runs have left, and restores the DNS Service. The parameter minAge is
+// the minimum age of an object to delete; objects of a running test are deleted too if they reach that age. Cleanup waits until the namespaces are
 // gone or ctx ends. It returns the names of the deleted namespaces, and the error lists those that remain.
-func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duration) (removed []string, err error) {
+func Cleanup(ctx context.Context, client apiclient.Interface, minAge time.Duration) (removed []string, err error) {
 	left, err := client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil {
 		return nil, fmt.Errorf("list the test namespaces: %w", err)
@@ -58,7 +58,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 	errs := make([]error, len(left.Items))
 	var gone sync.WaitGroup
 	for i := range left.Items {
-		if oldEnough(&left.Items[i], older) {
+		if isOldEnough(&left.Items[i], minAge) {
 			gone.Go(func() { errs[i] = removeNamespace(ctx, client, &left.Items[i]) })
 		}
 	}
@@ -67,7 +67,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 		switch {
 		case errs[i] != nil:
 			errs[i] = fmt.Errorf("namespace %s was not deleted: %w%s", ns.Name, errs[i], deletionBlockers(ctx, client, &ns))
-		case oldEnough(&ns, older):
+		case isOldEnough(&ns, minAge):
 			removed = append(removed, ns.Name)
 		}
 	}
@@ -76,7 +76,7 @@ func Cleanup(ctx context.Context, client apiclient.Interface, older time.Duratio
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), reachTimeout)
 		defer cancel()
 	}
-	return removed, errors.Join(append(errs, leftoverCleaner{client: client, older: older}.remove(ctx))...)
+	return removed, errors.Join(append(errs, leftoverCleaner{client: client, minAge: minAge}.remove(ctx))...)
 }
 
 // RemoveRun deletes the objects of a run that could not clean up, without waiting. The error names what it could not delete.
@@ -160,7 +160,7 @@ func emptyNamespace(ctx context.Context, client apiclient.Interface, name string
 	return nil
 }
 
-// isKeptForInspection reports whether a failed check has kept its namespace for inspection, so that its pods must stay too.
+// isKeptForInspection reports whether a failed check has kept its namespace for inspection, in which case the pods must stay too.
 func (c *Cluster) isKeptForInspection(ctx context.Context, namespace string) bool {
 	if !c.options.KeepPods {
 		return false

@@ -23,21 +23,21 @@ func TestCleanupTakesOldNamespacesOfRunsOnly(t *testing.T) {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(time.Now().Add(-age))}}
 	}
 	ofRun := map[string]string{candidate.RunLabel: "x"}
-	for older, want := range map[time.Duration][]string{NoRunLasts: {"old"}, 0: {"old", "young"}} {
+	for minAge, want := range map[time.Duration][]string{NoRunLasts: {"old"}, 0: {"old", "young"}} {
 		held := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "old", Name: "held", Finalizers: []string{candidate.HoldFinalizer, "service.k8s.aws/resources", candidate.BalancerCleanup}}}
 		client := fake.NewClientset(held, namespace("old", 25*time.Hour, ofRun), namespace("young", time.Minute, ofRun), namespace("foreign", 240*time.Hour, nil))
-		removed, err := Cleanup(t.Context(), fromclientset.Of(client), older)
+		removed, err := Cleanup(t.Context(), fromclientset.Of(client), minAge)
 		slices.Sort(removed)
 		if err != nil || !slices.Equal(removed, want) {
-			t.Errorf("older than %s: removed %v, error %v, want %v", older, removed, err, want)
+			t.Errorf("older than %s: removed %v, error %v, want %v", minAge, removed, err, want)
 		}
 		left, err := client.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{})
 		if err != nil || len(left.Items) != 3-len(want) {
-			t.Errorf("older than %s: %d namespaces are left, error %v", older, len(left.Items), err)
+			t.Errorf("older than %s: %d namespaces are left, error %v", minAge, len(left.Items), err)
 		}
 		s, err := client.CoreV1().Services("old").Get(t.Context(), "held", metav1.GetOptions{})
 		if err != nil || !slices.Equal(s.Finalizers, []string{"service.k8s.aws/resources", candidate.BalancerCleanup}) {
-			t.Errorf("older than %s: the finalizers are %v, error %v: those of checks keep the namespace from going, and without the other one a load balancer stays", older, s.Finalizers, err)
+			t.Errorf("older than %s: the finalizers are %v, error %v: those of checks keep the namespace from going, and without the other one a load balancer stays", minAge, s.Finalizers, err)
 		}
 	}
 }

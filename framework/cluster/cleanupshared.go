@@ -23,18 +23,18 @@ import (
 // kind of object has created none, so a forbidden list is not an error.
 type leftoverCleaner struct {
 	client apiclient.Interface
-	// run is the ID of the run to clean up, or empty for all runs. older is the minimum age of an object to delete.
-	run   string
-	older time.Duration
+	// run is the ID of the run to clean up, or empty for all runs. minAge is the minimum age of an object to delete.
+	run    string
+	minAge time.Duration
 }
 
-func (l leftoverCleaner) selects(object metav1.Object) bool {
+func (l leftoverCleaner) shouldDelete(object metav1.Object) bool {
 	run := object.GetLabels()[candidate.RunLabel]
-	return run != "" && cmp.Or(l.run, run) == run && oldEnough(object, l.older)
+	return run != "" && cmp.Or(l.run, run) == run && isOldEnough(object, l.minAge)
 }
 
-// oldEnough reports whether the object has at least the given age. An age of 0 always matches, even if the server's clock is ahead.
-func oldEnough(object metav1.Object, age time.Duration) bool {
+// isOldEnough reports whether the object has at least the given age. An age of 0 always matches, even if the server's clock is ahead.
+func isOldEnough(object metav1.Object, age time.Duration) bool {
 	return age == 0 || time.Since(object.GetCreationTimestamp().Time) >= age
 }
 
@@ -54,12 +54,12 @@ func ignoreNotFound(err error) error {
 
 // remove deletes the leftovers. Delete the test Services first: they may hold the DNS Service's IP or block a ServiceCIDR's deletion.
 func (l leftoverCleaner) remove(ctx context.Context) error {
-	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.older), l.removeLoadBalancerExclusions(ctx), l.removeServiceCIDRs(ctx))
+	return errors.Join(l.removeIPAddresses(ctx), restoreDNS(ctx, l.client, l.minAge), l.removeLoadBalancerExclusions(ctx), l.removeServiceCIDRs(ctx))
 }
 
 // removeLoadBalancerExclusions removes the label with which a check excluded nodes from load balancers.
 func (l leftoverCleaner) removeLoadBalancerExclusions(ctx context.Context) error {
-	if l.older > 0 { // a label has no timestamp to compare with the minimum age
+	if l.minAge > 0 { // a label has no timestamp to compare with the minimum age
 		return nil
 	}
 	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: candidate.RunLabel + "," + corev1.LabelNodeExcludeBalancers})
@@ -67,7 +67,7 @@ func (l leftoverCleaner) removeLoadBalancerExclusions(ctx context.Context) error
 		return ignoreNotFoundOrForbidden(err)
 	}
 	for i := range list.Items {
-		if node := &list.Items[i]; l.selects(node) {
+		if node := &list.Items[i]; l.shouldDelete(node) {
 			err = errors.Join(err, candidate.Patch(ctx, l.client.CoreV1().Nodes(), node.Name, types.MergePatchType, candidate.NodeExclusion("")))
 		}
 	}
@@ -83,7 +83,7 @@ func (l leftoverCleaner) removeIPAddresses(ctx context.Context) error {
 	var deleting errgroup.Group
 	deleting.SetLimit(8)
 	for i := range list.Items {
-		if address := &list.Items[i]; l.selects(address) {
+		if address := &list.Items[i]; l.shouldDelete(address) {
 			deleting.Go(func() error { return ignoreNotFound(addresses.Delete(ctx, address.Name, metav1.DeleteOptions{})) })
 		}
 	}
@@ -104,9 +104,9 @@ func (l leftoverCleaner) removeServiceCIDRs(ctx context.Context) error {
 		gone := true
 		for i := range list.Items {
 			switch cidr := &list.Items[i]; {
-			case l.selects(cidr):
+			case l.shouldDelete(cidr):
 				gone, err = false, cidrs.Delete(ctx, cidr.Name, metav1.DeleteOptions{})
-			case l.older == 0 && slices.Contains(cidr.Finalizers, candidate.HoldFinalizer):
+			case l.minAge == 0 && slices.Contains(cidr.Finalizers, candidate.HoldFinalizer):
 				cidr.Finalizers = slices.DeleteFunc(cidr.Finalizers, func(f string) bool { return f == candidate.HoldFinalizer })
 				_, err = cidrs.Update(ctx, cidr, metav1.UpdateOptions{})
 			}

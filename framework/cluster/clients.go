@@ -25,7 +25,7 @@ func (c *clientPodCounts) next(node string) int {
 }
 
 func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod {
-	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", shortName(node), number)}, Node: node, Ports: ports}
+	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", shortNodeName(node), number)}, Node: node, Ports: ports}
 }
 
 // LendPod implements candidate.DataPlane. Client pods are shared: every check gets the same pod as its nth client on a node. The traffic of checks

@@ -33,15 +33,15 @@ type Components struct {
 	cluster *Cluster
 	stores  []cache.Store
 
-	mu      sync.Mutex
-	crash   error
-	crashed map[types.UID]*corev1.Pod
+	mu          sync.Mutex
+	firstCrash  error
+	crashedPods map[types.UID]*corev1.Pod
 }
 
 // WatchComponents watches the proxy, DNS and controller pods until ctx ends. It fails if pods may not be listed.
 func (c *Cluster) WatchComponents(ctx context.Context) (*Components, error) {
-	w := &Components{cluster: c, crashed: map[types.UID]*corev1.Pod{}}
-	namespaces := map[string]string{} // by selector
+	w := &Components{cluster: c, crashedPods: map[types.UID]*corev1.Pod{}}
+	namespaces := map[string]string{} // maps each selector to the namespace to search
 	for _, selector := range componentSelectors {
 		namespaces[selector] = metav1.NamespaceAll
 	}
@@ -57,7 +57,7 @@ func (c *Cluster) WatchComponents(ctx context.Context) (*Components, error) {
 		if len(before.Items) == 0 {
 			continue
 		}
-		unhealthy := map[types.UID]bool{} // pods that were unready before the run, whose restarts are not caused by it
+		unhealthy := map[types.UID]bool{} // pods that were unready before the run, so the run is not blamed for their restarts
 		for _, p := range before.Items {
 			unhealthy[p.UID] = !isReady(&p)
 		}
@@ -111,8 +111,8 @@ func (w *Components) recordCrash(old, p *corev1.Pod) {
 			continue
 		}
 		w.mu.Lock()
-		w.crashed[p.UID] = p
-		w.crash = cmp.Or(w.crash, fmt.Errorf("container %s of pod %s/%s on node %s exited with code %d", s.Name, p.Namespace, p.Name, p.Spec.NodeName, exit.ExitCode))
+		w.crashedPods[p.UID] = p
+		w.firstCrash = cmp.Or(w.firstCrash, fmt.Errorf("container %s of pod %s/%s on node %s exited with code %d", s.Name, p.Namespace, p.Name, p.Spec.NodeName, exit.ExitCode))
 		w.mu.Unlock()
 	}
 }
@@ -127,7 +127,7 @@ func isExitCausedByCheck(container string, code int32) bool {
 func (w *Components) Crashed() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.crash
+	return w.firstCrash
 }
 
 // Watch blocks until a component exits and describes how, or returns nil when ctx ends.
@@ -151,10 +151,10 @@ func (w *Components) Recover(ctx context.Context, runID string) error {
 	healthySince := time.Now()
 	return wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, recoverTimeout, true, func(ctx context.Context) (bool, error) {
 		w.mu.Lock()
-		crashed := w.crashed
-		w.crash, w.crashed = nil, map[types.UID]*corev1.Pod{}
+		crashedPods := w.crashedPods
+		w.firstCrash, w.crashedPods = nil, map[types.UID]*corev1.Pod{}
 		w.mu.Unlock()
-		for _, p := range crashed {
+		for _, p := range crashedPods {
 			healthySince = time.Now()
 			if owner := metav1.GetControllerOf(p); owner == nil || owner.Kind == "Node" { // a static or bare pod would not be recreated, so wait for the kubelet
 				continue

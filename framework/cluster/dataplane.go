@@ -101,10 +101,10 @@ type dataPlane struct {
 	pods      candidate.LeasedPods[*pod]
 	clients   clientPodCounts
 	stopped   stoppedProxies
-	direct    traffic.Prober // sends from this machine
-	lent      *lentNodes     // the lease's spare nodes, or nil
+	direct    traffic.Prober    // sends from this machine
+	lent      *leasedSpareNodes // the lease's spare nodes, or nil
 
-	senders            sync.Map // the set of agents that have sent probes
+	usedAgents         sync.Map // the set of agents that have sent probes
 	controllersStopped atomic.Bool
 }
 
@@ -166,7 +166,7 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	if err != nil {
 		return nil, err
 	}
-	d.senders.Store(client, true)
+	d.usedAgents.Store(client, true)
 	answers, err := client.Probe(ctx, d.id, batch)
 	if err != nil {
 		return nil, fmt.Errorf("probe from %s: %w", from, err)
@@ -270,7 +270,7 @@ func (d *dataPlane) Release() {
 	}
 	cleanup.Wait()
 	if d.namespace != "" {
-		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.cleanIfReusable(func(ctx context.Context) error {
+		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.cleanFuncIfReusable(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, pooled)
 		}))
 	}
@@ -278,7 +278,7 @@ func (d *dataPlane) Release() {
 
 // closeConnections tells the agent of a shared or pooled pod to close this lease's connections, if the lease has sent probes from it.
 func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
-	if _, sent := d.senders.Load(a); sent {
+	if _, sent := d.usedAgents.Load(a); sent {
 		_ = a.End(ctx, d.id) // connections that stay open do no harm
 	}
 }

@@ -33,11 +33,11 @@ var errNoAgent = errors.New("the agent was not delivered")
 
 type sources struct {
 	namespace sharedNamespace
-	nodes     sync.Map // of *nodeSource, by node
+	nodes     sync.Map // maps a node name to its *nodeSource
 	started   atomic.Int64
 
-	packing  sync.Mutex
-	payloads map[string]packedAgent // by architecture
+	payloadsLock sync.Mutex
+	payloads     map[string]packedAgent // keyed by architecture
 }
 
 // packedAgent is the compressed agent for an architecture, or the error from building it.
@@ -47,8 +47,8 @@ type packedAgent struct {
 }
 
 type nodeSource struct {
-	busy chan struct{} // a mutex, as a channel so that waiting for it can be canceled
-	pod  *pod          // nil if there is none
+	podLock chan struct{} // a mutex, as a channel so that waiting for it can be canceled
+	pod     *pod          // the pod that serves the agent binary, or nil
 }
 
 func (c *Cluster) deliversAgent() bool {
@@ -70,8 +70,8 @@ func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(
 // payloadFor returns the agent for a node. The first call for an architecture may compile it.
 func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payload, error) {
 	s, architecture := &c.sources, c.selection.architecture(node)
-	s.packing.Lock()
-	defer s.packing.Unlock()
+	s.payloadsLock.Lock()
+	defer s.payloadsLock.Unlock()
 	p, known := s.payloads[architecture]
 	if known {
 		return p.payload, p.err
@@ -89,13 +89,13 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourcePodOn returns the pod that serves the agent binary on a node. It starts one if there is none, or to replace the pod passed as lost.
+// sourcePodOn returns the pod that serves the agent binary on a node. It starts a new pod if none exists or the current pod is the lost one.
 func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod, error) {
-	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{busy: make(chan struct{}, 1)})
+	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{podLock: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)
 	select {
-	case s.busy <- struct{}{}:
-		defer func() { <-s.busy }()
+	case s.podLock <- struct{}{}:
+		defer func() { <-s.podLock }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -113,8 +113,8 @@ func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod
 	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
-	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortName(node), c.sources.started.Add(1))}
-	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readyBy: readyAtStart, serves: payload}
+	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortNodeName(node), c.sources.started.Add(1))}
+	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readinessMode: readyAtStart, servedPayload: payload}
 	if err = p.start(ctx); err == nil {
 		err = p.upload(ctx, payload.Compressed)
 	}
@@ -140,7 +140,7 @@ func (p *pod) upload(ctx context.Context, body []byte) error {
 
 // createWithAgent creates the pod. If the pod cannot download the agent because the source pod has failed, it replaces that pod and retries.
 func (p *pod) createWithAgent(ctx context.Context) (err error) {
-	if !p.cluster.deliversAgent() || p.serves != nil {
+	if !p.cluster.deliversAgent() || p.servedPayload != nil {
 		return p.create(ctx)
 	}
 	if p.source, err = p.cluster.sourcePodOn(ctx, p.Node, nil); err != nil {
@@ -169,10 +169,10 @@ func (p *pod) stillServesAgent(ctx context.Context) bool {
 func (p *pod) addAgentDelivery(spec *corev1.PodSpec) {
 	container := &spec.Containers[0]
 	switch {
-	case p.serves != nil:
-		container.Command, container.Env = p.serves.Serve(agentDir, strconv.Itoa(controlPort)), nil
+	case p.servedPayload != nil:
+		container.Command, container.Env = p.servedPayload.Serve(agentDir, strconv.Itoa(controlPort)), nil
 	case p.source != nil:
-		container.Command = p.source.serves.Fetch(agentDir, netip.AddrPortFrom(p.source.Addresses[0], controlPort))
+		container.Command = p.source.servedPayload.Fetch(agentDir, netip.AddrPortFrom(p.source.Addresses[0], controlPort))
 	default:
 		return
 	}

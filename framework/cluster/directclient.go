@@ -25,11 +25,11 @@ type directClient struct {
 	// sources are the client's IPs as the nodes see them, one per IP family. The list is empty if the client cannot reach the nodes.
 	sources []netip.Addr
 	ports   traffic.Ports
-	// assigned is the set of load balancer IPs that Services have had.
-	assigned sync.Map
+	// loadBalancerIPs is the set of load balancer IPs that Services have had.
+	loadBalancerIPs sync.Map
 }
 
-const directTimeout = 3 * time.Second
+const directProbeTimeout = 3 * time.Second
 
 // largeCIDRHostBits is the number of host bits of a /20, which has more than three times the addresses that 1,000 Services need.
 const largeCIDRHostBits = 12
@@ -88,7 +88,7 @@ func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) 
 	defer prober.Close()
 	var reaching errgroup.Group
 	for _, node := range c.nodes {
-		reaching.Go(func() error { return c.reachesNodePorts(ctx, &prober, node) })
+		reaching.Go(func() error { return c.verifyNodePortsReachable(ctx, &prober, node) })
 	}
 	if err := reaching.Wait(); err != nil {
 		return nil, err
@@ -112,13 +112,13 @@ func (c *Cluster) addressPerServiceFamily(node candidate.Node) (all []netip.Addr
 	return all
 }
 
-func (c *Cluster) reachesNodePorts(ctx context.Context, prober *traffic.Prober, node candidate.Node) error {
+func (c *Cluster) verifyNodePortsReachable(ctx context.Context, prober *traffic.Prober, node candidate.Node) error {
 	addresses := c.addressPerServiceFamily(node)
 	if len(addresses) < len(c.cidrs) || slices.ContainsFunc(addresses, netip.Addr.IsLoopback) {
 		return fmt.Errorf("node %s lacks an InternalIP that another machine could reach", node.Name)
 	}
 	for _, a := range addresses {
-		each, err := c.sendAll(ctx, prober, c.runID, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directTimeout)...)
+		each, err := c.sendFromExternalClient(ctx, prober, c.runID, candidate.NodePortControls(candidate.Client{Gateway: node.Name}, a, c.nodePorts.Last, directProbeTimeout)...)
 		if err != nil {
 			return err
 		}
@@ -177,8 +177,8 @@ func (c *Cluster) sourceIPsSeenBy(ctx context.Context, prober *traffic.Prober, n
 	for _, a := range c.addressPerServiceFamily(node) {
 		var source netip.Addr
 		for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: protocol, Timeout: directTimeout, Repeats: 2}
-			outcomes, err := c.sendAll(ctx, prober, c.runID, probe)
+			probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: protocol, Timeout: directProbeTimeout, Repeats: 2}
+			outcomes, err := c.sendFromExternalClient(ctx, prober, c.runID, probe)
 			if err != nil {
 				return nil, err
 			}
@@ -234,7 +234,7 @@ func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	return 0, errors.New("every node port is in use")
 }
 
-// sendDirect sends probes from the direct client, unless one of their destinations is one that this client may not send to.
+// sendDirect sends probes from the direct client, or fails if that client may not send to one of the destinations.
 func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	for _, p := range probes {
 		if allowed, err := d.cluster.directClientMaySend(ctx, &p); err != nil {
@@ -243,7 +243,7 @@ func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([
 			return nil, candidate.UnavailableHere("--outside", "no external client can send to %s", p.To.Addr())
 		}
 	}
-	return d.cluster.sendAll(ctx, &d.direct, d.id, probes...)
+	return d.cluster.sendFromExternalClient(ctx, &d.direct, d.id, probes...)
 }
 
 func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (bool, error) {
@@ -255,7 +255,7 @@ func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (
 	if candidate.IsExternal(to) || c.options.Kubeconfig == "" && c.options.Outside == nil {
 		return false, nil
 	}
-	if _, known := c.direct.assigned.Load(to); !known {
+	if _, known := c.direct.loadBalancerIPs.Load(to); !known {
 		services, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return false, err
@@ -263,17 +263,17 @@ func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (
 		for i := range services.Items {
 			for _, ingress := range services.Items[i].Status.LoadBalancer.Ingress {
 				if a, err := netip.ParseAddr(ingress.IP); err == nil {
-					c.direct.assigned.Store(a, true)
+					c.direct.loadBalancerIPs.Store(a, true)
 				}
 			}
 		}
 	}
-	_, assigned := c.direct.assigned.Load(to)
+	_, assigned := c.direct.loadBalancerIPs.Load(to)
 	return assigned, nil
 }
 
-// sendAll sends from the agent of --outside if there is one, and otherwise from this machine.
-func (c *Cluster) sendAll(ctx context.Context, prober *traffic.Prober, lease string, probes ...candidate.Probe) ([][]candidate.Outcome, error) {
+// sendFromExternalClient sends the probes from the external agent (--outside) if one is configured, and otherwise from this machine.
+func (c *Cluster) sendFromExternalClient(ctx context.Context, prober *traffic.Prober, lease string, probes ...candidate.Probe) ([][]candidate.Outcome, error) {
 	if o := c.options.Outside; o != nil {
 		probes = slices.Clone(probes)
 		for i := range probes {

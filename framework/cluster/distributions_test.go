@@ -70,11 +70,11 @@ func TestSmallPodLimitsReduceTheLoad(t *testing.T) {
 		t.Fatalf("%d nodes, room for %d backends, error %v", len(c.nodes), c.maxBackendsPerNode(), err)
 	}
 	release, _ := c.reserveBackends(t.Context(), candidate.MostBackends)
-	if c.backends.room.TryAcquire(5) {
+	if c.backends.podSlots.TryAcquire(5) {
 		t.Error("12 backends fit")
 	}
 	release()
-	if !c.backends.room.TryAcquire(11) {
+	if !c.backends.podSlots.TryAcquire(11) {
 		t.Error("the room was not released")
 	}
 }

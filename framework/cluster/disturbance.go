@@ -51,7 +51,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 	}
 	if use.Outage {
 		if err := c.awaitServer(ctx); err != nil {
-			return err.Error(), nil //nolint:nilerr // the loss is the disturbance
+			return err.Error(), nil //nolint:nilerr // losing the API server is the disturbance to report
 		}
 		evidence = c.outages.since(cp.began)
 	}
@@ -124,7 +124,7 @@ func (c *Cluster) detectDrainedNodes(ctx context.Context, cordonedOnly bool) {
 		return
 	}
 	for _, node := range c.nodes {
-		i, why := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }), beingDrained
+		i, why := slices.IndexFunc(list.Items, func(n corev1.Node) bool { return n.Name == node.Name }), beingDrainedReason
 		if i >= 0 {
 			why = whyNodeIsLost(&list.Items[i])
 		}

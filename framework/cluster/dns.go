@@ -57,7 +57,7 @@ func (c *Cluster) findDNS(ctx context.Context) (*corev1.Service, error) {
 		if err != nil {
 			return nil, fmt.Errorf("look for the DNS Service: %w", err)
 		}
-		i := slices.IndexFunc(list.Items, func(s corev1.Service) bool { return s.Name == dnsService })
+		i := slices.IndexFunc(list.Items, func(s corev1.Service) bool { return s.Name == dnsServiceName })
 		if i < 0 {
 			i = slices.IndexFunc(list.Items, servesDNS)
 		}

@@ -65,12 +65,12 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 	_, err := candidate.Create(ctx, services, svc)
 	meanwhile()
 	if err != nil {
-		return nil // the checks will find out why
+		return nil // the checks will run into the same error and report it
 	}
 	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // if this fails, deleting the namespace removes the object
 	second := svc.DeepCopy()
 	second.Name = "second"
-	if err := dryRun(ctx, services.Create, second)(); refusedForContent(err) {
+	if err := dryRun(ctx, services.Create, second)(); isRefusedForContent(err) {
 		return &Refusal{Kind: "Service", Err: err, Fix: exemptionAdvice}
 	}
 	return nil
@@ -78,7 +78,7 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 
 // checkDNSCanBeRecreated records the ManagedDNS restriction if a check could not delete and recreate the DNS Service.
 func (c *Cluster) checkDNSCanBeRecreated(ctx context.Context) {
-	svc, _ := c.findDNS(ctx) // on an error, there is nothing to remove
+	svc, _ := c.findDNS(ctx) // after an error svc is nil, as if there were no DNS Service
 	if svc == nil {
 		return
 	}

@@ -19,9 +19,9 @@ import (
 )
 
 // How many ports a run tries for the control servers of its agents, and for backends.
-const triedControlPorts, triedBackendPorts = 96, 256
+const controlPortsToTry, backendPortsToTry = 96, 256
 
-// shardPorts returns the part of the port range that belongs to this shard, cut to at most limit ports.
+// shardPorts returns the part of the port range that belongs to this shard, truncated to the given size limit.
 func (c *Cluster) shardPorts(all spec.PortRange, limit int) spec.PortRange {
 	first, size := c.options.Shard.Share(all.Size())
 	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}
@@ -37,7 +37,7 @@ func (c *Cluster) nextHostPort() int {
 // ones that none of these nodes uses or blocks.
 func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	control, backends := c.description.SplitHostPorts()
-	control, backends = c.shardPorts(control, triedControlPorts), c.shardPorts(backends, triedBackendPorts)
+	control, backends = c.shardPorts(control, controlPortsToTry), c.shardPorts(backends, backendPortsToTry)
 	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]
 	unusable := make([][]int, len(nodes))
 	var trials errgroup.Group
@@ -60,7 +60,7 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	return err
 }
 
-// startHost starts the agent in the host network of a node. Its port may be taken, so a failure is retried once on another port.
+// startHost starts the agent in the host network of a node. The agent's port may be taken, so a failure is retried once on another port.
 func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Client, err error) {
 	control, _ := c.description.SplitHostPorts()
 	for range 2 {

@@ -17,12 +17,12 @@ import (
 // backend. They start when they are first needed.
 type hosts struct {
 	mu        sync.Mutex
-	agents    map[string]*podStart // by the name of the pod
+	agents    map[string]*sharedPodStart // keyed by pod name
 	namespace sharedNamespace
 }
 
-// podStart is the result of starting a shared pod, which happens once.
-type podStart struct {
+// sharedPodStart is the result of starting a shared pod, which happens once.
+type sharedPodStart struct {
 	once sync.Once
 	pod  *pod
 	err  error
@@ -35,7 +35,7 @@ func (c *Cluster) hostNetworkAgent(ctx context.Context, node string) (*agent.Cli
 }
 
 func hostPod(node string) candidate.Pod {
-	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + shortName(node)}, Node: node, HostNetwork: true}
+	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + shortNodeName(node)}, Node: node, HostNetwork: true}
 }
 
 // dnsClientAgent returns the agent that sends DNS queries, which runs in the first client pod.
@@ -51,21 +51,21 @@ func (c *Cluster) sharedAgent(ctx context.Context, want candidate.Pod) (*agent.C
 	return p.agent, nil
 }
 
-// sharedPod returns the shared pod of that name, and whether this call has started it.
+// sharedPod returns the shared pod named want.Name, and whether this call has started it.
 func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, isNew bool, _ error) {
 	c.hosts.mu.Lock()
 	if c.hosts.agents == nil {
-		c.hosts.agents = map[string]*podStart{}
+		c.hosts.agents = map[string]*sharedPodStart{}
 	}
 	s := c.hosts.agents[want.Name]
 	if s == nil {
-		s = &podStart{}
+		s = &sharedPodStart{}
 		c.hosts.agents[want.Name] = s
 	}
 	c.hosts.mu.Unlock()
 	s.once.Do(func() {
 		isNew, want.Namespace = true, c.hostNamespace()
-		p := &pod{Pod: want, cluster: c, readyBy: readyAtStart}
+		p := &pod{Pod: want, cluster: c, readinessMode: readyAtStart}
 		err := c.ensureHostNamespace(ctx)
 		if err == nil {
 			err = p.start(ctx)

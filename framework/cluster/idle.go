@@ -10,14 +10,14 @@ import (
 // machine that load halves the rate at which other checks create Services.
 const idleBackendTimeout = 8 * time.Second
 
-// activity counts the data plane leases, and notices when there has been none for a while.
+// activity counts the data plane leases, and notices when no lease has been active for a while.
 type activity struct {
 	mu     sync.Mutex
 	leases int
 	timer  *time.Timer
 }
 
-// begin registers a lease until end is called. onIdle runs once there has been no lease for the given delay.
+// begin registers a lease, which the returned function ends. onIdle runs once there has been no lease for the given delay.
 func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -17,7 +17,7 @@ import (
 // namespacePool lends namespaces to one lease after another. The zero value is ready for use.
 type namespacePool struct {
 	mu            sync.Mutex
-	changed       chan struct{} // closed when a cleaning ends
+	changed       chan struct{} // closed whenever a namespace has been cleaned
 	idle          []string
 	cleaningCount int      // how many namespaces are being cleaned
 	serial        int      // the number in the most recent name
@@ -117,7 +117,7 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, lease.cleanIfReusable(func(ctx context.Context) error { return c.ensureNoServices(ctx, name) }))
+		c.apiNamespaces.giveBack(c, name, lease.cleanFuncIfReusable(func(ctx context.Context) error { return c.ensureNoServices(ctx, name) }))
 		release()
 	})
 	return nil
@@ -132,8 +132,8 @@ func (c *Cluster) ensureNoServices(ctx context.Context, name string) error {
 	return err
 }
 
-// cleanIfReusable returns clean, or, if the check failed or was disturbed, a function that fails so that the namespace is not reused.
-func (cp *controlPlane) cleanIfReusable(clean func(context.Context) error) func(context.Context) error {
+// cleanFuncIfReusable returns its argument or, if the check failed or was disturbed, a failing function that prevents reuse of the namespace.
+func (cp *controlPlane) cleanFuncIfReusable(clean func(context.Context) error) func(context.Context) error {
 	if cp.spoiled.Load() {
 		return func(context.Context) error { return errors.New("its check was disturbed or failed") }
 	}

@@ -64,15 +64,15 @@ func (c *Cluster) objectLabels() map[string]string {
 
 // sharedNamespace is a namespace that is created when it is first needed, and lasts until the run ends.
 type sharedNamespace struct {
-	mu       sync.Mutex
-	name     string // set before the create request, so that cleanup covers a request that only seemed to fail
-	created  bool
-	renewals atomic.Int64
+	mu           sync.Mutex
+	name         string // set before the create request, so that cleanup covers a request that only seemed to fail
+	created      bool
+	renewalCount atomic.Int64
 }
 
 // nameFor returns the current name of the namespace, which changes whenever a deleted namespace is replaced.
 func (n *sharedNamespace) nameFor(c *Cluster, purpose string) string {
-	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewals.Load()), "-0")
+	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewalCount.Load()), "-0")
 }
 
 // renewIfDeleted switches to a new name if someone has deleted the namespace. It then returns the old name, and otherwise "".
@@ -83,7 +83,7 @@ func (n *sharedNamespace) renewIfDeleted(ctx context.Context, c *Cluster) string
 		return ""
 	}
 	n.created = false
-	n.renewals.Add(1)
+	n.renewalCount.Add(1)
 	return n.name
 }
 

@@ -13,7 +13,7 @@ import (
 // The Node API promises neither an InternalIP, nor an address in each IP family of the Services, nor that two nodes have
 // different addresses, nor that pods get their addresses from spec.podCIDRs.
 
-// nodeAddresses returns the InternalIPs of a node. For an IP family without one it returns the first ExternalIP, which kube-proxy then
+// nodeAddresses returns the InternalIPs of a node. For an IP family without an InternalIP it returns the first ExternalIP, which kube-proxy then
 // takes for the primary IP (GetNodeHostIPs in pkg/util/node/node.go, v1.37.1).
 func nodeAddresses(n *corev1.Node) (all []netip.Addr) {
 	for _, kind := range []corev1.NodeAddressType{corev1.NodeInternalIP, corev1.NodeExternalIP} {
@@ -41,7 +41,7 @@ func (c *Cluster) missingFamily(node candidate.Node) string {
 }
 
 // excludeNodesByAddress excludes a node that has the same IP as another, because their node ports are indistinguishable. It also excludes nodes
-// that lack an IP family, if enough others remain. Otherwise those are kept for checks that do not send to them; see MissingAddress.
+// that lack an IP family, if enough others remain. Otherwise such nodes are kept for checks that do not send to them; see MissingAddress.
 func (c *Cluster) excludeNodesByAddress(nodes []candidate.Node) {
 	owners, complete := map[netip.Addr]string{}, 0
 	for _, n := range nodes {
@@ -75,7 +75,7 @@ func (c *Cluster) MissingAddress() error {
 }
 
 // nobodyIn returns, for each IP family, an address that is routed within the cluster but belongs to no pod: the end of the last usable node's pod
-// CIDR. Most network plugins assign addresses from the start of the range, and a node runs too few pods to reach the end. If podIPs has that
+// CIDR. Most network plugins assign addresses from the start of the range, and a node runs too few pods to reach the end. If a pod has that
 // address anyway, it tries the previous node. It returns nil if the nodes have no pod CIDRs.
 func nobodyIn(list *corev1.NodeList, podIPs ...netip.Addr) (unassigned []netip.Addr) {
 	for i := len(list.Items) - 1; i >= 0 && len(unassigned) == 0; i-- {

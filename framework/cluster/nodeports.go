@@ -28,7 +28,7 @@ func (c *Cluster) discoverNodePorts(ctx context.Context, client apiclient.Interf
 		if err = temporary.ensure(ctx, c, c.plainNamespace("conformance-"+c.runID+"-ports")); err == nil {
 			reported, sample, err = c.probeNodePorts(ctx, client, temporary.name)
 		}
-		_ = temporary.remove(ctx, c) // if it stays, the end of the run reports it
+		_ = temporary.remove(ctx, c) // if this fails, the namespace is reported as a leftover when the run ends
 	}
 	if err != nil && !isAPIRejection(err) {
 		return fmt.Errorf("discover the node port range: %w", err)
@@ -55,8 +55,8 @@ func (c *Cluster) safeNodePorts() spec.PortRange {
 	return c.nodePorts.Intersect(cmp.Or(c.options.SafeNodePorts, spec.DefaultNodePorts))
 }
 
-// portRangeInMessage finds the range in the rejection of a node port, such as kube-apiserver's "The range of valid ports is 30000-32767".
-var portRangeInMessage = regexp.MustCompile(`(?i)range[^0-9"]*([0-9]+-[0-9]+)`)
+// portRangePattern finds the range in the rejection of a node port, such as kube-apiserver's "The range of valid ports is 30000-32767".
+var portRangePattern = regexp.MustCompile(`(?i)range[^0-9"]*([0-9]+-[0-9]+)`)
 
 // probeNodePorts creates a Service with an invalid node port, and parses the range from the error. It cannot use a dry run, for which
 // kube-apiserver does not check the range. If the error has no range, it returns the ports that a dry run allocates as a sample.
@@ -73,7 +73,7 @@ func (c *Cluster) probeNodePorts(ctx context.Context, client apiclient.Interface
 	if !isAPIRejection(err) || apierrors.IsForbidden(err) {
 		return reported, nil, err
 	}
-	if found := portRangeInMessage.FindStringSubmatch(err.Error()); found != nil {
+	if found := portRangePattern.FindStringSubmatch(err.Error()); found != nil {
 		if reported, err = spec.ParsePortRange(found[1]); err == nil {
 			return reported, nil, nil
 		}

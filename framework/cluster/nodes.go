@@ -22,9 +22,9 @@ const maxSourcePods = 10
 
 // nodeSelection holds the node details that candidate.Node lacks. Its maps are keyed by node name.
 type nodeSelection struct {
-	architectures map[string]string
-	podCIDRs      map[string][]string
-	leftOut       map[string]string // why a ready node is not used
+	architectures    map[string]string
+	podCIDRs         map[string][]string
+	exclusionReasons map[string]string // why a ready node is not used
 }
 
 func (s *nodeSelection) architecture(node string) string {
@@ -32,14 +32,14 @@ func (s *nodeSelection) architecture(node string) string {
 }
 
 func (s *nodeSelection) leaveOut(node, reason string) {
-	if s.leftOut == nil {
-		s.leftOut = map[string]string{}
+	if s.exclusionReasons == nil {
+		s.exclusionReasons = map[string]string{}
 	}
-	s.leftOut[node] = cmp.Or(s.leftOut[node], reason)
+	s.exclusionReasons[node] = cmp.Or(s.exclusionReasons[node], reason)
 }
 
 // selectNodes returns the nodes that test pods may use. The pods are bound to their nodes, so this does the work of the
-// scheduler. A node that has once been left out stays so.
+// scheduler. A node that was left out once is never selected again.
 func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 	selector, err := labels.Parse(c.options.Pods.NodeSelector)
 	if err != nil {
@@ -61,7 +61,7 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 			s.leaveOut(n.Name, "tainted; to use it, pass --toleration "+taint.ToString())
 		}
 	}
-	isLeftOut := func(n candidate.Node) bool { return s.leftOut[n.Name] != "" }
+	isLeftOut := func(n candidate.Node) bool { return s.exclusionReasons[n.Name] != "" }
 	nodes := slices.DeleteFunc(usableNodes(list), isLeftOut)
 	c.excludeNodesByAddress(nodes)
 	nodes = slices.DeleteFunc(nodes, isLeftOut)
@@ -73,8 +73,8 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 	return slices.DeleteFunc(nodes, isLeftOut), nil
 }
 
-// shortName shortens a node name to 63 characters for use within a pod name, because a node name alone can reach the limit of 253.
-func shortName(node string) string {
+// shortNodeName shortens a node name to 63 characters for use within a pod name, because a node name alone can reach the limit of 253.
+func shortNodeName(node string) string {
 	const limit, hashBytes = 63, 4
 	if len(node) <= limit {
 		return node
@@ -96,7 +96,7 @@ func interleaveZones(nodes []candidate.Node) []candidate.Node {
 // NodesLeftOut says which ready nodes get no test pods, in one line for each reason.
 func (c *Cluster) NodesLeftOut() (lines []string) {
 	byReason := map[string][]string{}
-	for node, reason := range c.selection.leftOut {
+	for node, reason := range c.selection.exclusionReasons {
 		byReason[reason] = append(byReason[reason], node)
 	}
 	for reason, nodes := range byReason {
@@ -144,7 +144,7 @@ func (c *Cluster) ownsRanges(ctx context.Context) error {
 	return nil
 }
 
-// usableNodes returns the nodes that are ready and schedulable, those that run no control plane first.
+// usableNodes returns the nodes that are ready and schedulable, with the worker nodes first.
 func usableNodes(list *corev1.NodeList) []candidate.Node {
 	var workers, others []candidate.Node
 	for _, n := range list.Items {
@@ -178,14 +178,14 @@ func nodeIsReady(n *corev1.Node) bool {
 func whyNodeIsLost(n *corev1.Node) string {
 	switch {
 	case isBeingDrained(n):
-		return beingDrained
+		return beingDrainedReason
 	case !nodeIsReady(n):
 		return "is not ready"
 	}
 	return ""
 }
 
-const beingDrained = "is being drained"
+const beingDrainedReason = "is being drained"
 
 func isBeingDrained(n *corev1.Node) bool {
 	return n.Spec.Unschedulable || n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == taintToBeDeleted })

@@ -27,8 +27,8 @@ const serverProbeInterval = time.Second
 
 // serverWatch pauses a run while the API server is down, and ends the run if the server does not come back.
 type serverWatch struct {
-	asking singleflight.Group
-	lost   chan struct{}
+	probeGroup singleflight.Group
+	lost       chan struct{}
 	// outages is the set of times at which outages were noticed.
 	outages sync.Map
 	err     atomic.Pointer[error]
@@ -51,7 +51,7 @@ func (c *Cluster) WatchCredentials() func(context.Context) error {
 			case <-c.server.lost:
 				return *c.server.err.Load()
 			case <-time.After(serverProbeInterval):
-				c.server.asking.DoChan("", c.probeServer)
+				c.server.probeGroup.DoChan("", c.probeServer)
 			}
 		}
 	}
@@ -87,7 +87,7 @@ func (c *Cluster) awaitServer(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-w.asking.DoChan("", c.probeServer):
+	case <-w.probeGroup.DoChan("", c.probeServer):
 	}
 	if w.err.Load() == nil {
 		return nil
@@ -122,16 +122,16 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 	const authenticatorLag = 1500 * time.Millisecond
 	began, path := time.Now(), "/version"
 	for down := false; ; {
-		asking, cancel := context.WithTimeout(ctx, reachTimeout)
-		err := c.client.CoreV1().RESTClient().Get().AbsPath(path).MaxRetries(0).Do(asking).Error()
+		requestCtx, cancel := context.WithTimeout(ctx, reachTimeout)
+		err := c.client.CoreV1().RESTClient().Get().AbsPath(path).MaxRetries(0).Do(requestCtx).Error()
 		cancel()
 		status := apierrors.APIStatus(nil)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case unauthenticated(err) && !down && time.Since(began) > authenticatorLag:
+		case isAuthenticationError(err) && !down && time.Since(began) > authenticatorLag:
 			return fmt.Errorf("the credentials have expired or were revoked (%s): %w; renew them, and repeat the command with --resume", source(c.options.Kubeconfig), err)
-		case unauthenticated(err) && !down:
+		case isAuthenticationError(err) && !down:
 		case err == nil, errors.As(err, &status) && !candidate.GaveUp(err) && (!down || apierrors.IsNotFound(err) || time.Since(began) > time.Minute):
 			if down {
 				c.recordDisturbance(&c.outages, "the API server was down for %s", time.Since(began).Round(100*time.Millisecond))
@@ -152,8 +152,8 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 	}
 }
 
-// unauthenticated reports whether the server refused the credentials, or their exec plugin failed.
-func unauthenticated(err error) bool {
+// isAuthenticationError reports whether the server refused the credentials, or their exec plugin failed.
+func isAuthenticationError(err error) bool {
 	return apierrors.IsUnauthorized(err) || err != nil && strings.Contains(err.Error(), "getting credentials: ")
 }
 

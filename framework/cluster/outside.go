@@ -23,7 +23,7 @@ import (
 type Outside struct {
 	// URL is the address of the agent's control server, as this program reaches it.
 	URL string `json:"url"`
-	// Token authenticates commands to the agent, whose configuration has its digest (agent.TokenDigest).
+	// Token authenticates commands to the agent. The agent's configuration holds the token's digest (agent.TokenDigest).
 	Token string `json:"token"`
 	// Gateways are the nodes that clients can use as their gateway.
 	Gateways []string `json:"gateways,omitempty"`
@@ -33,7 +33,7 @@ type Outside struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// ReadOutside reads a file in YAML or JSON.
+// ReadOutside reads and validates the description of an external agent from a YAML or JSON file.
 func ReadOutside(file string) (*Outside, error) {
 	data, err := yamlfile.ReadFile(file)
 	if err != nil {
@@ -77,9 +77,9 @@ func (c *Cluster) outsideAgentError() error {
 	return nil
 }
 
-func (o *Outside) agent() *agent.Client { return httpAgent(outsideClient, o.URL, o.Token) }
+func (o *Outside) agent() *agent.Client { return newHTTPAgentClient(outsideHTTPClient, o.URL, o.Token) }
 
-var outsideClient = &http.Client{Transport: &http.Transport{
+var outsideHTTPClient = &http.Client{Transport: &http.Transport{
 	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
 	MaxIdleConnsPerHost: maxIdleAgentConnections, IdleConnTimeout: 90 * time.Second,
 }}
@@ -87,7 +87,7 @@ var outsideClient = &http.Client{Transport: &http.Transport{
 // routed reports whether an agent with routes through the nodes is configured, even if it failed to start.
 func (o *Outside) routed() bool { return o != nil && !o.Direct }
 
-func httpAgent(client *http.Client, base, token string) *agent.Client {
+func newHTTPAgentClient(client *http.Client, base, token string) *agent.Client {
 	return &agent.Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 		request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(base, "/")+path+"?"+query.Encode(), bytes.NewReader(body))
 		if err != nil {

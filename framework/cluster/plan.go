@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Plan describes what a run will do in the cluster, before anything is created. Set traffic if any selected check sends traffic.
+// Plan describes what a run will do in the cluster, before anything is created. Pass true if any selected check sends traffic.
 func (c *Cluster) Plan(traffic bool) string {
 	var text strings.Builder
 	line := func(name, format string, args ...any) {

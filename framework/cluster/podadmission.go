@@ -36,8 +36,8 @@ func isNamespaceNotReady(err error) bool {
 	return isForbiddenWithText(err, "error looking up service account") || isForbiddenWithText(err, "status unknown for quota")
 }
 
-// refusedForContent reports whether a policy rejected the object itself, rather than because the namespace is new or at its quota.
-func refusedForContent(err error) bool {
+// isRefusedForContent reports whether a policy rejected the object itself, rather than because the namespace is new or at its quota.
+func isRefusedForContent(err error) bool {
 	return RefusedByPolicy(err) && !isNamespaceNotReady(err) && !isForbiddenWithText(err, "exceeded quota")
 }
 
@@ -47,7 +47,7 @@ func isForbiddenWithText(err error, text string) bool {
 
 // adaptations are the changes to the run's objects that the cluster's policies have turned out to require. No check depends on them.
 type adaptations struct {
-	noPodSecurityLabel, noUserID, allProbes atomic.Bool
+	noPodSecurityLabel, noUserID, addsAllProbes atomic.Bool
 }
 
 // Adaptations says how the run has changed its objects so that the cluster admits them.
@@ -58,7 +58,7 @@ func (c *Cluster) Adaptations() (all []string) {
 	if c.adapted.noUserID.Load() {
 		all = append(all, "pods name no user ID")
 	}
-	if c.adapted.allProbes.Load() {
+	if c.adapted.addsAllProbes.Load() {
 		all = append(all, "pods have liveness and readiness probes")
 	}
 	return all
@@ -82,9 +82,9 @@ func (c *Cluster) createAdaptedPod(ctx context.Context, object *corev1.Pod, port
 		// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
 		case spec.SecurityContext.RunAsUser != nil && isForbiddenWithText(err, "runAsUser"):
 			spec.SecurityContext.RunAsUser, tried = nil, append(tried, &c.adapted.noUserID)
-		case spec.Containers[0].LivenessProbe == nil && refusedForContent(err):
+		case spec.Containers[0].LivenessProbe == nil && isRefusedForContent(err):
 			addRequiredProbes(&spec.Containers[0], port)
-			tried = append(tried, &c.adapted.allProbes)
+			tried = append(tried, &c.adapted.addsAllProbes)
 		default:
 			return nil, err
 		}
@@ -141,7 +141,7 @@ func (c *Cluster) readPullSecrets(ctx context.Context) error {
 	return nil
 }
 
-// copyPullSecrets copies the pull Secrets to a namespace of the run, unless it has them. They are deleted with it.
+// copyPullSecrets copies the pull Secrets to a namespace of the run, once. The copies are deleted with the namespace.
 func (c *Cluster) copyPullSecrets(ctx context.Context, namespace string) error {
 	if _, copied := c.hasPullSecrets.Load(namespace); copied {
 		return nil

@@ -31,12 +31,12 @@ func TestEnvironmentOfAPodIsAskedFor(t *testing.T) {
 
 // Only a check's own pods get a readiness probe. The others get just a startup probe.
 func TestWhatDecidesReadiness(t *testing.T) {
-	for by, want := range map[readyBy]struct{ readinessProbe, startupProbe, gated bool }{
+	for by, want := range map[readinessMode]struct{ readinessProbe, startupProbe, gated bool }{
 		readyByProbe: {readinessProbe: true},
 		readyByGate:  {startupProbe: true, gated: true},
 		readyAtStart: {startupProbe: true},
 	} {
-		o := (&Cluster{}).podObject(&pod{readyBy: by}, controlPort, "{}").Spec
+		o := (&Cluster{}).podObject(&pod{readinessMode: by}, controlPort, "{}").Spec
 		c := o.Containers[0]
 		if got := (struct{ readinessProbe, startupProbe, gated bool }{c.ReadinessProbe != nil, c.StartupProbe != nil, len(o.ReadinessGates) == 1}); got != want {
 			t.Errorf("%d: %+v, want %+v", by, got, want)
@@ -77,9 +77,9 @@ func TestAPodIsWhatTheServerStored(t *testing.T) {
 
 func TestRequiredProbesLeaveReadinessAlone(t *testing.T) {
 	adapted := &Cluster{}
-	adapted.adapted.allProbes.Store(true)
-	for _, by := range []readyBy{readyByProbe, readyByGate, readyAtStart} {
-		c := adapted.podObject(&pod{readyBy: by}, controlPort, "{}").Spec.Containers[0]
+	adapted.adapted.addsAllProbes.Store(true)
+	for _, by := range []readinessMode{readyByProbe, readyByGate, readyAtStart} {
+		c := adapted.podObject(&pod{readinessMode: by}, controlPort, "{}").Spec.Containers[0]
 		// An unready pod must stay alive, and only a check's own pod may become unready by a probe.
 		if c.LivenessProbe.TCPSocket == nil || (c.ReadinessProbe.FailureThreshold == 1) != (by == readyByProbe) {
 			t.Errorf("%d: liveness %v, readiness %v", by, c.LivenessProbe, c.ReadinessProbe)

@@ -40,18 +40,18 @@ const defaultGracePeriodSeconds = 1
 // pod is a test pod, which runs the agent.
 type pod struct {
 	candidate.Pod
-	cluster *Cluster
-	agent   *agent.Client
-	tunnel  *tunnel
-	readyBy readyBy
+	cluster       *Cluster
+	agent         *agent.Client
+	tunnel        *tunnel
+	readinessMode readinessMode
 	// lent marks a pooled pod, which is reused unless ended is set. readinessChanged is set if a check may have left the pod unready.
 	lent                    bool
 	ended, readinessChanged atomic.Bool
 	// lease is the lease ID of a backend outside the cluster, which has no Pod object. It is empty for real pods.
 	lease string
-	// serves is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
-	serves *delivery.Payload
-	source *pod
+	// servedPayload is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
+	servedPayload *delivery.Payload
+	source        *pod
 	// terminating is set once the pod has been deleted with longGracePeriodSeconds.
 	terminating atomic.Bool
 }
@@ -112,7 +112,7 @@ func (p *pod) create(ctx context.Context) error {
 	if err := p.syncFromStoredPod(stored); err != nil {
 		return err
 	}
-	if p.readyBy == readyByGate { // set the readiness gate now; the startup probe keeps the pod unready until its agent responds
+	if p.readinessMode == readyByGate { // set the readiness gate now; the startup probe keeps the pod unready until its agent responds
 		if err := p.setGate(ctx, true); err != nil {
 			return err
 		}
@@ -200,8 +200,8 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 			AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes, Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 		},
 	}
-	gates := want.readyBy.addProbe(&container, port)
-	if c.adapted.allProbes.Load() {
+	gates := want.readinessMode.addProbe(&container, port)
+	if c.adapted.addsAllProbes.Load() {
 		addRequiredProbes(&container, port)
 	}
 	declared := want.Ports

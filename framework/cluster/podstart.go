@@ -19,7 +19,7 @@ const pullTimeout = 45 * time.Second
 
 var errPullTimeout = fmt.Errorf("the kubelet has tried to pull the image for %s", pullTimeout)
 
-// awaitStart waits until the pod runs, has its addresses, and is as ready as requested.
+// awaitStart waits until the pod runs, has its addresses, and has the requested readiness.
 func (p *pod) awaitStart(ctx context.Context) (*corev1.Pod, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -30,7 +30,7 @@ func (p *pod) awaitStart(ctx context.Context) (*corev1.Pod, error) {
 	started, err := p.wait(ctx, "run", func(o *corev1.Pod) (bool, error) {
 		switch err := startError(o); {
 		case err == nil:
-		case !retriesPull(o):
+		case !willRetryImagePull(o):
 			return false, err
 		case pullErr == nil:
 			pullErr = err
@@ -48,14 +48,14 @@ func (p *pod) awaitStart(ctx context.Context) (*corev1.Pod, error) {
 	return started, err
 }
 
-// retriesPull reports whether a pod waits for an image that the kubelet will try to pull again.
-func retriesPull(o *corev1.Pod) bool {
+// willRetryImagePull reports whether a pod waits for an image that the kubelet will try to pull again.
+func willRetryImagePull(o *corev1.Pod) bool {
 	return o.Status.Phase == corev1.PodPending && slices.ContainsFunc(o.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool {
 		return s.State.Waiting != nil && slices.Contains([]string{"ErrImagePull", "ImagePullBackOff", "RegistryUnavailable"}, s.State.Waiting.Reason)
 	})
 }
 
-// startError returns why a pod does not run, or nil if nothing has gone wrong. The error is permanent unless retriesPull is true.
+// startError returns why a pod does not run, or nil if nothing has gone wrong. The error is permanent unless willRetryImagePull is true.
 func startError(o *corev1.Pod) error {
 	for _, s := range o.Status.ContainerStatuses {
 		switch w, t := s.State.Waiting, s.State.Terminated; {

@@ -42,15 +42,15 @@ func (c *Cluster) newAgentClient(p *pod, port int) *agent.Client {
 	p.tunnel.close()
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
 	p.tunnel = t
-	proxied, forwarded := c.proxiedAgentClient(p.PodName, port), httpAgent(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
-	if c.options.Fenced && p.serves == nil { // Fenced means a kind cluster, where no gateway drops idle connections
+	proxied, forwarded := c.proxiedAgentClient(p.PodName, port), newHTTPAgentClient(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
+	if c.options.Fenced && p.servedPayload == nil { // Fenced means a kind cluster, where no gateway drops idle connections
 		at := c.client.CoreV1().RESTClient().Post().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + t.port).SubResource("proxy").URL()
-		return agentOverUpgradedConnections(c.config, at.String(), c.token, proxied)
+		return newUpgradingAgentClient(c.config, at.String(), c.token, proxied)
 	}
 	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
 		defer cancel()
-		if p.serves == nil {
+		if p.servedPayload == nil {
 			return a.End(ctx, "none")
 		}
 		_, err := a.Do(ctx, http.MethodPost, delivery.UploadPath, nil, nil)
@@ -106,10 +106,10 @@ func (t *tunnel) open(ctx context.Context) error {
 	}
 	at := t.cluster.client.CoreV1().RESTClient().Post().Namespace(t.pod.Namespace).Resource("pods").Name(t.pod.Name).SubResource("portforward").URL().String()
 	// Many gateways pass only WebSocket. Old API servers, and roles that may create but not get pods/portforward, allow only SPDY.
-	session, first := overWebSocket(ctx, t.cluster.config, at)
+	session, first := dialWebSocket(ctx, t.cluster.config, at)
 	if first != nil {
 		var second error
-		session, second = overSPDY(ctx, t.cluster.config, at)
+		session, second = dialSPDY(ctx, t.cluster.config, at)
 		if second != nil {
 			return fmt.Errorf("over WebSocket: %w; over SPDY: %w", first, second)
 		}
@@ -120,8 +120,8 @@ func (t *tunnel) open(ctx context.Context) error {
 
 const upgradeTimeout = 3 * reachTimeout
 
-// overWebSocket opens a session that is tunneled through a WebSocket. Unlike the dialer of client-go, it ends with the context.
-func overWebSocket(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
+// dialWebSocket opens a session that is tunneled through a WebSocket. Unlike client-go's dialer, it stops when ctx is canceled.
+func dialWebSocket(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, upgradeTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
@@ -139,7 +139,7 @@ func overWebSocket(ctx context.Context, config *rest.Config, at string) (httpstr
 	return spdystream.NewClientConnectionWithPings(portforward.NewTunnelingConnection("client", conn), portforward.PingPeriod)
 }
 
-func overSPDY(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
+func dialSPDY(ctx context.Context, config *rest.Config, at string) (httpstream.Connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, upgradeTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, at, nil)

@@ -106,7 +106,7 @@ func (c *Cluster) presenceServiceHasClusterIP(ctx context.Context, name string) 
 }
 
 // findOtherRuns returns the namespace of an active run that has priority over this one, and the namespaces of killed runs.
-// Of two runs that are starting, the lower name has priority.
+// If two runs are both starting, the one whose namespace sorts first has priority.
 func (c *Cluster) findOtherRuns(ctx context.Context, ignored []string) (first string, killed []string) {
 	before, mine := map[string]time.Time{}, c.options.Shard
 	_ = wait.PollUntilContextTimeout(ctx, heartbeatInterval/4, heartbeatTimeout, true, func(ctx context.Context) (bool, error) {

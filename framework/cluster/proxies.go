@@ -26,8 +26,8 @@ type customProxies interface {
 	Restart(ctx context.Context, node string) error
 }
 
-// kubeProxyPods selects the pods of kube-proxy, as kubeadm makes them.
-const kubeProxyPods = "k8s-app=kube-proxy"
+// kubeProxyPodSelector selects the pods of kube-proxy, as kubeadm makes them.
+const kubeProxyPodSelector = "k8s-app=kube-proxy"
 
 // startProxy restarts a node's proxy. For kube-proxy it deletes the pod, which the DaemonSet then replaces.
 func (c *Cluster) startProxy(ctx context.Context, node string) error {
@@ -35,7 +35,7 @@ func (c *Cluster) startProxy(ctx context.Context, node string) error {
 		return other.Restart(ctx, node)
 	}
 	pods := c.client.CoreV1().Pods(metav1.NamespaceSystem)
-	there, err := pods.List(ctx, metav1.ListOptions{LabelSelector: kubeProxyPods, FieldSelector: "spec.nodeName=" + node})
+	there, err := pods.List(ctx, metav1.ListOptions{LabelSelector: kubeProxyPodSelector, FieldSelector: "spec.nodeName=" + node})
 	if err != nil {
 		return fmt.Errorf("list the kube-proxy pods: %w", err)
 	}

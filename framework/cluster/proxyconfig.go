@@ -52,7 +52,7 @@ func flagValue(line, name string) string {
 	return ""
 }
 
-var masqueradeAllFlag = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
+var masqueradeAllFlagPattern = regexp.MustCompile(`(^|\s)--masquerade-all(=true)?(\s|$)`)
 
 func configurationFromFlags(line string) *candidate.KubeProxyConfiguration {
 	p := &candidate.KubeProxyConfiguration{
@@ -64,7 +64,7 @@ func configurationFromFlags(line string) *candidate.KubeProxyConfiguration {
 	p.IPTables.LocalhostNodePorts = new(flagValue(line, "iptables-localhost-nodeports") != "false")
 	t := &p.Traffic
 	t.ClusterCIDR, t.DetectLocalMode, t.NodePortAddresses = flagValue(line, "cluster-cidr"), flagValue(line, "detect-local-mode"), p.NodePortAddresses
-	t.IPTables.MasqueradeAll = masqueradeAllFlag.MatchString(line)
+	t.IPTables.MasqueradeAll = masqueradeAllFlagPattern.MatchString(line)
 	t.NFTables.MasqueradeAll = t.IPTables.MasqueradeAll
 	p.FeatureGates = map[string]bool{}
 	for setting := range strings.SplitSeq(flagValue(line, "feature-gates"), ",") {
@@ -96,12 +96,12 @@ func configMapOfMountedFile(p *corev1.Pod, container *corev1.Container, file str
 	return "", ""
 }
 
-var kubeProxyImage = regexp.MustCompile(`kube-proxy[^/:]*:(v1\.\d+\.\d+)`)
+var kubeProxyImagePattern = regexp.MustCompile(`kube-proxy[^/:]*:(v1\.\d+\.\d+)`)
 
 // kubeProxyVersion reads the version from the image tag, or returns "". It can be older than that of the API server.
 func kubeProxyVersion(p *corev1.Pod) string {
 	for _, container := range p.Spec.Containers {
-		if found := kubeProxyImage.FindStringSubmatch(container.Image); found != nil {
+		if found := kubeProxyImagePattern.FindStringSubmatch(container.Image); found != nil {
 			return found[1]
 		}
 	}

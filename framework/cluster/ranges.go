@@ -55,7 +55,7 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 	return nil
 }
 
-// serviceCIDRs returns the ranges of the default ServiceCIDR object, the primary family first, and those of other ready objects.
+// serviceCIDRs returns the ranges of the default ServiceCIDR object, the primary family first, and the ranges of other ready ServiceCIDRs.
 func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []netip.Prefix, further []string, err error) {
 	list, err := client.NetworkingV1().ServiceCIDRs().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -79,7 +79,7 @@ func serviceCIDRs(ctx context.Context, client apiclient.Interface) (cidrs []neti
 	return cidrs, further, sortPrimaryFamilyFirst(ctx, client, cidrs)
 }
 
-// sortPrimaryFamilyFirst puts the CIDR of the primary family first. Only the cluster IP of the "kubernetes" Service shows which that is.
+// sortPrimaryFamilyFirst puts the CIDR of the primary family first. Only the cluster IP of the "kubernetes" Service reveals that family.
 func sortPrimaryFamilyFirst(ctx context.Context, client apiclient.Interface, cidrs []netip.Prefix) error {
 	if len(cidrs) != 2 {
 		return nil
@@ -106,8 +106,8 @@ func isAPIRejection(err error) bool {
 // outOfRangeAddresses are in no Service range: they are for documentation (RFC 5737, RFC 3849).
 var outOfRangeAddresses = []string{"192.0.2.1", "2001:db8::1"}
 
-// validRangeInMessage matches the end of the rejection of an out-of-range clusterIP (ErrNotInRange in pkg/registry/core/service/ipallocator).
-var validRangeInMessage = regexp.MustCompile(`The range of valid IPs is ([0-9a-fA-F.:]+/[0-9]+)`)
+// validIPRangePattern matches the end of the rejection of an out-of-range clusterIP (ErrNotInRange in pkg/registry/core/service/ipallocator).
+var validIPRangePattern = regexp.MustCompile(`The range of valid IPs is ([0-9a-fA-F.:]+/[0-9]+)`)
 
 // rangesFromRejections reads the Service CIDRs from the rejection of dry runs that request an out-of-range address of each family. For
 // a family that the cluster lacks, the message has no range. It returns an error only if the server does not respond.
@@ -124,7 +124,7 @@ func rangesFromRejections(ctx context.Context, client apiclient.Interface) (cidr
 		if !isAPIRejection(err) {
 			return nil, err
 		}
-		if found := validRangeInMessage.FindStringSubmatch(err.Error()); found != nil {
+		if found := validIPRangePattern.FindStringSubmatch(err.Error()); found != nil {
 			if p, err := netip.ParsePrefix(found[1]); err == nil {
 				cidrs = append(cidrs, p.Masked())
 			}

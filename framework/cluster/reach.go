@@ -25,11 +25,11 @@ var errUnreachable = errors.New("the API server cannot reach a test pod")
 // TryAgent starts agent pods and calls them through the API server. The error gives the cause and the fix. Call it
 // before any check runs.
 //
-// Without hostNetwork it tries every node, and leaves out those where the agent does not run. If too few remain, the
+// If hostNetwork is false, it tries every node, and leaves out those where the agent does not run. If too few remain, the
 // cluster has no data plane from then on. That is an error if Options.AgentImage is set, and otherwise a
 // *candidate.UnavailableError.
 //
-// With hostNetwork it also finds usable host ports. If that fails, checks that need the host network end at once with the same error.
+// If hostNetwork is true, it also finds usable host ports. If that fails, checks that need the host network end at once with the same error.
 func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	if err := c.withoutDataPlane(); err != nil {
 		return err
@@ -72,7 +72,7 @@ func (c *Cluster) tryNode(ctx context.Context, node string) error {
 			return err
 		}
 	}
-	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + shortName(node)}, Node: node}, cluster: c, readyBy: readyAtStart}
+	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + shortNodeName(node)}, Node: node}, cluster: c, readinessMode: readyAtStart}
 	defer func() { _ = p.remove(ctx) }() // if this fails, deleting the namespace removes the pod
 	return c.tryPod(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
 		err := c.ensureHostNamespace(ctx)

@@ -13,13 +13,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// readyBy is the mechanism that decides whether a pod is ready.
-type readyBy int
+// readinessMode is the mechanism that decides whether a pod is ready.
+type readinessMode int
 
 const (
 	// readyByProbe is a readiness probe, once a second. It is for a check's own pods: their readiness can be switched
 	// while they terminate, and the probe itself can be tested.
-	readyByProbe readyBy = iota
+	readyByProbe readinessMode = iota
 	// readyByGate is a readiness gate that this package sets. Pooled pods use it, because a hundred probes a second would load a small machine.
 	readyByGate
 	// readyAtStart is only a startup probe. It is for pods that no Service selects.
@@ -33,7 +33,7 @@ const gateCondition corev1.PodConditionType = "service-conformance/ready"
 const startupFailureThreshold = 600
 
 // addProbe adds the probe for this mechanism to a container, and returns the readiness gates that the pod needs.
-func (r readyBy) addProbe(container *corev1.Container, port int) []corev1.PodReadinessGate {
+func (r readinessMode) addProbe(container *corev1.Container, port int) []corev1.PodReadinessGate {
 	probe := &corev1.Probe{
 		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: agent.PathReadyz, Port: intstr.FromInt(port)}},
 		PeriodSeconds: 1, FailureThreshold: 1, SuccessThreshold: 1, TimeoutSeconds: 5,
@@ -85,7 +85,7 @@ func (p *pod) setGate(ctx context.Context, ready bool) error {
 func (p *pod) setReady(ctx context.Context, ready bool) error {
 	p.readinessChanged.Store(true)
 	change := p.agent.Ready
-	if p.readyBy == readyByGate {
+	if p.readinessMode == readyByGate {
 		change = p.setGate
 	}
 	if err := change(ctx, ready); err != nil {
@@ -110,7 +110,7 @@ func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName,
 	if err != nil {
 		return err
 	}
-	if p.readyBy != readyByProbe {
+	if p.readinessMode != readyByProbe {
 		return fmt.Errorf("pod %s comes from the shared pool and has no readiness probe", name)
 	}
 	return p.agent.Ready(ctx, ready)

@@ -34,7 +34,7 @@ func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Re
 	return r, errors.Join(err, lookErr)
 }
 
-// findResidue looks for the objects of a run. labels are the values of RunLabel that its namespaces can have.
+// findResidue looks for the objects of a run. labels lists the RunLabel values that the run's namespaces can have.
 func findResidue(ctx context.Context, client apiclient.Interface, run string, labels []string, serviceCIDRAPI bool) (candidate.Residue, error) {
 	r := candidate.Residue{Looked: []string{"Namespaces"}}
 	namespaces, err := awaitNamespaceDeletion(ctx, client, labels)
@@ -54,7 +54,7 @@ func findResidue(ctx context.Context, client apiclient.Interface, run string, la
 		fallthrough
 	case apierrors.IsNotFound(err):
 		r.Looked = append(r.Looked, "ConfigMaps")
-	case !apierrors.IsForbidden(err): // a run without that permission has created none
+	case !apierrors.IsForbidden(err): // a run that may not read ConfigMaps has created no backup
 		return r, fmt.Errorf("look for the ConfigMap %s: %w", dnsBackupName, err)
 	}
 	if !serviceCIDRAPI {

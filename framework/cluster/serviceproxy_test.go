@@ -56,7 +56,7 @@ func TestKubeProxyIsRecognisedByWhatRuns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if recognised := slices.Contains(got, spec.KubeProxy); recognised != (test.because == "") || recognised != (c.description.ProxyMode == "nftables") {
+			if recognized := slices.Contains(got, spec.KubeProxy); recognized != (test.because == "") || recognized != (c.description.ProxyMode == "nftables") {
 				t.Errorf("capabilities %v, mode %q", got, c.description.ProxyMode)
 			}
 			if !strings.Contains(c.otherProxy, test.because) || test.because == "" && c.otherProxy != "" {

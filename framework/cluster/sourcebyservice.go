@@ -37,10 +37,10 @@ func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Probe
 	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // if this fails, deleting the namespace removes the object
 	for _, a := range c.addressPerServiceFamily(node) {
 		var o candidate.Outcome
-		probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: directTimeout}
+		probe := candidate.Probe{To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP, Timeout: directProbeTimeout}
 		answered := func() bool {
 			return wait.PollUntilContextTimeout(ctx, time.Second/4, 20*time.Second, true, func(ctx context.Context) (bool, error) {
-				outcomes, err := c.sendAll(ctx, prober, c.runID, probe)
+				outcomes, err := c.sendFromExternalClient(ctx, prober, c.runID, probe)
 				if err == nil {
 					o = outcomes[0][0]
 				}

@@ -41,29 +41,29 @@ type SpareNodes interface {
 // spares is the pool of spare nodes. A lease takes all the nodes that it needs at its start, so two leases cannot deadlock.
 type spares struct {
 	SpareNodes
-	cluster    *Cluster
-	objects    map[string]*corev1.Node // the Node objects at the start of the run
-	collecting chan struct{}           // a lock that lets one lease at a time collect nodes
-	free       chan string
-	dirty      sync.Map // the set of nodes that could not be reset
+	cluster     *Cluster
+	objects     map[string]*corev1.Node // the Node objects at the start of the run
+	collectLock chan struct{}           // a lock that lets one lease at a time collect nodes
+	freeNodes   chan string
+	dirtyNodes  sync.Map // the set of nodes that could not be reset
 }
 
 // newSpares finds the spare nodes. It returns nil if there are none.
 func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
-	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, collecting: make(chan struct{}, 1)}
+	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, collectLock: make(chan struct{}, 1)}
 	known := nodes.Secondary()
 	for i := range list.Items {
 		n := &list.Items[i]
-		if _, spare := known[n.Name]; spare { // the map has every spare node, even one without secondary addresses
+		if _, spare := known[n.Name]; spare { // the map lists every spare node, even one without secondary addresses
 			s.objects[n.Name] = n
 		}
 	}
 	if len(s.objects) == 0 {
 		return nil
 	}
-	s.free = make(chan string, len(s.objects))
+	s.freeNodes = make(chan string, len(s.objects))
 	for _, name := range slices.Sorted(maps.Keys(s.objects)) {
-		s.free <- name
+		s.freeNodes <- name
 	}
 	return s
 }
@@ -77,20 +77,20 @@ func (c *Cluster) SpareNodeCount() int {
 }
 
 // lend waits until n nodes are free, or all nodes if there are fewer, and takes them.
-func (s *spares) lend(ctx context.Context, n int) (*lentNodes, error) {
+func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
 	if s == nil || n == 0 {
 		return nil, nil
 	}
 	select {
-	case s.collecting <- struct{}{}:
-		defer func() { <-s.collecting }()
+	case s.collectLock <- struct{}{}:
+		defer func() { <-s.collectLock }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	l := &lentNodes{spares: s, used: map[string]bool{}}
+	l := &leasedSpareNodes{spares: s, usedNodes: map[string]bool{}}
 	for range min(n, len(s.objects)) {
 		select {
-		case name := <-s.free:
+		case name := <-s.freeNodes:
 			l.names = append(l.names, name)
 		case <-ctx.Done():
 			l.release()
@@ -100,59 +100,59 @@ func (s *spares) lend(ctx context.Context, n int) (*lentNodes, error) {
 	return l, nil
 }
 
-// lentNodes are the spare nodes of a lease. A nil pointer means none.
-type lentNodes struct {
+// leasedSpareNodes are the spare nodes of a lease. A nil pointer means none.
+type leasedSpareNodes struct {
 	spares *spares
 	names  []string
 
-	mu   sync.Mutex
-	used map[string]bool
+	mu        sync.Mutex
+	usedNodes map[string]bool
 }
 
-func (l *lentNodes) release() {
+func (l *leasedSpareNodes) release() {
 	if l == nil {
 		return
 	}
 	for _, name := range l.names {
-		l.spares.free <- name
+		l.spares.freeNodes <- name
 	}
 }
 
-func (l *lentNodes) next() (name string, err error) {
+func (l *leasedSpareNodes) next() (name string, err error) {
 	if l == nil {
 		return "", errNodesNotOwned()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, name := range l.names {
-		if !l.used[name] {
-			l.used[name] = true
+		if !l.usedNodes[name] {
+			l.usedNodes[name] = true
 			return name, nil
 		}
 	}
 	return "", candidate.UnavailableHere("--tier lab", "the cluster has only %d dedicated test nodes", len(l.spares.objects))
 }
 
-func (l *lentNodes) has(name string) bool {
+func (l *leasedSpareNodes) has(name string) bool {
 	if l == nil {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.used[name]
+	return l.usedNodes[name]
 }
 
-func (l *lentNodes) reset(ctx context.Context) {
+func (l *leasedSpareNodes) reset(ctx context.Context) {
 	if l == nil {
 		return
 	}
 	var done sync.WaitGroup
-	for name := range l.used {
+	for name := range l.usedNodes {
 		original := l.spares.objects[name]
 		done.Go(func() {
 			_ = l.spares.cluster.restoreNode(ctx, original, original.Labels[corev1.LabelTopologyZone]) // an error is harmless, because AddNode restores the node again
 			if l.spares.Reset(ctx, name) != nil {
-				l.spares.dirty.Store(name, true)
+				l.spares.dirtyNodes.Store(name, true)
 			}
 		})
 	}
@@ -166,11 +166,11 @@ func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy cand
 		return candidate.Node{}, err
 	}
 	spares := d.cluster.spares
-	if _, dirty := spares.dirty.Load(name); dirty { // an earlier check's leftovers must not be mistaken for the proxy's work
+	if _, dirtyNodes := spares.dirtyNodes.Load(name); dirtyNodes { // an earlier check's leftovers must not be mistaken for the proxy's work
 		if err := spares.Reset(ctx, name); err != nil {
 			return candidate.Node{}, fmt.Errorf("reset node %s: %w", name, err)
 		}
-		spares.dirty.Delete(name)
+		spares.dirtyNodes.Delete(name)
 	}
 	if err := d.cluster.restoreNode(ctx, spares.objects[name], want.Zone); err != nil {
 		return candidate.Node{}, err

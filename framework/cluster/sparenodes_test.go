@@ -22,7 +22,7 @@ import (
 type fakeSpares struct {
 	names []string
 	mu    sync.Mutex
-	done  []string
+	calls []string
 
 	resetErr error // returned by Reset
 }
@@ -30,7 +30,7 @@ type fakeSpares struct {
 func (s *fakeSpares) recordCall(format string, args ...any) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.done = append(s.done, fmt.Sprintf(format, args...))
+	s.calls = append(s.calls, fmt.Sprintf(format, args...))
 	return nil
 }
 
@@ -126,8 +126,8 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 	lent.reset(t.Context())
 	lent.release()
 	want := []string{"start spare nftables", "synchronised spare", "cut off from the API server on spare", "stop spare", "reset spare"}
-	if !slices.Equal(nodes.done, want) {
-		t.Errorf("done: %q, want %q", nodes.done, want)
+	if !slices.Equal(nodes.calls, want) {
+		t.Errorf("done: %q, want %q", nodes.calls, want)
 	}
 	after := now()
 	if !maps.Equal(after.Labels, map[string]string{candidate.SpareLabel: "true", corev1.LabelTopologyZone: "zone-b"}) || len(after.Spec.Taints) != 1 || after.Spec.Taints[0].Key != candidate.SpareLabel {
@@ -189,8 +189,8 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 		t.Errorf("a lease that waits at the end of the run: %v", err)
 	}
 	held.release()
-	if len(c.spares.free) != 2 {
-		t.Errorf("%d nodes are free", len(c.spares.free))
+	if len(c.spares.freeNodes) != 2 {
+		t.Errorf("%d nodes are free", len(c.spares.freeNodes))
 	}
 	var none *spares
 	if lent, err := none.lend(ctx, 1); lent != nil || err != nil {

@@ -9,14 +9,14 @@ import (
 // turn is a cancelable read-write lock on the cluster: any number of checks share it, or one holds it exclusively. A check that waits for
 // exclusive access goes before checks that request shared access later.
 type turn struct {
-	mu            sync.Mutex
-	sharedHolders int
-	exclusive     bool
-	waiting       int           // the number of checks that wait for exclusive access
-	changed       chan struct{} // closed when the state changes; nil while nobody waits
+	mu               sync.Mutex
+	sharedHolders    int
+	exclusive        bool
+	exclusiveWaiters int           // the number of checks that wait for exclusive access
+	changed          chan struct{} // closed when the state changes; nil while nobody waits
 }
 
-// take waits until allowed returns true, and then calls taken. Both are called with the mutex held.
+// take waits until the first callback returns true, and then calls the second. Both are called with the mutex held.
 func (t *turn) take(ctx context.Context, allowed func() bool, taken func()) error {
 	for {
 		t.mu.Lock()
@@ -51,14 +51,14 @@ func (t *turn) change(update func()) {
 
 // share takes the lock in shared mode. release may be called more than once.
 func (t *turn) share(ctx context.Context) (release func(), err error) {
-	err = t.take(ctx, func() bool { return !t.exclusive && t.waiting == 0 }, func() { t.sharedHolders++ })
+	err = t.take(ctx, func() bool { return !t.exclusive && t.exclusiveWaiters == 0 }, func() { t.sharedHolders++ })
 	return sync.OnceFunc(func() { t.change(func() { t.sharedHolders-- }) }), err
 }
 
 // lockExclusive takes the lock in exclusive mode.
 func (t *turn) lockExclusive(ctx context.Context) (release func(), err error) {
-	t.change(func() { t.waiting++ })
+	t.change(func() { t.exclusiveWaiters++ })
 	err = t.take(ctx, func() bool { return !t.exclusive && t.sharedHolders == 0 }, func() { t.exclusive = true })
-	t.change(func() { t.waiting-- })
+	t.change(func() { t.exclusiveWaiters-- })
 	return sync.OnceFunc(func() { t.change(func() { t.exclusive = false }) }), err
 }

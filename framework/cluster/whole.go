@@ -73,8 +73,8 @@ func (c *Cluster) share(ctx context.Context, request candidate.Request) (candida
 // dnsBackupName is the ConfigMap that stores the DNS Service while a check has deleted it, so that it can be restored after a killed run.
 const dnsBackupName = "conformance-set-aside"
 
-// dnsService is the name of the DNS Service in kube-system. On a new cluster, it is the only Service besides "kubernetes".
-const dnsService = "kube-dns"
+// dnsServiceName is the name of the DNS Service in kube-system. On a new cluster, it is the only Service besides "kubernetes".
+const dnsServiceName = "kube-dns"
 
 // dnsRestoreTimeout bounds the wait for the DNS Service's address to become free again.
 const dnsRestoreTimeout = 2 * time.Minute
@@ -126,15 +126,15 @@ func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: dnsBackupName, Labels: c.options.Metadata.ObjectLabels}, Data: map[string]string{dnsService: string(text)}}
+	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: dnsBackupName, Labels: c.options.Metadata.ObjectLabels}, Data: map[string]string{dnsServiceName: string(text)}}
 	if _, err := configMaps.Create(ctx, object, metav1.CreateOptions{}); err != nil && !apierrors.IsAlreadyExists(err) {
-		return fmt.Errorf("back up Service %s: %w", dnsService, err)
+		return fmt.Errorf("back up Service %s: %w", dnsServiceName, err)
 	}
 	if err := services.Delete(ctx, svc.Name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("temporarily delete Service %s: %w", dnsService, err)
+		return fmt.Errorf("temporarily delete Service %s: %w", dnsServiceName, err)
 	}
 	return wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, serviceDeletionTimeout, true, func(ctx context.Context) (bool, error) {
-		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // a finalizer may hold it
+		held, err := services.Get(ctx, svc.Name, metav1.GetOptions{}) // a finalizer may delay the deletion
 		return err != nil || held.DeletionTimestamp == nil, ignoreNotFound(err)
 	})
 }
@@ -142,24 +142,24 @@ func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 // putBack recreates the DNS Service with its former address, if there is a backup.
 func (c *Cluster) putBack(ctx context.Context) error { return restoreDNS(ctx, c.client, 0) }
 
-// restoreDNS recreates the DNS Service from its backup ConfigMap, if there is one. The parameter older is the backup's minimum age.
-func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Duration) error {
+// restoreDNS recreates the DNS Service from its backup ConfigMap, if there is one. The parameter minAge is the backup's minimum age.
+func restoreDNS(ctx context.Context, client apiclient.Interface, minAge time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, dnsRestoreTimeout)
 	defer cancel()
 	services, configMaps := client.CoreV1().Services(metav1.NamespaceSystem), client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	object, err := configMaps.Get(ctx, dnsBackupName, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || err == nil && !oldEnough(object, older) {
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || err == nil && !isOldEnough(object, minAge) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("look for a Service backup: %w", err)
 	}
 	var svc corev1.Service
-	if err := json.Unmarshal([]byte(object.Data[dnsService]), &svc); err != nil {
+	if err := json.Unmarshal([]byte(object.Data[dnsServiceName]), &svc); err != nil {
 		return fmt.Errorf("ConfigMap %s/%s: %w", metav1.NamespaceSystem, dnsBackupName, err)
 	}
 	for {
-		// An add-on manager may have recreated it. A create would then fail on the address, not with AlreadyExists.
+		// An add-on manager may have recreated the Service. A create would then fail on the address, not with AlreadyExists.
 		existing, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
 		if err != nil || existing.DeletionTimestamp != nil {
 			_, err = services.Create(ctx, &svc, metav1.CreateOptions{})
@@ -169,8 +169,8 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, older time.Dura
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsService, metav1.NamespaceSystem, dnsBackupName, err)
-		case <-time.After(200 * time.Millisecond): // a check may still have its address
+			return fmt.Errorf("restore Service %s from its backup in ConfigMap %s/%s: %w", dnsServiceName, metav1.NamespaceSystem, dnsBackupName, err)
+		case <-time.After(200 * time.Millisecond): // a check's Service may still hold the DNS Service's cluster IP
 		}
 	}
 	if err := configMaps.Delete(ctx, dnsBackupName, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {

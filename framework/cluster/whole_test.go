@@ -115,14 +115,14 @@ func TestWhatAClusterCannotOfferIsNotJudgedAndSaysWhatWould(t *testing.T) {
 	}
 }
 
-type recordingServers struct{ asked []candidate.Request }
+type recordingServers struct{ requests []candidate.Request }
 
 func (*recordingServers) Capabilities() []spec.Capability {
 	return []spec.Capability{spec.ChosenServiceCIDR}
 }
 func (*recordingServers) Close(context.Context) error { return nil }
 func (s *recordingServers) ControlPlane(_ context.Context, q candidate.Request) (candidate.ControlPlane, error) {
-	s.asked = append(s.asked, q)
+	s.requests = append(s.requests, q)
 	return nil, errors.New("noted")
 }
 
@@ -143,10 +143,10 @@ func TestServersHaveWhatTheClusterHasNot(t *testing.T) {
 		"both families":              {candidate.Request{DualStack: true}, true},
 		"its own range and a server": {candidate.Request{ServiceCIDRs: own, OwnServer: true, Exclusive: true}, true},
 	} {
-		beside.asked = nil
+		beside.requests = nil
 		lease, err := c.ControlPlane(t.Context(), test.request)
-		if (len(beside.asked) == 1) != test.beside {
-			t.Errorf("%s: asked beside %v, %v", name, beside.asked, err)
+		if (len(beside.requests) == 1) != test.beside {
+			t.Errorf("%s: asked beside %v, %v", name, beside.requests, err)
 		}
 		if err == nil {
 			lease.Release()
