@@ -72,7 +72,7 @@ type DataPlane interface {
 	Send(ctx context.Context, probes []Probe) ([][]Outcome, error)
 	// Resolve queries the cluster DNS (capability cluster-dns), and returns the answer to each question, in order.
 	Resolve(ctx context.Context, questions []Question) ([]Resolution, error)
-	// Pass lets the duration d pass on the candidate's clock. With the capability virtual-clock, it advances the clock and returns at once.
+	// Pass sleeps for d on the implementation's clock. With the capability virtual-clock, it advances that clock and returns at once.
 	Pass(ctx context.Context, d time.Duration) error
 	// Diagnose returns a short dump of the nodes' state for the given address and port, to include in a failure report.
 	Diagnose(ctx context.Context, to netip.AddrPort) (string, error)
@@ -81,9 +81,9 @@ type DataPlane interface {
 // Node is a node of a data plane.
 type Node struct {
 	Name string `json:"name"`
-	// Zone is the value of its label topology.kubernetes.io/zone.
+	// Zone is the value of the node's label topology.kubernetes.io/zone.
 	Zone string `json:"zone,omitempty"`
-	// Addresses are its InternalIPs, and an ExternalIP for an IP family without one.
+	// Addresses are the node's InternalIPs, plus an ExternalIP for each IP family that has no InternalIP.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// SecondaryAddresses are further addresses of the node that the Node object does not list.
 	SecondaryAddresses []netip.Addr `json:"secondaryAddresses,omitempty"`
@@ -100,10 +100,10 @@ func (n PodName) String() string { return n.Namespace + "/" + n.Name }
 // Pod is a pod of a data plane.
 type Pod struct {
 	PodName
-	// Node is the name of the node that it runs on.
+	// Node is the name of the node that the pod runs on.
 	Node   string            `json:"node"`
 	Labels map[string]string `json:"labels,omitempty"`
-	// Ports are the ports that it answers on.
+	// Ports are the ports that the pod responds on.
 	Ports []PodPort `json:"ports,omitempty"`
 	// Unready pods start with a Ready condition that is false.
 	Unready bool `json:"unready,omitempty"`
@@ -124,9 +124,9 @@ type Pod struct {
 	Subdomain string `json:"subdomain,omitempty"`
 	// Variables are extra environment variables. $(NAME) in a value refers to another variable (capability kubelet).
 	Variables map[string]string `json:"variables,omitempty"`
-	// WithoutServiceLinks sets enableServiceLinks to false (capability kubelet). StartPod returns it as the server stored it.
+	// WithoutServiceLinks sets enableServiceLinks to false (capability kubelet). StartPod returns the value that was stored.
 	WithoutServiceLinks bool `json:"withoutServiceLinks,omitempty"`
-	// Injected is set by StartPod. It has the env entries that admission added to the container, which override Service variables.
+	// Injected is set by StartPod. It lists the env entries that admission added to the container, which override Service variables.
 	Injected []corev1.EnvVar `json:"injected,omitempty"`
 	// Addresses are set by StartPod, the primary family first.
 	Addresses []netip.Addr `json:"addresses,omitempty"`
@@ -208,7 +208,7 @@ type Probe struct {
 	Interval time.Duration `json:"interval,omitempty"`
 	// Timeout is how long to wait for a response before the outcome is Dropped. Zero means DefaultProbeTimeout.
 	Timeout time.Duration `json:"timeout,omitempty"`
-	// Repeats is how often an unanswered datagram is resent within the timeout. For connections, the kernel retransmits.
+	// Repeats is how many times an unanswered datagram is resent within the timeout. For connections, the kernel retransmits.
 	Repeats int `json:"repeats,omitempty"`
 	// Rate is how many empty datagrams per second to send in the background on the UDP socket of a named Connection, at most MaxRate.
 	// They get no reply. They start with the first request that sets Rate, and continue between calls until the socket is closed.
@@ -245,7 +245,7 @@ const (
 // Outcome is what the client observed for one request.
 type Outcome struct {
 	Result Result `json:"result"`
-	// Pod and PodPort identify the test pod that responded, and Source is the client address that it saw. All are empty if no test pod did.
+	// Pod and PodPort identify the test pod that responded, and Source is the client address that the pod saw. All are empty if none responded.
 	Pod     PodName        `json:"pod,omitzero"`
 	PodPort int            `json:"podPort,omitempty"`
 	Source  netip.AddrPort `json:"source,omitzero"`
@@ -266,7 +266,7 @@ type Outcome struct {
 	// Start is when the request was sent, and Duration is how long it took, both on the candidate's clock.
 	Start    time.Time     `json:"start"`
 	Duration time.Duration `json:"duration"`
-	// Repeated is how often the kernel retransmitted the SYN. It reveals that packets were dropped even if the request succeeded.
+	// Repeated is how many times the kernel retransmitted the SYN. It reveals that packets were dropped even if the request succeeded.
 	Repeated int `json:"repeated,omitempty"`
 	// Error is the client's error message if Result is Broken, and the ICMP error if Result is Unreachable.
 	Error string `json:"error,omitempty"`
@@ -281,7 +281,7 @@ type HTTPAnswer struct {
 	Body   string              `json:"body,omitempty"`
 }
 
-// ProxyConfiguration has the settings of a node's service proxy that checks vary. The zero value is the configuration
+// ProxyConfiguration holds the settings of a node's service proxy that checks vary. The zero value is the configuration
 // of the shared nodes. Each tier translates it into the form that its proxy reads.
 type ProxyConfiguration struct {
 	// Mode is iptables, nftables or ipvs. Empty means the mode of the shared nodes.
@@ -309,7 +309,7 @@ type ProxyConfiguration struct {
 // ProxyState is the observable state of a service proxy's process.
 type ProxyState struct {
 	Running bool `json:"running"`
-	// Log is the tail of its log.
+	// Log is the tail of the proxy's log.
 	Log string `json:"log,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 // digestSuffix marks the entries of Description.Components that hold digests: "NAME binary" maps to space-separated SHA-256 digests.
 const digestSuffix = " binary"
 
-// Digests returns the digests of the binaries that were tested, by component. A component has several if its nodes or clusters differed.
+// Digests maps each component to the digests of its tested binaries. A component has several digests if nodes ran different builds.
 func (d *Description) Digests() map[string][]string {
 	all := map[string][]string{}
 	for key, value := range d.Components {

@@ -73,7 +73,7 @@ func ReverseName(a netip.Addr) string {
 	return b.String() + "ip6.arpa."
 }
 
-// Said classifies a DNS response: records were found, the name does not exist, and so on.
+// Said is the status of a DNS response: records were found, the name does not exist, and so on.
 type Said string
 
 // The classes of DNS response.

@@ -17,7 +17,7 @@ type ExternalAddresses struct {
 // externalPoolSize is the number of addresses in each IP family. It is so large that a check has long ended before its addresses are reused.
 const externalPoolSize = 60000
 
-// Among restricts e to the part of the pool that belongs to shard s. Allocation starts at a random address,
+// Among restricts allocation to the part of the address pool that belongs to shard s. Allocation starts at a random address,
 // because other runs may be using the same cluster. Call it before the first Take.
 func (e *ExternalAddresses) Among(s Shard) {
 	e.shard = s

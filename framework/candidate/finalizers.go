@@ -31,7 +31,7 @@ func NeedsProvider(s *corev1.ServiceSpec) bool {
 	return s.Type == corev1.ServiceTypeLoadBalancer && (class == nil || *class == "" || !isTestOnlyName(*class))
 }
 
-// FreeOfChecks removes from svc, in memory, the finalizers that checks have set (see OwnFinalizer). It reports whether there were any.
+// FreeOfChecks removes the finalizers that checks have set (see OwnFinalizer) from svc, in memory only. It reports whether there were any.
 func FreeOfChecks(svc *corev1.Service) bool {
 	all := len(svc.Finalizers)
 	svc.Finalizers = slices.DeleteFunc(svc.Finalizers, OwnFinalizer)
@@ -56,7 +56,7 @@ func RemoveFinalizers(ctx context.Context, client interface {
 	return err
 }
 
-// ReleaseService removes the finalizers that checks have set on a test Service, and makes sure that controllers can remove theirs.
+// ReleaseService removes the finalizers that checks have set on a test Service, and makes sure that controllers can remove their own.
 func ReleaseService(ctx context.Context, client interface {
 	Get(context.Context, string, metav1.GetOptions) (*corev1.Service, error)
 	Update(context.Context, *corev1.Service, metav1.UpdateOptions) (*corev1.Service, error)

@@ -6,33 +6,33 @@ import "sync"
 // type that the DataPlane uses for a pod. The zero value is ready, and safe for concurrent use. The pod that has
 // been idle longest is reused first, which gives its conntrack entries the most time to expire.
 type IdlePods[P any] struct {
-	mu           sync.Mutex
-	idle         map[string][]P
-	createdCount map[string]int
+	mu                 sync.Mutex
+	idleByNode         map[string][]P
+	createdCountByNode map[string]int
 }
 
-// Take removes and returns an idle pod on the node. If there is none, it returns the number for a new pod there, counting from 1.
+// Take removes and returns an idle pod on the node. If there is none, it returns a sequence number, from 1, for naming a new pod.
 func (i *IdlePods[P]) Take(node string) (pod P, number int, found bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if len(i.idle[node]) > 0 {
-		pod = i.idle[node][0]
-		i.idle[node] = i.idle[node][1:]
+	if len(i.idleByNode[node]) > 0 {
+		pod = i.idleByNode[node][0]
+		i.idleByNode[node] = i.idleByNode[node][1:]
 		return pod, 0, true
 	}
-	if i.createdCount == nil {
-		i.createdCount = map[string]int{}
+	if i.createdCountByNode == nil {
+		i.createdCountByNode = map[string]int{}
 	}
-	i.createdCount[node]++
-	return pod, i.createdCount[node], false
+	i.createdCountByNode[node]++
+	return pod, i.createdCountByNode[node], false
 }
 
-// Trim shrinks the node's pool to at most keep pods, and returns the pods that it removed.
+// Trim shrinks the node's pool to the size given by the parameter keep, and returns the pods that it removed.
 func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if idle := i.idle[node]; len(idle) > keep {
-		i.idle[node], surplus = idle[:keep:keep], idle[keep:]
+	if idle := i.idleByNode[node]; len(idle) > keep {
+		i.idleByNode[node], surplus = idle[:keep:keep], idle[keep:]
 	}
 	return surplus
 }
@@ -41,10 +41,10 @@ func (i *IdlePods[P]) Trim(node string, keep int) (surplus []P) {
 func (i *IdlePods[P]) TakeAll() (pods []P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	for _, idle := range i.idle {
+	for _, idle := range i.idleByNode {
 		pods = append(pods, idle...)
 	}
-	i.idle = nil
+	i.idleByNode = nil
 	return pods
 }
 
@@ -52,8 +52,8 @@ func (i *IdlePods[P]) TakeAll() (pods []P) {
 func (i *IdlePods[P]) Return(node string, pod P) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.idle == nil {
-		i.idle = map[string][]P{}
+	if i.idleByNode == nil {
+		i.idleByNode = map[string][]P{}
 	}
-	i.idle[node] = append(i.idle[node], pod)
+	i.idleByNode[node] = append(i.idleByNode[node], pod)
 }

@@ -17,8 +17,8 @@ import (
 
 var retryBackoff = wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 6}
 
-// Insist calls request up to six times, as long as it fails with a transient error (GaveUp or QuotaConflict), and returns the last
-// error. A busy server times out a write after 30 seconds (504) but may still carry it out, so request is told whether it is a retry.
+// Insist calls the function request up to six times, while it fails with a transient error (GaveUp or QuotaConflict), and returns the last
+// error. A busy server times out a write after 30 seconds (504) but may still carry it out, so isRetry is set on each retry.
 func Insist(ctx context.Context, request func(isRetry bool) error) error {
 	isRetry := false
 	return retry.OnError(retryBackoff, func(err error) bool { return ctx.Err() == nil && (GaveUp(err) || QuotaConflict(err)) }, func() error {
@@ -30,13 +30,13 @@ func Insist(ctx context.Context, request func(isRetry bool) error) error {
 // InsistTimeout is the timeout for a request that must complete even after the run is interrupted. It leaves time for one retry.
 const InsistTimeout = 75 * time.Second
 
-type createGetter[T any] interface {
+type createAndGetClient[T any] interface {
 	Create(context.Context, T, metav1.CreateOptions) (T, error)
 	Get(context.Context, string, metav1.GetOptions) (T, error)
 }
 
 // Create creates an object, retrying transient errors, and returns it as stored. No other client may use the same name.
-func Create[T metav1.Object](ctx context.Context, client createGetter[T], object T) (stored T, err error) {
+func Create[T metav1.Object](ctx context.Context, client createAndGetClient[T], object T) (stored T, err error) {
 	err = Insist(ctx, func(isRetry bool) error {
 		stored, err = client.Create(ctx, object, metav1.CreateOptions{})
 		if isRetry && apierrors.IsAlreadyExists(err) {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// KubeProxyConfiguration has the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
+// KubeProxyConfiguration holds the fields of kube-proxy's configuration (kubeproxy.config.k8s.io/v1alpha1) that matter to checks.
 type KubeProxyConfiguration struct {
 	Mode               string   `json:"mode"`
 	BindAddress        string   `json:"bindAddress"`
@@ -28,11 +28,11 @@ type KubeProxyConfiguration struct {
 		UDPStreamTimeout string `json:"udpStreamTimeout"`
 	} `json:"conntrack"`
 	FeatureGates map[string]bool `json:"featureGates"`
-	// Traffic holds further top-level fields of the same file, which are unmarshaled separately.
+	// Traffic holds more top-level fields of the configuration file, which are unmarshaled separately.
 	Traffic KubeProxyTraffic `json:"-"`
 }
 
-// ParseKubeProxyConfiguration parses a configuration file, and ignores all other fields.
+// ParseKubeProxyConfiguration parses a kube-proxy configuration file. It ignores fields that the struct lacks.
 func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	var p KubeProxyConfiguration
 	if err := cmp.Or(yaml.Unmarshal([]byte(text), &p), yaml.Unmarshal([]byte(text), &p.Traffic)); err != nil {
@@ -41,13 +41,13 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
-// fieldsSetByTier are the configuration fields that the tier sets, each with the flag that a user can pass instead, if there is one.
+// fieldsSetByTier maps each field that the test environment (the tier) sets itself to the flag that a user can pass instead, or to "".
 var fieldsSetByTier = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
-// KubeProxyChanges parses a partial KubeProxyConfiguration that overrides the tier's. It rejects the fields that the
-// tier sets, and leaves the validation of all others to kube-proxy.
+// KubeProxyChanges parses a partial KubeProxyConfiguration that overrides the test environment's. It rejects the fields that the
+// environment must set itself, and leaves the validation of all others to kube-proxy.
 func KubeProxyChanges(text string) (map[string]any, error) {
 	var changes map[string]any
 	if err := yaml.Unmarshal([]byte(text), &changes); err != nil {
@@ -74,7 +74,7 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 
 var defaultHealthzAddresses = map[string]bool{"": true, "0.0.0.0:10256": true, "[::]:10256": true, ":10256": true}
 
-// Declarations is DeclarationsOf for a kube-proxy whose version is not known.
+// Declarations calls DeclarationsOf without a kube-proxy version, for when the version is unknown.
 func (p *KubeProxyConfiguration) Declarations(mode string) map[spec.Declarable]string {
 	return p.DeclarationsOf(mode, "")
 }
@@ -118,7 +118,7 @@ func (p *KubeProxyConfiguration) iptablesServesLoopback() bool {
 	})
 }
 
-// NodePortCIDRs expands nodePortAddresses for a node with these primary IPs. Its keywords can be mixed with each other and with
+// NodePortCIDRs expands nodePortAddresses for a node with these primary IPs. Keywords such as "primary" can be mixed with each other and with
 // CIDRs (expandNodePortAddressKeywords in cmd/kube-proxy/app/server.go, v1.37.1).
 func NodePortCIDRs(nodePortAddresses []string, primary ...netip.Addr) (all []netip.Prefix) {
 	for _, text := range nodePortAddresses {

@@ -11,16 +11,16 @@ import (
 // LeasedPods tracks the pods of the check that has leased a DataPlane: those from StartPod, and the shared ones from
 // LendPod. P is the type that the DataPlane uses for a pod. The zero value is ready, and safe for concurrent use.
 type LeasedPods[P any] struct {
-	mu            sync.Mutex
-	released      bool
-	started, lent map[PodName]P
+	mu                sync.Mutex
+	isReleased        bool
+	startedPods, lent map[PodName]P
 }
 
 // ErrReleased is returned when a data plane is asked to start or lend something after Release.
 var ErrReleased = errors.New("the data plane was released")
 
 // AddOwn adds a pod that the check has started or is starting. The only error is ErrReleased.
-func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.started, name, pod) }
+func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.startedPods, name, pod) }
 
 // AddLent adds a shared pod that the check got from LendPod. The only error is ErrReleased.
 func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.lent, name, pod) }
@@ -28,7 +28,7 @@ func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.len
 func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.released {
+	if l.isReleased {
 		return ErrReleased
 	}
 	if *to == nil {
@@ -42,7 +42,7 @@ func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
 func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	pod, found := l.started[name]
+	pod, found := l.startedPods[name]
 	if !found {
 		return pod, fmt.Errorf("pod %s does not belong to this check", name)
 	}
@@ -64,14 +64,14 @@ func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 func (l *LeasedPods[P]) Forget(name PodName) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.started, name)
+	delete(l.startedPods, name)
 }
 
 // Release returns all pods, and rejects any that are added later.
 func (l *LeasedPods[P]) Release() (own, lent []P) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own, lent = slices.Collect(maps.Values(l.started)), slices.Collect(maps.Values(l.lent))
-	l.released, l.started, l.lent = true, nil, nil
+	own, lent = slices.Collect(maps.Values(l.startedPods)), slices.Collect(maps.Values(l.lent))
+	l.isReleased, l.startedPods, l.lent = true, nil, nil
 	return own, lent
 }

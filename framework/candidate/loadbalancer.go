@@ -5,7 +5,7 @@ type LoadBalancerSettings struct {
 	// Class is the value of spec.loadBalancerClass. It is empty for the default implementation.
 	Class       string            `json:"class,omitempty"`
 	Annotations map[string]string `json:"annotations,omitempty"`
-	// SingleAddressPool has the annotations that select an address pool with one address of each IP family.
+	// SingleAddressPool holds the annotations that select an address pool with one address of each IP family.
 	SingleAddressPool map[string]string `json:"singleAddressPool,omitempty"`
 }
 

@@ -32,9 +32,9 @@ func (m Metadata) AddTo(ns *corev1.Namespace) {
 	}
 }
 
-// CreateNamespace creates ns. If the cluster rejects it, it retries without PodSecurityLabel, unless NamespaceLabels sets that label: only
+// CreateNamespace creates ns. After a rejection, it retries without PodSecurityLabel, unless NamespaceLabels sets that label: only
 // host-network pods may need the label, and many clusters admit those anyway. withoutLabel reports that the label was dropped.
-func (m Metadata) CreateNamespace(ctx context.Context, client createGetter[*corev1.Namespace], ns *corev1.Namespace) (withoutLabel bool, err error) {
+func (m Metadata) CreateNamespace(ctx context.Context, client createAndGetClient[*corev1.Namespace], ns *corev1.Namespace) (withoutLabel bool, err error) {
 	optional := ns.Labels[PodSecurityLabel] != "" && m.NamespaceLabels[PodSecurityLabel] == ""
 	if !optional || !m.NoPodSecurityLabel {
 		if _, err = Create(ctx, client, ns); !optional || !mayBeAdmissionDenial(err) {

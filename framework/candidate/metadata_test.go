@@ -10,9 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// podSecurityLabelPolicy is a fake client that responds with the status in code if a new namespace has a Pod Security label.
+// podSecurityLabelPolicy is a fake client that rejects a namespace that has a Pod Security label, unless its code field is 201.
 type podSecurityLabelPolicy struct {
-	createGetter[*corev1.Namespace]
+	createAndGetClient[*corev1.Namespace]
 	code     int32
 	requests int
 }

@@ -19,7 +19,7 @@ type Misconfiguration struct {
 	Explanation string `json:"explanation"`
 }
 
-// KubeProxyTraffic has the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
+// KubeProxyTraffic holds the settings of kube-proxy that decide which traffic it treats as internal, masquerades, or serves on node ports.
 type KubeProxyTraffic struct {
 	ClusterCIDR       string   `json:"clusterCIDR"`
 	DetectLocalMode   string   `json:"detectLocalMode"`

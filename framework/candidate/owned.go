@@ -41,7 +41,7 @@ type ControllerOwner interface {
 	StartControllers(ctx context.Context) error
 }
 
-// OwnControllers returns the data plane as a ControllerOwner, or an *UnavailableError if it is not one.
+// OwnControllers returns the data plane as a ControllerOwner, or an *UnavailableError if it lacks that interface.
 func OwnControllers(plane DataPlane) (ControllerOwner, error) {
 	if o, ok := plane.(ControllerOwner); ok {
 		return o, nil
@@ -49,7 +49,7 @@ func OwnControllers(plane DataPlane) (ControllerOwner, error) {
 	return nil, UnavailableHere("--tier lab or kind", "checks cannot stop these controllers")
 }
 
-// OwnServer returns the lease as a ServerOwner, or an *UnavailableError if it is not one.
+// OwnServer returns the lease as a ServerOwner, or an *UnavailableError if it lacks that interface.
 func OwnServer(lease ControlPlane) (ServerOwner, error) {
 	if o, ok := lease.(ServerOwner); ok {
 		return o, nil
@@ -57,7 +57,7 @@ func OwnServer(lease ControlPlane) (ServerOwner, error) {
 	return nil, UnavailableHere("--tier lab", "checks cannot stop or start this API server")
 }
 
-// OwnNodes returns the data plane as a NodeOwner, or an *UnavailableError if it is not one.
+// OwnNodes returns the data plane as a NodeOwner, or an *UnavailableError if it lacks that interface.
 func OwnNodes(plane DataPlane) (NodeOwner, error) {
 	if o, ok := plane.(NodeOwner); ok {
 		return o, nil

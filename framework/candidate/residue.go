@@ -9,7 +9,7 @@ import (
 type Residue struct {
 	// Looked lists the kinds of resource that were searched for, such as "namespaces" or "processes".
 	Looked []string `json:"looked"`
-	// Left names each leftover, starting with its kind.
+	// Left describes each leftover resource, such as "Namespace foo".
 	Left []string `json:"left,omitempty"`
 }
 

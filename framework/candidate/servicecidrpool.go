@@ -13,8 +13,8 @@ type ServiceCIDRPool struct {
 	CIDRs []netip.Prefix `json:"cidrs,omitempty"`
 }
 
-// defaultPool has ranges that the internet does not route: for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598, 3849).
-var defaultPool = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("100.127.0.0/16"), netip.MustParsePrefix("2001:db8:52::/110")}
+// defaultServiceCIDRRanges lists ranges that the internet does not route: for benchmarks, carrier-grade NAT and documentation (RFC 2544, 6598, 3849).
+var defaultServiceCIDRRanges = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("100.127.0.0/16"), netip.MustParsePrefix("2001:db8:52::/110")}
 
 // minPoolHostBits is the fewest host bits that a range in the pool needs to hold all the ServiceCIDRs that a check adds at once.
 const minPoolHostBits = 14
@@ -43,7 +43,7 @@ func ParseServiceCIDRPool(values []string) (pool ServiceCIDRPool, err error) {
 func (p ServiceCIDRPool) Ranges(ipv6 bool) []netip.Prefix {
 	all := p.CIDRs
 	if len(all) == 0 && !p.None {
-		all = defaultPool
+		all = defaultServiceCIDRRanges
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(r netip.Prefix) bool { return r.Addr().Is6() != ipv6 })
 }

@@ -7,7 +7,7 @@ import "fmt"
 type Shard struct {
 	// Index counts from 1.
 	Index int `json:"index"`
-	// Of is how many shards the run has.
+	// Of is the total number of shards in the run.
 	Of int `json:"of"`
 }
 

@@ -30,13 +30,13 @@ type Interface interface {
 	NetworkingV1() NetworkingV1
 }
 
-// AppsV1 has the clients of the apps group.
+// AppsV1 provides the clients of the apps group.
 type AppsV1 interface {
 	DaemonSets(namespace string) Objects[*appsv1.DaemonSet, *appsv1.DaemonSetList]
 	Deployments(namespace string) Objects[*appsv1.Deployment, *appsv1.DeploymentList]
 }
 
-// CoreV1 has the clients of the core group.
+// CoreV1 provides the clients of the core group.
 type CoreV1 interface {
 	// RESTClient sends any other request to the API server.
 	RESTClient() rest.Interface
@@ -48,12 +48,12 @@ type CoreV1 interface {
 	Services(namespace string) WithStatus[*corev1.Service, *corev1.ServiceList]
 }
 
-// DiscoveryV1 has the clients of the discovery.k8s.io group.
+// DiscoveryV1 provides the clients of the discovery.k8s.io group.
 type DiscoveryV1 interface {
 	EndpointSlices(namespace string) Collection[*discoveryv1.EndpointSlice, *discoveryv1.EndpointSliceList]
 }
 
-// NetworkingV1 has the clients of the networking.k8s.io group.
+// NetworkingV1 provides the clients of the networking.k8s.io group.
 type NetworkingV1 interface {
 	IPAddresses() Objects[*networkingv1.IPAddress, *networkingv1.IPAddressList]
 	ServiceCIDRs() WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]
@@ -88,7 +88,7 @@ type Pods interface {
 	DeleteCollection(ctx context.Context, options metav1.DeleteOptions, which metav1.ListOptions) error
 }
 
-// sharedCodecs encodes and decodes the objects of these groups. It is built on first use, so that importing the package costs nothing.
+// sharedCodecs encodes and decodes the objects of the four API groups. It is built on first use, so that importing the package costs nothing.
 var sharedCodecs = sync.OnceValue(func() (c struct {
 	scheme     *runtime.Scheme
 	objects    runtime.NegotiatedSerializer
@@ -104,7 +104,7 @@ var sharedCodecs = sync.OnceValue(func() (c struct {
 	return c
 })
 
-// Scheme returns the scheme of these groups. It is shared, so callers must not modify it.
+// Scheme returns the scheme of the apps, core, discovery and networking groups. It is shared, so callers must not modify it.
 func Scheme() *runtime.Scheme { return sharedCodecs().scheme }
 
 // New returns a client for the given configuration.
@@ -113,7 +113,7 @@ func New(config *rest.Config) (Interface, error) {
 	if config.UserAgent == "" {
 		config.UserAgent = rest.DefaultKubernetesUserAgent()
 	}
-	client, err := rest.HTTPClientFor(config) // its transport sets the User-Agent header
+	client, err := rest.HTTPClientFor(config) // the client's transport sets the User-Agent header
 	if err != nil {
 		return nil, err
 	}

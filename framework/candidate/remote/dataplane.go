@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// callArguments is the request body of a remote DataPlane call. It has a field for every parameter of any method.
+// callArguments is the request body of a remote DataPlane call. Its fields cover the parameters of all methods.
 type callArguments struct {
 	Pod       candidate.Pod                `json:"pod,omitzero"`
 	Name      candidate.PodName            `json:"name,omitzero"`
@@ -24,7 +24,7 @@ type callArguments struct {
 	What      candidate.Interference       `json:"what,omitempty"`
 }
 
-// callResults is the response body of a remote DataPlane call. It has a field for every return value of any method.
+// callResults is the response body of a remote DataPlane call. Its fields cover the return values of all methods.
 type callResults struct {
 	Pod         candidate.Pod          `json:"pod,omitzero"`
 	Outcomes    [][]candidate.Outcome  `json:"outcomes,omitempty"`

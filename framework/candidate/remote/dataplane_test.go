@@ -18,7 +18,7 @@ import (
 // candidateStub is a candidate with one data plane. It records the DualStack field of each request.
 type candidateStub struct {
 	*stub
-	plane     *fakePlane
+	plane     *fakeDataPlane
 	dualStack []bool
 }
 
@@ -35,13 +35,13 @@ type recordedCall struct {
 	arguments []any
 }
 
-type fakePlane struct {
+type fakeDataPlane struct {
 	stubPlane
 	nodes       []candidate.Node
 	addresses   []netip.Addr
 	calls       []recordedCall
 	fail        error
-	passSignals chan struct{} // if set, Pass sends on it, blocks until its context is canceled, and sends again
+	passSignals chan struct{} // if set, Pass signals on this channel when it starts, and again once its context is canceled
 
 	pod         candidate.Pod
 	outcomes    [][]candidate.Outcome
@@ -52,44 +52,44 @@ type fakePlane struct {
 	state       candidate.ProxyState
 }
 
-func (r *fakePlane) record(method string, arguments ...any) error {
+func (r *fakeDataPlane) record(method string, arguments ...any) error {
 	r.calls = append(r.calls, recordedCall{method, arguments})
 	return r.fail
 }
 
-func (r *fakePlane) Nodes() []candidate.Node         { return r.nodes }
-func (r *fakePlane) ExternalAddresses() []netip.Addr { return r.addresses }
-func (r *fakePlane) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
+func (r *fakeDataPlane) Nodes() []candidate.Node         { return r.nodes }
+func (r *fakeDataPlane) ExternalAddresses() []netip.Addr { return r.addresses }
+func (r *fakeDataPlane) StartPod(_ context.Context, pod candidate.Pod) (candidate.Pod, error) {
 	return r.pod, r.record("StartPod", pod)
 }
-func (r *fakePlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+func (r *fakeDataPlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	return r.pod, r.record("LendPod", node, ports)
 }
-func (r *fakePlane) SetReady(_ context.Context, pod candidate.PodName, ready bool) error {
+func (r *fakeDataPlane) SetReady(_ context.Context, pod candidate.PodName, ready bool) error {
 	return r.record("SetReady", pod, ready)
 }
-func (r *fakePlane) AnswerReadiness(_ context.Context, pod candidate.PodName, ready bool) error {
+func (r *fakeDataPlane) AnswerReadiness(_ context.Context, pod candidate.PodName, ready bool) error {
 	return r.record("AnswerReadiness", pod, ready)
 }
-func (r *fakePlane) Environment(_ context.Context, pod candidate.PodName) ([]string, error) {
+func (r *fakeDataPlane) Environment(_ context.Context, pod candidate.PodName) ([]string, error) {
 	return r.env, r.record("Environment", pod)
 }
-func (r *fakePlane) Terminate(_ context.Context, pod candidate.PodName) error {
+func (r *fakeDataPlane) Terminate(_ context.Context, pod candidate.PodName) error {
 	return r.record("Terminate", pod)
 }
-func (r *fakePlane) Kill(_ context.Context, pod candidate.PodName) error {
+func (r *fakeDataPlane) Kill(_ context.Context, pod candidate.PodName) error {
 	return r.record("Kill", pod)
 }
-func (r *fakePlane) Remove(_ context.Context, pod candidate.PodName) error {
+func (r *fakeDataPlane) Remove(_ context.Context, pod candidate.PodName) error {
 	return r.record("Remove", pod)
 }
-func (r *fakePlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+func (r *fakeDataPlane) Send(_ context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	return r.outcomes, r.record("Send", probes)
 }
-func (r *fakePlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
+func (r *fakeDataPlane) Resolve(_ context.Context, questions []candidate.Question) ([]candidate.Resolution, error) {
 	return r.resolutions, r.record("Resolve", questions)
 }
-func (r *fakePlane) Pass(ctx context.Context, d time.Duration) error {
+func (r *fakeDataPlane) Pass(ctx context.Context, d time.Duration) error {
 	if r.passSignals != nil {
 		r.passSignals <- struct{}{}
 		<-ctx.Done()
@@ -98,24 +98,24 @@ func (r *fakePlane) Pass(ctx context.Context, d time.Duration) error {
 	}
 	return r.record("Pass", d)
 }
-func (r *fakePlane) Diagnose(_ context.Context, to netip.AddrPort) (string, error) {
+func (r *fakeDataPlane) Diagnose(_ context.Context, to netip.AddrPort) (string, error) {
 	return r.text, r.record("Diagnose", to)
 }
-func (r *fakePlane) AddNode(_ context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
+func (r *fakeDataPlane) AddNode(_ context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	return r.node, r.record("AddNode", node, proxy)
 }
-func (r *fakePlane) StartProxy(_ context.Context, node string, proxy candidate.ProxyConfiguration) error {
+func (r *fakeDataPlane) StartProxy(_ context.Context, node string, proxy candidate.ProxyConfiguration) error {
 	return r.record("StartProxy", node, proxy)
 }
-func (r *fakePlane) StopControllers(context.Context) error  { return r.record("StopControllers") }
-func (r *fakePlane) StartControllers(context.Context) error { return r.record("StartControllers") }
-func (r *fakePlane) StopProxy(_ context.Context, node string) error {
+func (r *fakeDataPlane) StopControllers(context.Context) error  { return r.record("StopControllers") }
+func (r *fakeDataPlane) StartControllers(context.Context) error { return r.record("StartControllers") }
+func (r *fakeDataPlane) StopProxy(_ context.Context, node string) error {
 	return r.record("StopProxy", node)
 }
-func (r *fakePlane) ProxyState(_ context.Context, node string) (candidate.ProxyState, error) {
+func (r *fakeDataPlane) ProxyState(_ context.Context, node string) (candidate.ProxyState, error) {
 	return r.state, r.record("ProxyState", node)
 }
-func (r *fakePlane) Interfere(_ context.Context, node string, what candidate.Interference) error {
+func (r *fakeDataPlane) Interfere(_ context.Context, node string, what candidate.Interference) error {
 	return r.record("Interfere", node, what)
 }
 
@@ -124,11 +124,11 @@ func populatedValue[T any](t *testing.T, seed string) T {
 	t.Helper()
 	var v T
 	serial := 0
-	populate(t, reflect.ValueOf(&v).Elem(), seed, &serial)
+	fillWithDistinctValues(t, reflect.ValueOf(&v).Elem(), seed, &serial)
 	return v
 }
 
-func populate(t *testing.T, v reflect.Value, seed string, serial *int) {
+func fillWithDistinctValues(t *testing.T, v reflect.Value, seed string, serial *int) {
 	t.Helper()
 	*serial++
 	switch v.Interface().(type) {
@@ -145,21 +145,21 @@ func populate(t *testing.T, v reflect.Value, seed string, serial *int) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for _, field := range v.Fields() {
-			populate(t, field, seed, serial)
+			fillWithDistinctValues(t, field, seed, serial)
 		}
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		populate(t, v.Elem(), seed, serial)
+		fillWithDistinctValues(t, v.Elem(), seed, serial)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))
 		for i := range v.Len() {
-			populate(t, v.Index(i), seed, serial)
+			fillWithDistinctValues(t, v.Index(i), seed, serial)
 		}
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		populate(t, key, seed, serial)
-		populate(t, value, seed, serial)
+		fillWithDistinctValues(t, key, seed, serial)
+		fillWithDistinctValues(t, value, seed, serial)
 		v.SetMapIndex(key, value)
 	case reflect.String:
 		v.SetString(fmt.Sprintf("%s-%d", seed, *serial))
@@ -186,16 +186,16 @@ func serveAndDial(t *testing.T, s *candidateStub) *Client {
 	return client
 }
 
-func leasePlane(t *testing.T, s *candidateStub) planeWithNodes {
+func leaseRemoteDataPlane(t *testing.T, s *candidateStub) nodeOwningDataPlane {
 	t.Helper()
 	plane, err := serveAndDial(t, s).DataPlane(t.Context(), candidate.DataPlaneRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plane.(planeWithNodes)
+	return plane.(nodeOwningDataPlane)
 }
 
-type planeWithNodes interface {
+type nodeOwningDataPlane interface {
 	candidate.DataPlane
 	candidate.NodeOwner
 }
@@ -203,8 +203,8 @@ type planeWithNodes interface {
 // methodCase is a test case for one data plane method: the call that the server must see, and the results that the client must get.
 type methodCase struct {
 	call    recordedCall
-	do      func(context.Context, planeWithNodes) (any, error)
-	results func(*fakePlane) any // nil if the method returns only an error
+	do      func(context.Context, nodeOwningDataPlane) (any, error)
+	results func(*fakeDataPlane) any // nil if the method returns only an error
 }
 
 func methodCases(t *testing.T) map[string]methodCase {
@@ -212,15 +212,15 @@ func methodCases(t *testing.T) map[string]methodCase {
 	probes, to := populatedValue[[]candidate.Probe](t, "probe"), netip.MustParseAddrPort("[fd00::7]:80")
 	questions := populatedValue[[]candidate.Question](t, "question")
 	node, proxy := populatedValue[candidate.Node](t, "node"), populatedValue[candidate.ProxyConfiguration](t, "proxy")
-	type plane = planeWithNodes
+	type plane = nodeOwningDataPlane
 	return map[string]methodCase{
 		"StartPod": {
 			recordedCall{"StartPod", []any{pod}}, func(ctx context.Context, p plane) (any, error) { return p.StartPod(ctx, pod) },
-			func(r *fakePlane) any { return r.pod },
+			func(r *fakeDataPlane) any { return r.pod },
 		},
 		"LendPod": {
 			recordedCall{"LendPod", []any{node.Name, pod.Ports}}, func(ctx context.Context, p plane) (any, error) { return p.LendPod(ctx, node.Name, pod.Ports) },
-			func(r *fakePlane) any { return r.pod },
+			func(r *fakeDataPlane) any { return r.pod },
 		},
 		"SetReady": {
 			recordedCall{"SetReady", []any{name, true}}, func(ctx context.Context, p plane) (any, error) { return nil, p.SetReady(ctx, name, true) }, nil,
@@ -233,27 +233,27 @@ func methodCases(t *testing.T) map[string]methodCase {
 		},
 		"Environment": {
 			recordedCall{"Environment", []any{name}}, func(ctx context.Context, p plane) (any, error) { return p.Environment(ctx, name) },
-			func(r *fakePlane) any { return r.env },
+			func(r *fakeDataPlane) any { return r.env },
 		},
 		"Terminate": {recordedCall{"Terminate", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Terminate(ctx, name) }, nil},
 		"Kill":      {recordedCall{"Kill", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Kill(ctx, name) }, nil},
 		"Remove":    {recordedCall{"Remove", []any{name}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Remove(ctx, name) }, nil},
 		"Send": {
 			recordedCall{"Send", []any{probes}}, func(ctx context.Context, p plane) (any, error) { return p.Send(ctx, probes) },
-			func(r *fakePlane) any { return r.outcomes },
+			func(r *fakeDataPlane) any { return r.outcomes },
 		},
 		"Resolve": {
 			recordedCall{"Resolve", []any{questions}}, func(ctx context.Context, p plane) (any, error) { return p.Resolve(ctx, questions) },
-			func(r *fakePlane) any { return r.resolutions },
+			func(r *fakeDataPlane) any { return r.resolutions },
 		},
 		"Pass": {recordedCall{"Pass", []any{time.Hour + 1}}, func(ctx context.Context, p plane) (any, error) { return nil, p.Pass(ctx, time.Hour+1) }, nil},
 		"Diagnose": {
 			recordedCall{"Diagnose", []any{to}}, func(ctx context.Context, p plane) (any, error) { return p.Diagnose(ctx, to) },
-			func(r *fakePlane) any { return r.text },
+			func(r *fakeDataPlane) any { return r.text },
 		},
 		"AddNode": {
 			recordedCall{"AddNode", []any{node, proxy}}, func(ctx context.Context, p plane) (any, error) { return p.AddNode(ctx, node, proxy) },
-			func(r *fakePlane) any { return r.node },
+			func(r *fakeDataPlane) any { return r.node },
 		},
 		"StartProxy": {
 			recordedCall{"StartProxy", []any{"n", proxy}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StartProxy(ctx, "n", proxy) }, nil,
@@ -271,7 +271,7 @@ func methodCases(t *testing.T) map[string]methodCase {
 		"StopProxy": {recordedCall{"StopProxy", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return nil, p.StopProxy(ctx, "n") }, nil},
 		"ProxyState": {
 			recordedCall{"ProxyState", []any{"n"}}, func(ctx context.Context, p plane) (any, error) { return p.ProxyState(ctx, "n") },
-			func(r *fakePlane) any { return r.state },
+			func(r *fakeDataPlane) any { return r.state },
 		},
 		"Interfere": {
 			recordedCall{"Interfere", []any{"n", candidate.FlushRules}},
@@ -284,11 +284,11 @@ func methodCases(t *testing.T) map[string]methodCase {
 
 func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 	methods := methodCases(t)
-	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // these make no remote call, because the lease response has their values
+	carried := map[string]bool{"Nodes": true, "ExternalAddresses": true} // these methods make no remote call: the lease response carries their values
 	for _, m := range methods {
 		carried[m.call.method] = true
 	}
-	whole, base := reflect.TypeFor[planeWithNodes](), reflect.TypeFor[candidate.ControlPlane]()
+	whole, base := reflect.TypeFor[nodeOwningDataPlane](), reflect.TypeFor[candidate.ControlPlane]()
 	for method := range whole.Methods() {
 		name := method.Name
 		if _, inherited := base.MethodByName(name); !inherited && !carried[name] {
@@ -297,12 +297,12 @@ func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 	}
 	for name, m := range methods {
 		t.Run(name, func(t *testing.T) {
-			r := &fakePlane{
+			r := &fakeDataPlane{
 				pod: populatedValue[candidate.Pod](t, "started"), outcomes: populatedValue[[][]candidate.Outcome](t, "outcome"), resolutions: populatedValue[[]candidate.Resolution](t, "said"),
 				text: "what the nodes know\nof it", env: []string{"A=1", "B=two\nlines"},
 				node: populatedValue[candidate.Node](t, "added"), state: populatedValue[candidate.ProxyState](t, "state"),
 			}
-			plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
+			plane := leaseRemoteDataPlane(t, &candidateStub{stub: &stub{}, plane: r})
 			got, err := m.do(t.Context(), plane)
 			if err != nil {
 				t.Fatal(err)
@@ -331,7 +331,7 @@ func TestEachMethodOfADataPlaneIsCarried(t *testing.T) {
 }
 
 func TestLeaseOfADataPlaneIsCarried(t *testing.T) {
-	r := &fakePlane{nodes: populatedValue[[]candidate.Node](t, "node"), addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1"), netip.MustParseAddr("2001:db8::1")}}
+	r := &fakeDataPlane{nodes: populatedValue[[]candidate.Node](t, "node"), addresses: []netip.Addr{netip.MustParseAddr("203.0.113.1"), netip.MustParseAddr("2001:db8::1")}}
 	r.stubPlane = stubPlane{&stub{released: make(chan string, 1)}, candidate.Request{
 		NodePorts: "the data plane", ServiceCIDRs: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24"), netip.MustParsePrefix("fd00::/112")},
 	}}
@@ -394,8 +394,8 @@ func TestControlPlaneHasNoMethodsOfADataPlane(t *testing.T) {
 }
 
 func TestCallEndsWithItsContext(t *testing.T) {
-	r := &fakePlane{passSignals: make(chan struct{})}
-	plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
+	r := &fakeDataPlane{passSignals: make(chan struct{})}
+	plane := leaseRemoteDataPlane(t, &candidateStub{stub: &stub{}, plane: r})
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- plane.Pass(ctx, time.Hour) }()
@@ -409,8 +409,8 @@ func TestCallEndsWithItsContext(t *testing.T) {
 
 // If a check times out, the error must say so, and not blame the process that serves the candidate.
 func TestCallEndsWithTheCauseOfItsContext(t *testing.T) {
-	r := &fakePlane{passSignals: make(chan struct{})}
-	plane := leasePlane(t, &candidateStub{stub: &stub{}, plane: r})
+	r := &fakeDataPlane{passSignals: make(chan struct{})}
+	plane := leaseRemoteDataPlane(t, &candidateStub{stub: &stub{}, plane: r})
 	late := errors.New("the check has timed out")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	ended := make(chan error)
