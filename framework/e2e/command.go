@@ -22,7 +22,7 @@ type Command struct {
 var _ support.E2EClusterProvider = (*Command)(nil)
 
 // NewCommand returns a provider that runs c.Create and c.Teardown. Without a Teardown, Destroy removes only the kubeconfig.
-// Call WithName if c.Name is empty. If c.ServiceCIDR is set, Create verifies that the cluster has it. c.Folder is not used.
+// Call WithName if c.Name is empty. If c.ServiceCIDR is set, Create verifies that the cluster uses it. c.Folder is not used.
 func NewCommand(c kindcluster.Command) *Command {
 	return &Command{baseProvider: baseProvider{name: c.Name}, command: c}
 }

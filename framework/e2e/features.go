@@ -33,7 +33,7 @@ const (
 
 // Options say what is tested and how. The zero value runs every check that needs no pods.
 type Options struct {
-	// Options has the selection, the report directory, the known deviations and the seed. Checks that work on any
+	// Options holds the selection, the report directory, the known deviations and the seed. Checks that work on any
 	// Service CIDR run on the cluster's CIDR, unless ServiceCIDRs is set.
 	gotest.Options
 	// Cluster configures the cluster tier. Set AgentImage to test traffic too. An empty Kubeconfig uses the Environment's.
@@ -78,7 +78,7 @@ func Features(t testing.TB, o Options) []features.Feature {
 type sharedRun struct {
 	options    Options
 	features   []features.Feature
-	checkNames map[string]map[string]string // check names, by feature name and assessment name
+	checkNames map[string]map[string]string // check names, keyed by feature name and then by assessment name
 
 	once   sync.Once
 	report *report.Report
@@ -186,9 +186,9 @@ func kubeconfigOf(config *envconf.Config, dir string) (string, error) {
 func (r *sharedRun) selectedChecks(config *envconf.Config) (names []string, all bool) {
 	all = true
 	for _, f := range r.features {
-		chosen := matchesName(f.Name(), config.FeatureRegex(), config.SkipFeatureRegex()) && matchesLabels(f, config)
+		chosen := isNameSelected(f.Name(), config.FeatureRegex(), config.SkipFeatureRegex()) && areLabelsSelected(f, config)
 		for assessment, name := range r.checkNames[f.Name()] {
-			if chosen && matchesName(assessment, config.AssessmentRegex(), config.SkipAssessmentRegex()) {
+			if chosen && isNameSelected(assessment, config.AssessmentRegex(), config.SkipAssessmentRegex()) {
 				names = append(names, name)
 			} else {
 				all = false
@@ -199,13 +199,13 @@ func (r *sharedRun) selectedChecks(config *envconf.Config) (names []string, all 
 	return slices.Compact(names), all
 }
 
-// matchesName reports whether e2e-framework selects a feature or assessment with this name.
-func matchesName(name string, required, skipped *regexp.Regexp) bool {
+// isNameSelected reports whether e2e-framework selects a feature or assessment with this name.
+func isNameSelected(name string, required, skipped *regexp.Regexp) bool {
 	return (required == nil || required.MatchString(name)) && (skipped == nil || !skipped.MatchString(name))
 }
 
-// matchesLabels reports whether the feature's labels match every key of --labels and no key of --skip-labels, as e2e-framework requires.
-func matchesLabels(f features.Feature, config *envconf.Config) bool {
+// areLabelsSelected reports whether the feature's labels match every key of --labels and no key of --skip-labels, as e2e-framework requires.
+func areLabelsSelected(f features.Feature, config *envconf.Config) bool {
 	has := func(key string, values []string) bool {
 		return slices.ContainsFunc(values, func(v string) bool { return f.Labels().Contains(key, v) })
 	}

@@ -117,7 +117,7 @@ func (p *baseProvider) ExportLogs(ctx context.Context, folder string) error {
 	return nil
 }
 
-// Destroy deletes the cluster and its files, if there is one. After a failure it can be called again, or `conformance
+// Destroy deletes the cluster and its files, if a cluster exists. After a failure, call it again, or `conformance
 // cleanup` removes what is left.
 func (p *baseProvider) Destroy(ctx context.Context) error {
 	if p.cluster == nil {

@@ -40,7 +40,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 			tested = true
 		default:
 			tested = true
-			reportUnmet(t, c, id, verdict)
+			reportUnmetVerdict(t, c, id, verdict)
 		}
 	}
 	for _, x := range r.UnexpectedPasses {
@@ -60,8 +60,8 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 	}
 }
 
-// reportUnmet reports a verdict that is non-conformant, blocked or unknown.
-func reportUnmet(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict check.Verdict) {
+// reportUnmetVerdict reports a verdict that is non-conformant, blocked or unknown.
+func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict check.Verdict) {
 	t.Helper()
 	level := spec.Default().Get(id).Level
 	fail := t.Errorf
