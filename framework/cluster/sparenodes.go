@@ -166,7 +166,7 @@ func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy cand
 		return candidate.Node{}, err
 	}
 	spares := d.cluster.spares
-	if _, dirtyNodes := spares.dirtyNodes.Load(name); dirtyNodes { // an earlier check's leftovers must not be mistaken for the proxy's work
+	if _, dirty := spares.dirtyNodes.Load(name); dirty { // an earlier check's leftovers must not be mistaken for the proxy's work
 		if err := spares.Reset(ctx, name); err != nil {
 			return candidate.Node{}, fmt.Errorf("reset node %s: %w", name, err)
 		}
