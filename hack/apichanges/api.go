@@ -15,23 +15,23 @@ var rootTypes = []string{
 	"io.k8s.api.networking.v1.ServiceCIDR", "io.k8s.api.networking.v1.IPAddress",
 }
 
-// api maps the name of each type and field, such as "io.k8s.api.core.v1.ServiceSpec.clusterIP", to its declaration.
-type api map[string]declaration
+// apiDeclarations maps the name of each type and field, such as "io.k8s.api.core.v1.ServiceSpec.clusterIP", to its declaration.
+type apiDeclarations map[string]declaration
 
-// declaration is a type or a field. schema has one line for each OpenAPI keyword, and doc one for each sentence.
+// declaration is a type or a field. schema holds one line per OpenAPI keyword, and doc holds one line per sentence.
 type declaration struct{ schema, doc []string }
 
 type object = map[string]any
 
-var definitionRef = regexp.MustCompile(`"#/definitions/([^"]+)"`)
+var definitionRefPattern = regexp.MustCompile(`"#/definitions/([^"]+)"`)
 
-// parse reads the given types, and those that they refer to, from an OpenAPI 2 document.
-func parse(document []byte, types []string) (api, error) {
+// parseOpenAPI reads the given types, and those that they refer to, from an OpenAPI 2 document.
+func parseOpenAPI(document []byte, types []string) (apiDeclarations, error) {
 	var swagger struct{ Definitions map[string]json.RawMessage }
 	if err := json.Unmarshal(document, &swagger); err != nil {
 		return nil, err
 	}
-	all := api{}
+	all := apiDeclarations{}
 	for queue := slices.Clone(types); len(queue) > 0; queue = queue[1:] {
 		name := queue[0]
 		if _, done := all[name]; done {
@@ -48,7 +48,7 @@ func parse(document []byte, types []string) (api, error) {
 			keywords, _ := schema.(object)
 			all[name+"."+field] = newDeclaration(keywords)
 		}
-		for _, m := range definitionRef.FindAllSubmatch(swagger.Definitions[name], -1) {
+		for _, m := range definitionRefPattern.FindAllSubmatch(swagger.Definitions[name], -1) {
 			queue = append(queue, string(m[1]))
 		}
 	}
@@ -70,9 +70,9 @@ func newDeclaration(keywords object) (d declaration) {
 	return d
 }
 
-// compare returns a Markdown section for each type or field that differs, with the lines that were removed and added.
+// compareAPIs returns a Markdown section for each type or field that differs, with the lines that were removed and added.
 // It ignores white space, the order of sentences, and the words that stripIntro removes.
-func compare(before, after api) (sections []string) {
+func compareAPIs(before, after apiDeclarations) (sections []string) {
 	both := maps.Clone(before)
 	maps.Copy(both, after)
 	for _, name := range slices.Sorted(maps.Keys(both)) {

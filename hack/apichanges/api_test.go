@@ -16,7 +16,7 @@ func TestCompare(t *testing.T) {
 	section := func(heading string, lines ...string) string {
 		return heading + "\n\n```diff\n" + strings.Join(lines, "\n") + "\n```\n"
 	}
-	before, err := parse([]byte(document), []string{"Service"})
+	before, err := parseOpenAPI([]byte(document), []string{"Service"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,18 +31,18 @@ func TestCompare(t *testing.T) {
 		"a renamed field": {`"owner"`, `"parent"`, section("`Port.owner`: removed", `- $ref: "#/definitions/Service"`) +
 			section("`Port.parent`: added", `+ $ref: "#/definitions/Service"`)},
 	} {
-		after, err := parse([]byte(strings.Replace(document, c.old, c.replacement, 1)), []string{"Service"})
+		after, err := parseOpenAPI([]byte(strings.Replace(document, c.old, c.replacement, 1)), []string{"Service"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(compare(before, after), ""); got != c.want {
+		if got := strings.Join(compareAPIs(before, after), ""); got != c.want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, c.want)
 		}
 	}
 }
 
 func TestMissingTypeIsAnError(t *testing.T) {
-	if _, err := parse([]byte(document), []string{"ServiceCIDR"}); err == nil || !strings.Contains(err.Error(), "does not define ServiceCIDR") {
+	if _, err := parseOpenAPI([]byte(document), []string{"ServiceCIDR"}); err == nil || !strings.Contains(err.Error(), "does not define ServiceCIDR") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -50,7 +50,7 @@ func TestMissingTypeIsAnError(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(document))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if a, err := parse(text, []string{"Service"}); err == nil && len(compare(a, a)) > 0 {
+		if a, err := parseOpenAPI(text, []string{"Service"}); err == nil && len(compareAPIs(a, a)) > 0 {
 			t.Error("an API differs from itself")
 		}
 	})

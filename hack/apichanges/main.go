@@ -25,7 +25,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: apichanges [-from VERSION] VERSION")
 		os.Exit(2)
 	}
-	var apis [2]api
+	var apis [2]apiDeclarations
 	for i, version := range []string{*from, flag.Arg(0)} {
 		var err error
 		if apis[i], err = downloadAPI(context.Background(), version); err != nil {
@@ -33,7 +33,7 @@ func main() {
 			os.Exit(2)
 		}
 	}
-	changes := compare(apis[0], apis[1])
+	changes := compareAPIs(apis[0], apis[1])
 	fmt.Printf("## Changes in the Service API from %s to %s\n\n", *from, flag.Arg(0))
 	if len(changes) == 0 {
 		fmt.Printf("None, in %d types and fields.\n", len(apis[1]))
@@ -43,7 +43,7 @@ func main() {
 	os.Exit(1)
 }
 
-func downloadAPI(ctx context.Context, version string) (api, error) {
+func downloadAPI(ctx context.Context, version string) (apiDeclarations, error) {
 	module := "k8s.io/kubernetes@" + version
 	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", module)
 	cmd.Dir, cmd.Stderr = os.TempDir(), os.Stderr // run outside this module, so that its go.sum does not change
@@ -62,5 +62,5 @@ func downloadAPI(ctx context.Context, version string) (api, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parse(document, rootTypes)
+	return parseOpenAPI(document, rootTypes)
 }
