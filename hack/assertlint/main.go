@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	checkPrefix = "github.com/service-conformance/conformance/framework/check."
-	gomegaPath  = "github.com/onsi/gomega"
+	checkPackagePrefix = "github.com/service-conformance/conformance/framework/check."
+	gomegaPath         = "github.com/onsi/gomega"
 )
 
 func main() {
@@ -67,14 +67,14 @@ func calleeName(info *types.Info, e ast.Expr) string {
 
 func lintCall(info *types.Info, call *ast.CallExpr) string {
 	switch name := calleeName(info, call); {
-	case name == "github.com/onsi/ginkgo/v2.Fail", name == checkPrefix+"AssertAbout":
+	case name == "github.com/onsi/ginkgo/v2.Fail", name == checkPackagePrefix+"AssertAbout":
 		return "this failure has no subject: call the method of check.As(...) instead"
-	case name == checkPrefix+"Field":
+	case name == checkPackagePrefix+"Field":
 		if path, ok := stringConstant(info, call.Args[1]); !ok || !hasField(info.TypeOf(call.Args[0]), path) || strings.Count(path, "%d") != len(call.Args)-2 {
 			return "the path must be a constant that names a field as the API does, with one argument for each [%d]"
 		}
 	case strings.HasPrefix(name, "("+gomegaPath+"/types.AsyncAssertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
-		if calleeName(info, call.Args[0]) != "(*"+checkPrefix+"Subject).Matching" {
+		if calleeName(info, call.Args[0]) != "(*"+checkPackagePrefix+"Subject).Matching" {
 			return "this assertion has no subject: use check.Converge, or wrap the matcher in check.As(...).Matching"
 		}
 	case strings.HasPrefix(name, "("+gomegaPath+"/types.Assertion).") && info.TypeOf(call) == types.Typ[types.Bool]:
@@ -92,12 +92,12 @@ func hasSubject(info *types.Info, expect *ast.CallExpr, matcher ast.Expr) bool {
 		if results, ok := t.(*types.Tuple); ok {
 			t = results.At(1).Type()
 		}
-		return slices.Contains([]string{"*" + checkPrefix + "Subject", checkPrefix + "Response"}, t.String()) || info.TypeOf(arg).String() == "error"
+		return slices.Contains([]string{"*" + checkPackagePrefix + "Subject", checkPackagePrefix + "Response"}, t.String()) || info.TypeOf(arg).String() == "error"
 	})
 }
 
-// literalWord matches a word in a format string that is not part of a formatting verb such as %s.
-var literalWord = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2}`)
+// literalWordPattern matches a word in a format string that is not part of a formatting verb such as %s.
+var literalWordPattern = regexp.MustCompile(`(^|[^%\w])[A-Za-z]{2}`)
 
 // hasLiteralDescription reports whether an assertion has a description that contains words, and not only formatting verbs.
 func hasLiteralDescription(info *types.Info, description []ast.Expr) bool {
@@ -105,7 +105,7 @@ func hasLiteralDescription(info *types.Info, description []ast.Expr) bool {
 		return false
 	}
 	format, _ := stringConstant(info, description[0])
-	return literalWord.MatchString(format)
+	return literalWordPattern.MatchString(format)
 }
 
 func stringConstant(info *types.Info, e ast.Expr) (string, bool) {
@@ -125,7 +125,7 @@ func hasField(t types.Type, path string) bool {
 	case *types.Pointer:
 		return hasField(t.Elem(), path)
 	case *types.Slice:
-		rest := leadingIndex.ReplaceAllString(path, "")
+		rest := leadingIndexPattern.ReplaceAllString(path, "")
 		return rest != path && hasField(t.Elem(), rest)
 	case *types.Struct:
 		end := strings.IndexAny(path+".", ".[")
@@ -139,4 +139,4 @@ func hasField(t types.Type, path string) bool {
 	return false
 }
 
-var leadingIndex = regexp.MustCompile(`^\[(\d+|%d)\]`)
+var leadingIndexPattern = regexp.MustCompile(`^\[(\d+|%d)\]`)
