@@ -8,8 +8,8 @@ import (
 	"text/tabwriter"
 )
 
-// compare prints the counts beside the budget, and reports whether one exceeds it by more than its tolerance.
-func compare(out io.Writer, used, budget counts) (exceeded bool) {
+// compareWithBudget prints the counts beside the budget, and reports whether any count exceeds its budget by more than the tolerance.
+func compareWithBudget(out io.Writer, used, budget usageCounts) (exceeded bool) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "group\tquantity\tused\tbudget\ttolerance\t")
 	for _, group := range slices.Sorted(maps.Keys(used)) {

@@ -6,20 +6,20 @@ import (
 )
 
 func TestOnlyCountsAboveTheToleranceExceedTheBudget(t *testing.T) {
-	budget := counts{"proxy": {"requests": 1000, "servers": 100}, racingGroup: {"requests": 1000}}
+	budget := usageCounts{"proxy": {"requests": 1000, "servers": 100}, racingGroup: {"requests": 1000}}
 	for name, c := range map[string]struct {
-		used     counts
+		used     usageCounts
 		exceeded bool
 	}{
-		"within the tolerance": {counts{"proxy": {"requests": 1020, "servers": 100}}, false},
-		"less":                 {counts{"proxy": {"requests": 1, "servers": 1}}, false},
-		"above the tolerance":  {counts{"proxy": {"requests": 1021, "servers": 100}}, true},
-		"one more server":      {counts{"proxy": {"requests": 1000, "servers": 101}}, true},
-		"racing checks":        {counts{racingGroup: {"requests": 2000}}, false},
-		"a new suite":          {counts{"other": {"requests": 1}}, true},
+		"within the tolerance": {usageCounts{"proxy": {"requests": 1020, "servers": 100}}, false},
+		"less":                 {usageCounts{"proxy": {"requests": 1, "servers": 1}}, false},
+		"above the tolerance":  {usageCounts{"proxy": {"requests": 1021, "servers": 100}}, true},
+		"one more server":      {usageCounts{"proxy": {"requests": 1000, "servers": 101}}, true},
+		"racing checks":        {usageCounts{racingGroup: {"requests": 2000}}, false},
+		"a new suite":          {usageCounts{"other": {"requests": 1}}, true},
 	} {
 		var table strings.Builder
-		if got := compare(&table, c.used, budget); got != c.exceeded || strings.Contains(table.String(), "OVER BUDGET") != c.exceeded {
+		if got := compareWithBudget(&table, c.used, budget); got != c.exceeded || strings.Contains(table.String(), "OVER BUDGET") != c.exceeded {
 			t.Errorf("%s: exceeded is %t\n%s", name, got, &table)
 		}
 	}

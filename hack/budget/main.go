@@ -30,7 +30,7 @@ func main() {
 }
 
 func run(path string, write bool) error {
-	var budget counts
+	var budget usageCounts
 	data, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(data, &budget)
@@ -38,11 +38,11 @@ func run(path string, write bool) error {
 	if err != nil && (!write || !errors.Is(err, os.ErrNotExist)) {
 		return fmt.Errorf("read %s: %w; restore it, or delete it and run `make budget-update`", path, err)
 	}
-	used, err := measure(os.Stdout)
+	used, err := measureUsage(os.Stdout)
 	if err != nil {
 		return err
 	}
-	exceeded := compare(os.Stdout, used, budget)
+	exceeded := compareWithBudget(os.Stdout, used, budget)
 	switch {
 	case write:
 		if data, err = json.MarshalIndent(used, "", "  "); err != nil {

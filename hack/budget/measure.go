@@ -22,8 +22,8 @@ import (
 
 const seed = 1
 
-// counts maps a group of checks, such as a suite, and then a quantity, such as "requests", to the amount used.
-type counts map[string]map[string]int64
+// usageCounts maps a group of checks, such as a suite, and then a quantity, such as "requests", to the amount used.
+type usageCounts map[string]map[string]int64
 
 // racingGroup is the budget group of the checks whose clients race each other or a timer, so that their number of requests depends on scheduling.
 // Every other check is counted in the group of its suite.
@@ -34,7 +34,7 @@ var racingRequirements = []spec.ID{
 	spec.AllocRepairUnused, spec.AllocRestartDuringCreates, spec.AllocUpdateFreesOwn,
 }
 
-func groupOf(r *check.Result) string {
+func budgetGroupOf(r *check.Result) string {
 	if slices.Contains(racingRequirements, r.Requirements[0]) {
 		return racingGroup
 	}
@@ -45,7 +45,7 @@ type quantity struct {
 	name string
 	// tolerance is the percentage by which a count may exceed its budget. racingTolerance replaces it for racingGroup.
 	tolerance, racingTolerance int64
-	total                      func() int64
+	readTotal                  func() int64
 }
 
 var quantities = []quantity{
@@ -61,9 +61,9 @@ func bytesAllocated() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// measure runs all checks on the reference, and then the checks of a default kind run on a reference that imitates kind. The checks run one at a
+// measureUsage runs all checks on the reference implementation, then those of a default kind run with the reference imitating kind. They run one at a
 // time. Each gets a separate API server, so that its counts do not depend on the checks before it.
-func measure(out io.Writer) (counts, error) {
+func measureUsage(out io.Writer) (usageCounts, error) {
 	options := reference.Options{Seed: seed, Apart: true}
 	whole, err := reference.New(options)
 	if err != nil {
@@ -73,7 +73,7 @@ func measure(out io.Writer) (counts, error) {
 	if err != nil {
 		return nil, err
 	}
-	used, matrix := counts{}, newKindModel(imitation)
+	used, matrix := usageCounts{}, newKindModel(imitation)
 	var failed []error
 	counting := func(add func(r *check.Result, spent map[string]int64), passing ...check.Verdict) check.Sink {
 		spent := map[string]int64{}
@@ -82,7 +82,7 @@ func measure(out io.Writer) (counts, error) {
 			if r == nil {
 				matrix.beginCheck(e.Check)
 				for _, q := range quantities {
-					spent[q.name] = -q.total()
+					spent[q.name] = -q.readTotal()
 				}
 				return
 			}
@@ -90,13 +90,13 @@ func measure(out io.Writer) (counts, error) {
 				failed = append(failed, fmt.Errorf("%s is %s, so its counts are incomplete; `conformance run` shows why", e.DisplayName(), r.Verdict))
 			}
 			for _, q := range quantities {
-				spent[q.name] += q.total()
+				spent[q.name] += q.readTotal()
 			}
 			add(r, spent)
 		}
 	}
 	bySuite := func(r *check.Result, spent map[string]int64) {
-		group := groupOf(r)
+		group := budgetGroupOf(r)
 		if used[group] == nil {
 			used[group] = map[string]int64{}
 		}
@@ -109,6 +109,6 @@ func measure(out io.Writer) (counts, error) {
 		{Options: runner.Options{Selection: runner.Selection{Slow: true}, Candidate: whole, Seed: seed, Sink: counting(bySuite, check.Conformant, check.NotApplicable)}},
 		{Options: runner.Options{Candidate: matrix, Sink: counting(matrix.endCheck, check.Conformant, check.NotApplicable, check.NotJudged)}},
 	})
-	used[kindGroup] = matrix.totals(out)
+	used[kindGroup] = matrix.printTotals(out)
 	return used, errors.Join(append(failed, checkQuickPods(matrix.peakBackendsByCheck), whole.Close(ctx), matrix.Close(ctx))...)
 }
