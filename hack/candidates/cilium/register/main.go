@@ -43,9 +43,9 @@ func run(ctx context.Context, action, socket, name string) error {
 	}
 	path := "/endpoint/cni-attachment-id:" + e.Container + ":" + e.ContainerDevice
 	if action == "remove" {
-		return newAgent(socket).call(ctx, http.MethodDelete, path, nil)
+		return newAgentClient(socket).call(ctx, http.MethodDelete, path, nil)
 	}
-	return newAgent(socket).call(ctx, http.MethodPut, path, e)
+	return newAgentClient(socket).call(ctx, http.MethodPut, path, e)
 }
 
 // agentTimeout is long because the agent compiles its eBPF programs for the first pod.
@@ -54,7 +54,7 @@ const agentTimeout = 5 * time.Minute
 // agentClient calls the REST API of a Cilium agent through its Unix socket.
 type agentClient struct{ http *http.Client }
 
-func newAgent(socket string) *agentClient {
+func newAgentClient(socket string) *agentClient {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	}
@@ -82,8 +82,8 @@ func (a *agentClient) call(ctx context.Context, method, path string, body any) e
 	return nil
 }
 
-// endpoint has the fields of Cilium's EndpointChangeRequest that are needed here.
-type endpoint struct {
+// ciliumEndpoint holds the fields of Cilium's EndpointChangeRequest that are needed here.
+type ciliumEndpoint struct {
 	Addressing struct {
 		IPv4 string `json:"ipv4"`
 		IPv6 string `json:"ipv6"`
@@ -106,7 +106,7 @@ type endpoint struct {
 }
 
 // newCiliumEndpoint builds the Cilium endpoint for the pod behind an interface. The pod's addresses come from the interface's host routes.
-func newCiliumEndpoint(l netlink.Link) (e endpoint, err error) {
+func newCiliumEndpoint(l netlink.Link) (e ciliumEndpoint, err error) {
 	at := l.Attrs()
 	e.Container, e.ContainerDevice, e.State = fmt.Sprintf("%s-%d", at.Name, at.Index), "eth0", "waiting-for-identity"
 	e.HostMAC, e.Index, e.Name, e.Labels, e.Wait = at.HardwareAddr.String(), at.Index, at.Name, []string{"container:lab=pod"}, true
