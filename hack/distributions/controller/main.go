@@ -23,10 +23,10 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// ledger is a directory with a file for each load balancer and listener that exists outside of the API.
-type ledger string
+// resourceLedger is a directory with a file for each load balancer and listener that exists outside of the API.
+type resourceLedger string
 
-func (l ledger) set(kind string, svc *corev1.Service, exists bool) {
+func (l resourceLedger) setExists(kind string, svc *corev1.Service, exists bool) {
 	path := filepath.Join(string(l), kind+"_"+svc.Namespace+"_"+svc.Name)
 	if exists {
 		must(os.WriteFile(path, nil, 0o644))
@@ -43,7 +43,7 @@ func must(err error) {
 
 func main() {
 	name := flag.String("provider", "", "load balancer provider: aws, gke, azure or k3s")
-	teardown := flag.Duration("teardown", 0, "time to delete a load balancer")
+	teardownDelay := flag.Duration("teardown", 0, "time to delete a load balancer")
 	dir := flag.String("ledger", "ledger", "directory that lists what exists outside of the API")
 	quota := flag.Bool("quota", false, "give each namespace a ResourceQuota")
 	emptyStatus := flag.Bool("empty-status", false, "empty the status of other classes when an EndpointSlice changes")
@@ -53,10 +53,10 @@ func main() {
 	client, err := cluster.Connect(os.Getenv("KUBECONFIG"))
 	must(errors.Join(err, os.MkdirAll(*dir, 0o755)))
 	core, p := client.CoreV1().RESTClient(), providers[*name]
-	p.client, p.ledger, p.teardown, p.balancers = client, ledger(*dir), *teardown, map[types.UID]*loadBalancer{}
+	p.client, p.resourceLedger, p.teardownDelay, p.balancers = client, resourceLedger(*dir), *teardownDelay, map[types.UID]*loadBalancer{}
 	services := startInformer(ctx, cache.NewListWatchFromClient(core, "services", "", fields.Everything()), &corev1.Service{}, func(old, now *corev1.Service) {
 		if *listeners {
-			trackHealthCheckListener(p.ledger, old, now)
+			trackHealthCheckListener(p.resourceLedger, old, now)
 		}
 	})
 	if *quota {
@@ -81,17 +81,17 @@ func main() {
 	}
 }
 
-// startInformer calls changed for each event. The argument old is nil for a new object, and now is nil for a deleted one.
-func startInformer[T runtime.Object](ctx context.Context, source cache.ListerWatcher, kind T, changed func(old, now T)) cache.Store {
+// startInformer calls onChange for each event. The first argument of onChange is nil for a new object, and the second for a deleted object.
+func startInformer[T runtime.Object](ctx context.Context, source cache.ListerWatcher, kind T, onChange func(old, now T)) cache.Store {
 	var none T
 	store, informer := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: source, ObjectType: kind, Handler: cache.ResourceEventHandlerFuncs{
-		AddFunc:    func(now any) { changed(none, now.(T)) },
-		UpdateFunc: func(old, now any) { changed(old.(T), now.(T)) },
+		AddFunc:    func(now any) { onChange(none, now.(T)) },
+		UpdateFunc: func(old, now any) { onChange(old.(T), now.(T)) },
 		DeleteFunc: func(old any) {
 			if missed, ok := old.(cache.DeletedFinalStateUnknown); ok {
 				old = missed.Obj
 			}
-			changed(old.(T), none)
+			onChange(old.(T), none)
 		},
 	}})
 	go informer.RunWithContext(ctx)
@@ -109,15 +109,15 @@ func addQuota(ctx context.Context, client apiclient.Interface, namespace string)
 
 // trackHealthCheckListener imitates the listener bookkeeping of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go.
 // It opens no port.
-func trackHealthCheckListener(l ledger, old, now *corev1.Service) {
+func trackHealthCheckListener(l resourceLedger, old, now *corev1.Service) {
 	has := func(svc *corev1.Service) bool { return svc != nil && svc.Spec.HealthCheckNodePort != 0 }
 	absentOrCluster := func(svc *corev1.Service) bool {
 		return svc == nil || svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyCluster
 	}
 	switch {
 	case has(now) && absentOrCluster(old):
-		l.set("listener", now, true)
+		l.setExists("listener", now, true)
 	case has(old) && absentOrCluster(now):
-		l.set("listener", old, false)
+		l.setExists("listener", old, false)
 	}
 }

@@ -16,17 +16,17 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// provider is a fake load balancer controller. It holds a Service with a finalizer until the load balancer is gone, and ignores a vanished
+// provider is a fake load balancer controller. Its finalizer blocks a Service's deletion until the load balancer is gone. It ignores a deleted
 // Service. Without a hostname, it publishes the node IPs as ingress, so that all traffic stays local.
 type provider struct {
 	finalizer, class, hostname string
-	// takenPorts are host ports that are already in use. If it is set, a load balancer stays pending while one of its ports is in use.
+	// takenPorts are host ports that are already in use. If the list is set, a load balancer stays pending while a port that it needs is in use.
 	takenPorts []int32
 
-	client    apiclient.Interface
-	ledger    ledger
-	teardown  time.Duration
-	balancers map[types.UID]*loadBalancer
+	client         apiclient.Interface
+	resourceLedger resourceLedger
+	teardownDelay  time.Duration
+	balancers      map[types.UID]*loadBalancer
 }
 
 var providers = map[string]provider{
@@ -45,13 +45,13 @@ type loadBalancer struct {
 	teardownStarted time.Time
 }
 
-func (p *provider) owns(svc *corev1.Service) bool {
+func (p *provider) ownsService(svc *corev1.Service) bool {
 	return p.finalizer != "" && svc.Spec.Type == corev1.ServiceTypeLoadBalancer && ptr.Deref(svc.Spec.LoadBalancerClass, p.class) == p.class
 }
 
 // reconcile moves the Service one step toward its desired state. If a request fails, the next call repeats it.
 func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
-	wanted, held, b := p.owns(svc) && svc.DeletionTimestamp == nil, slices.Contains(svc.Finalizers, p.finalizer), p.balancers[svc.UID]
+	wanted, held, b := p.ownsService(svc) && svc.DeletionTimestamp == nil, slices.Contains(svc.Finalizers, p.finalizer), p.balancers[svc.UID]
 	if !wanted && !held {
 		return
 	}
@@ -64,27 +64,27 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 	case wanted && b == nil:
 		log.Printf("ordered a load balancer for %s/%s", svc.Namespace, svc.Name)
 		p.balancers[svc.UID] = &loadBalancer{}
-		p.ledger.set("load-balancer", svc, true)
+		p.resourceLedger.setExists("load-balancer", svc, true)
 	case wanted:
 		same := func(a, b corev1.LoadBalancerIngress) bool { return a.IP == b.IP }
-		if ingress := p.ingress(ctx, svc, b); !slices.EqualFunc(ingress, svc.Status.LoadBalancer.Ingress, same) {
-			svc.Status.LoadBalancer.Ingress = ingress
+		if desiredIngress := p.desiredIngress(ctx, svc, b); !slices.EqualFunc(desiredIngress, svc.Status.LoadBalancer.Ingress, same) {
+			svc.Status.LoadBalancer.Ingress = desiredIngress
 			_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
 		}
 		b.teardownStarted = time.Time{}
 	case b != nil && b.teardownStarted.IsZero():
 		b.teardownStarted, svc.Status.LoadBalancer.Ingress = time.Now(), nil
 		_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
-	case b == nil || time.Since(b.teardownStarted) > p.teardown:
+	case b == nil || time.Since(b.teardownStarted) > p.teardownDelay:
 		delete(p.balancers, svc.UID)
-		p.ledger.set("load-balancer", svc, false)
+		p.resourceLedger.setExists("load-balancer", svc, false)
 		svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return f == p.finalizer })
 		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})
 	}
 }
 
-// ingress returns the hostname, or else the worker nodes' IPs. With externalTrafficPolicy Local, only nodes with a ready endpoint are listed.
-func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *loadBalancer) (all []corev1.LoadBalancerIngress) {
+// desiredIngress returns the hostname, or else the worker nodes' IPs. With externalTrafficPolicy Local, only nodes with a ready endpoint are listed.
+func (p *provider) desiredIngress(ctx context.Context, svc *corev1.Service, b *loadBalancer) (all []corev1.LoadBalancerIngress) {
 	if p.hostname != "" {
 		return []corev1.LoadBalancerIngress{{Hostname: p.hostname}}
 	}
@@ -123,7 +123,7 @@ func (p *provider) ingress(ctx context.Context, svc *corev1.Service, b *loadBala
 // clearForeignStatus imitates updateStatus in k3s-io/k3s, pkg/cloudprovider/servicelb.go, which does not look at the class.
 func (p *provider) clearForeignStatus(ctx context.Context, namespace, name string) {
 	services := p.client.CoreV1().Services(namespace)
-	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.owns(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
+	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.ownsService(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
 		_ = candidate.Patch(ctx, services, name, types.MergePatchType, `{"status":{"loadBalancer":{"ingress":null}}}`, "status") // the Service may have been deleted
 	}
 }
