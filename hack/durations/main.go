@@ -34,7 +34,7 @@ func openReport(path string) (*report.Report, error) {
 	return report.Open(path)
 }
 
-// updateDurations stores the check durations of the reports. A --slow or --essential run adds a record only if it differs greatly.
+// updateDurations stores the check durations of the reports. A --slow or --essential run adds a duration only if it is far from the stored one.
 func updateDurations(paths []string) error {
 	var all durations.Records
 	stored, err := os.ReadFile(durationsFile)
