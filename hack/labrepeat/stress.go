@@ -111,7 +111,7 @@ func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 }
 
 // descendantPIDs returns the PIDs of all descendants of a process that have the given program name.
-func descendantPIDs(of int, name string) (pids []int) {
+func descendantPIDs(ancestorPID int, name string) (pids []int) {
 	children, names := map[int][]int{}, map[int]string{}
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is well formed
 	for _, path := range stats {
@@ -134,7 +134,7 @@ func descendantPIDs(of int, name string) (pids []int) {
 			visit(child)
 		}
 	}
-	visit(of)
+	visit(ancestorPID)
 	return pids
 }
 
