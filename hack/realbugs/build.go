@@ -29,19 +29,19 @@ type bug struct {
 	Program     string `json:"program"`
 	Description string `json:"description"`
 	// Report names the public bug report that this bug imitates, if any.
-	Report string `json:"report"`
-	Edits  []edit `json:"edits"`
+	Report string       `json:"report"`
+	Edits  []sourceEdit `json:"edits"`
 }
 
-// edit inserts code into a Kubernetes source file. It finds the text In, then the next text After, and puts Insert below that line.
-type edit struct {
+// sourceEdit inserts code into a Kubernetes source file. It searches for the field In, then from there for After, and puts Insert below that line.
+type sourceEdit struct {
 	File   string `json:"file"`
 	In     string `json:"in"`
 	After  string `json:"after"`
 	Insert string `json:"insert"`
 }
 
-func (e *edit) insertionOffset(source string) (int, error) {
+func (e *sourceEdit) insertionOffset(source string) (int, error) {
 	position := 0
 	for _, text := range []string{e.In, e.After, "\n"} {
 		i := strings.Index(source[position:], text)
@@ -87,7 +87,7 @@ func enableBugs(dir string, bugs ...bug) error {
 	return nil
 }
 
-var packageClause = regexp.MustCompile(`(?m)^package \w+`)
+var packageClausePattern = regexp.MustCompile(`(?m)^package \w+`)
 
 // applyEdits returns the new contents, by path, of the source files that the bugs change or add.
 func applyEdits(source fs.FS, bugs []bug) (map[string]string, error) {
@@ -101,7 +101,7 @@ func applyEdits(source fs.FS, bugs []bug) (map[string]string, error) {
 			}
 			if insertions[e.File] == nil {
 				files[e.File], insertions[e.File] = string(text), map[int]string{}
-				files[path.Join(path.Dir(e.File), "injected.go")] = string(packageClause.Find(text)) + bugSwitchSource
+				files[path.Join(path.Dir(e.File), "injected.go")] = string(packageClausePattern.Find(text)) + bugSwitchSource
 			}
 			insertions[e.File][at] += fmt.Sprintf("if injected(%q) {\n%s}\n", b.Name, e.Insert)
 		}
@@ -134,8 +134,8 @@ func standaloneGoMod(source fs.FS) (string, error) {
 	return string(modfile.Format(mod.Syntax)), err
 }
 
-// build compiles kube-apiserver and kube-proxy with all bugs into work/bin. It creates work/src for that, and removes it again.
-func build(ctx context.Context, work string, bugs []bug) error {
+// buildWithBugs compiles kube-apiserver and kube-proxy with all bugs into work/bin. It creates work/src for that, and removes it again.
+func buildWithBugs(ctx context.Context, work string, bugs []bug) error {
 	var module struct{ Dir string }
 	answer, err := exec.CommandContext(ctx, "go", "-C", os.TempDir(), "mod", "download", "-json", "k8s.io/kubernetes@"+kubernetesVersion).Output()
 	if err = cmp.Or(err, json.Unmarshal(answer, &module)); err != nil {

@@ -50,7 +50,7 @@ func (o *options) run() error {
 	if err = errors.Join(err, yaml.UnmarshalStrict(bugsYAML, &bugs), o.linkServers()); err != nil {
 		return err
 	}
-	if err := build(ctx, o.work, bugs); err != nil {
+	if err := buildWithBugs(ctx, o.work, bugs); err != nil {
 		return err
 	}
 	left := slices.DeleteFunc(bugs, func(b bug) bool { return !match.MatchString(b.Name) && !match.MatchString(b.Behavior) })
@@ -79,7 +79,7 @@ func (o *options) run() error {
 	return nil
 }
 
-// suitesByProgram has the --suite value that tests each binary.
+// suitesByProgram maps each binary to the --suite value that tests it.
 var suitesByProgram = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
 
 // linkServers adds symbolic links in work/bin to the lab's other binaries, which get no bugs.
