@@ -19,24 +19,24 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/fault"
 )
 
-// minScriptShare is the fraction of faults that must have a script, and minProvenShare the fraction of scripts that must reproduce theirs.
+// minScriptShare is the fraction of faults that must have a script. minProvenShare is the fraction of scripts that must reproduce their fault.
 const (
 	minScriptShare = 0.85
 	minProvenShare = 0.95
 )
 
 func main() {
-	p := &scriptVerifier{}
-	flag.StringVar(&p.conformance, "conformance", "bin/conformance", "the binary to test")
-	flag.StringVar(&p.dir, "dir", "", "keep reports and scripts in this directory, and reuse the reports that it has (default: a temporary one)")
-	flag.BoolVar(&p.dry, "dry", false, "write the scripts, but do not run them")
+	v := &scriptVerifier{}
+	flag.StringVar(&v.binaryPath, "conformance", "bin/conformance", "the binary to test")
+	flag.StringVar(&v.dir, "dir", "", "keep reports and scripts in this directory, and reuse the reports that it has (default: a temporary one)")
+	flag.BoolVar(&v.dryRun, "dry", false, "write the scripts, but do not run them")
 	sample := flag.Int("sample", 0, "number of faults to draw (default: all)")
 	seed := flag.Uint64("seed", 1, "seed of the sample and of the runs")
 	parallel := flag.Int("parallel", 6, "number of faults at a time")
 	flag.Parse()
-	p.seed = *seed
+	v.seed = *seed
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := p.run(ctx, flag.Args(), *sample, max(1, *parallel))
+	err := v.run(ctx, flag.Args(), *sample, max(1, *parallel))
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "replay:", err)
@@ -44,19 +44,19 @@ func main() {
 	}
 }
 
-func (p *scriptVerifier) run(ctx context.Context, names []string, sample, parallel int) error {
-	if _, err := exec.LookPath("kubectl"); err != nil && !p.dry {
+func (v *scriptVerifier) run(ctx context.Context, names []string, sample, parallel int) error {
+	if _, err := exec.LookPath("kubectl"); err != nil && !v.dryRun {
 		return err
 	}
-	faults, err := selectFaults(names, sample, p.seed)
+	faults, err := selectFaults(names, sample, v.seed)
 	if err != nil {
 		return err
 	}
-	if p.dir == "" {
-		if p.dir, err = os.MkdirTemp("", "replay-"); err != nil {
+	if v.dir == "" {
+		if v.dir, err = os.MkdirTemp("", "replay-"); err != nil {
 			return err
 		}
-		defer os.RemoveAll(p.dir)
+		defer os.RemoveAll(v.dir)
 	}
 	var mu sync.Mutex
 	var working sync.WaitGroup
@@ -65,21 +65,21 @@ func (p *scriptVerifier) run(ctx context.Context, names []string, sample, parall
 		slots <- struct{}{}
 		working.Go(func() {
 			defer func() { <-slots }()
-			result, detail := p.verifyScript(ctx, f)
+			result, detail := v.verifyScript(ctx, f)
 			mu.Lock()
 			defer mu.Unlock()
 			counts[result]++
-			if result != proven && ctx.Err() == nil {
+			if result != outcomeProven && ctx.Err() == nil {
 				fmt.Printf("%s: %s: %s\n", f.Name, result, detail)
 			}
 		})
 	}
 	working.Wait()
-	return errors.Join(ctx.Err(), checkTotals(counts, len(faults), len(names) == 0 && sample == 0, p.dry))
+	return errors.Join(ctx.Err(), checkTotals(counts, len(faults), len(names) == 0 && sample == 0, v.dryRun))
 }
 
-// selectFaults returns the named faults or, without names, all API and allocation faults. A positive sample picks that many at random.
-func selectFaults(names []string, sample int, seed uint64) ([]*fault.Fault, error) {
+// selectFaults returns the named faults or, without names, all API and allocation faults. If sampleSize is positive, it picks that many at random.
+func selectFaults(names []string, sampleSize int, seed uint64) ([]*fault.Fault, error) {
 	named, err := fault.Parse(names...)
 	if err != nil {
 		return nil, err
@@ -90,32 +90,32 @@ func selectFaults(names []string, sample int, seed uint64) ([]*fault.Fault, erro
 		}
 		return strings.HasPrefix(string(f.Breaks[0]), "proxy-")
 	})
-	if sample > 0 && sample < len(faults) {
+	if sampleSize > 0 && sampleSize < len(faults) {
 		rand.New(rand.NewPCG(seed, 0)).Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
-		faults = faults[:sample]
+		faults = faults[:sampleSize]
 	}
 	return faults, nil
 }
 
 // checkTotals prints the totals. If all faults were tried, it enforces minScriptShare and minProvenShare. A sample is too small for those, so it
 // only has to reproduce half of its faults.
-func checkTotals(counts map[outcome]int, faults int, all, dry bool) error {
-	scripts := counts[proven] + counts[missedFault] + counts[falsePositive]
+func checkTotals(counts map[outcome]int, faults int, all, dryRun bool) error {
+	scripts := counts[outcomeProven] + counts[outcomeMissedFault] + counts[outcomeFalsePositive]
 	fmt.Printf("%d faults, %d with a script", faults, scripts)
-	if !dry {
-		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[proven], counts[missedFault], counts[falsePositive])
+	if !dryRun {
+		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[outcomeProven], counts[outcomeMissedFault], counts[outcomeFalsePositive])
 	}
 	fmt.Println()
 	switch {
-	case counts[harnessError] > 0:
-		return fmt.Errorf("%d faults could not be tried", counts[harnessError])
-	case counts[falsePositive] > 0:
+	case counts[outcomeHarnessError] > 0:
+		return fmt.Errorf("%d faults could not be tried", counts[outcomeHarnessError])
+	case counts[outcomeFalsePositive] > 0:
 		return errors.New("a script must never fail on a correct server")
 	case all && float64(scripts) < minScriptShare*float64(faults):
 		return fmt.Errorf("fewer than %.0f%% of the faults have a script", 100*minScriptShare)
-	case all && float64(counts[proven]) < minProvenShare*float64(scripts):
+	case all && float64(counts[outcomeProven]) < minProvenShare*float64(scripts):
 		return fmt.Errorf("fewer than %.0f%% of the scripts show their fault", 100*minProvenShare)
-	case 2*counts[proven] < faults:
+	case 2*counts[outcomeProven] < faults:
 		return errors.New("fewer than half of the faults have a script that shows them")
 	}
 	return nil

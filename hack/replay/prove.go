@@ -20,65 +20,65 @@ import (
 )
 
 type scriptVerifier struct {
-	conformance, dir string
-	seed             uint64
-	dry              bool
+	binaryPath, dir string
+	seed            uint64
+	dryRun          bool
 }
 
 type outcome string
 
 const (
-	proven        outcome = "proven"
-	noScript      outcome = "no script"
-	missedFault   outcome = "misses the fault"
-	falsePositive outcome = "fails on a correct server"
-	harnessError  outcome = "error"
+	outcomeProven        outcome = "proven"
+	outcomeNoScript      outcome = "no script"
+	outcomeMissedFault   outcome = "misses the fault"
+	outcomeFalsePositive outcome = "fails on a correct server"
+	outcomeHarnessError  outcome = "error"
 )
 
 const timeoutPerFault = 5 * time.Minute
 
-func (p *scriptVerifier) verifyScript(ctx context.Context, f *fault.Fault) (result outcome, detail string) {
+func (v *scriptVerifier) verifyScript(ctx context.Context, f *fault.Fault) (result outcome, detail string) {
 	ctx, cancel := context.WithTimeout(ctx, timeoutPerFault)
 	defer cancel()
-	dir := filepath.Join(p.dir, f.Name)
-	script, reason, err := p.generateScript(ctx, f, dir)
+	dir := filepath.Join(v.dir, f.Name)
+	script, reason, err := v.generateScript(ctx, f, dir)
 	switch {
 	case err != nil:
-		return harnessError, err.Error()
+		return outcomeHarnessError, err.Error()
 	case script == nil:
-		return noScript, reason
+		return outcomeNoScript, reason
 	}
 	if err := os.WriteFile(filepath.Join(dir, "reproduce.sh"), script, 0o644); err != nil {
-		return harnessError, err.Error()
+		return outcomeHarnessError, err.Error()
 	}
-	if p.dry {
-		return proven, ""
+	if v.dryRun {
+		return outcomeProven, ""
 	}
 	for _, try := range []struct {
 		flags     []string
 		want      int
 		otherwise outcome
-	}{{nil, 0, falsePositive}, {[]string{"--fault", f.Name}, 1, missedFault}} {
-		code, output, err := p.runScript(ctx, dir, slices.Concat(serveFlagsFor(script), try.flags))
+	}{{nil, 0, outcomeFalsePositive}, {[]string{"--fault", f.Name}, 1, outcomeMissedFault}} {
+		code, output, err := v.runScript(ctx, dir, slices.Concat(serveFlagsFor(script), try.flags))
 		if err != nil {
-			return harnessError, err.Error()
+			return outcomeHarnessError, err.Error()
 		}
 		if code != try.want {
 			return try.otherwise, fmt.Sprintf("exit %d: %s", code, output)
 		}
 	}
-	return proven, ""
+	return outcomeProven, ""
 }
 
 // generateScript runs the checks of the requirements that f breaks, and returns the reproducer script of the first requirement that has one. If none
-// has, it returns the reason.
-func (p *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir string) (script []byte, reason string, err error) {
+// has a script, it returns the reason.
+func (v *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir string) (script []byte, reason string, err error) {
 	var ids []string
 	for _, id := range f.Breaks {
 		ids = append(ids, string(id))
 	}
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil {
-		run := exec.CommandContext(ctx, p.conformance, "run", "--fault", f.Name, "--focus", strings.Join(ids, ","), fmt.Sprint("--slow=", f.Slow), fmt.Sprint("--seed=", p.seed), "--report-dir", dir)
+		run := exec.CommandContext(ctx, v.binaryPath, "run", "--fault", f.Name, "--focus", strings.Join(ids, ","), fmt.Sprint("--slow=", f.Slow), fmt.Sprint("--seed=", v.seed), "--report-dir", dir)
 		if output, err := run.CombinedOutput(); err != nil && run.ProcessState.ExitCode() > report.ExitUnknown {
 			return nil, "", fmt.Errorf("%w: %s", err, output)
 		}
@@ -91,7 +91,7 @@ func (p *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir
 		if _, err := r.FailedChecks(id); err != nil {
 			continue
 		}
-		script, err := exec.CommandContext(ctx, p.conformance, "report", "defect", dir, string(id), "--script").Output()
+		script, err := exec.CommandContext(ctx, v.binaryPath, "report", "defect", dir, string(id), "--script").Output()
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == report.ExitUnknown {
 			output, _, _ := strings.Cut(string(exit.Stderr), "\n")
 			reason = cmp.Or(reason, strings.TrimPrefix(output, "conformance: "))
@@ -103,13 +103,13 @@ func (p *scriptVerifier) generateScript(ctx context.Context, f *fault.Fault, dir
 }
 
 var (
-	serviceCIDRLine = regexp.MustCompile(`(?m)^# On .*, with the Service CIDR (\S+):$`)
-	nodePortsLine   = regexp.MustCompile(`(?m)^ +need_node_ports (\S+)$`)
+	serviceCIDRLinePattern = regexp.MustCompile(`(?m)^# On .*, with the Service CIDR (\S+):$`)
+	nodePortsLinePattern   = regexp.MustCompile(`(?m)^ +need_node_ports (\S+)$`)
 )
 
 // serveFlagsFor returns the `conformance serve` flags for the Service CIDR and node port range that the script needs.
 func serveFlagsFor(script []byte) (flags []string) {
-	for flag, pattern := range map[string]*regexp.Regexp{"--service-cidr": serviceCIDRLine, "--node-port-range": nodePortsLine} {
+	for flag, pattern := range map[string]*regexp.Regexp{"--service-cidr": serviceCIDRLinePattern, "--node-port-range": nodePortsLinePattern} {
 		if m := pattern.FindSubmatch(script); m != nil {
 			flags = append(flags, flag, string(m[1]))
 		}
@@ -118,9 +118,9 @@ func serveFlagsFor(script []byte) (flags []string) {
 }
 
 // runScript runs dir/reproduce.sh against a new `conformance serve` with the given flags, and returns its exit code and output.
-func (p *scriptVerifier) runScript(ctx context.Context, dir string, flags []string) (code int, output string, err error) {
+func (v *scriptVerifier) runScript(ctx context.Context, dir string, flags []string) (code int, output string, err error) {
 	kubeconfig := filepath.Join(dir, "kubeconfig")
-	server := exec.CommandContext(ctx, p.conformance, append([]string{"serve", "--kubeconfig", kubeconfig}, flags...)...)
+	server := exec.CommandContext(ctx, v.binaryPath, append([]string{"serve", "--kubeconfig", kubeconfig}, flags...)...)
 	var stderr bytes.Buffer
 	server.Stderr = &stderr
 	ready, err := server.StdoutPipe()
