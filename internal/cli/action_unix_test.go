@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// runAction runs the script of the GitHub action with this program in place of the built one.
+// runAction runs the script of the GitHub action, with the test binary in place of the conformance binary.
 func runAction(t *testing.T, dir string, inputs map[string]string, args ...string) (summary, output string, code int) {
 	t.Helper()
 	script, err := filepath.Abs("../../hack/action.sh")
@@ -29,7 +29,7 @@ func runAction(t *testing.T, dir string, inputs map[string]string, args ...strin
 	cmd := exec.CommandContext(t.Context(), "bash", append([]string{script}, args...)...)
 	cmd.Dir = dir
 	files := map[string]string{"GITHUB_STEP_SUMMARY": filepath.Join(dir, "summary"), "GITHUB_OUTPUT": filepath.Join(dir, "output")}
-	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", "CONFORMANCE="+os.Args[0])
+	cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", "CONFORMANCE="+os.Args[0])
 	for _, set := range []map[string]string{
 		{"TIER": "reference", "SUITES": "", "SERVICE_CIDRS": "", "KUBERNETES_VERSION": "", "ARGUMENTS": "", "REPORT_DIR": "reports"},
 		{"SHARD": "", "MERGE": "false", "ARTIFACT": "results", "SHARDS_DIR": "", "RUNNER_TEMP": dir, "GITHUB_RUN_ATTEMPT": "1"},
@@ -79,8 +79,8 @@ func TestActionEndsAsTheRunDoes(t *testing.T) {
 	}
 }
 
-// downloadedShards runs the action for each shard, and returns a directory with their reports, laid out as by actions/download-artifact.
-func downloadedShards(t *testing.T, arguments string, shards ...string) string {
+// runActionShards runs the action for each shard, and returns a directory with their reports, laid out as by actions/download-artifact.
+func runActionShards(t *testing.T, arguments string, shards ...string) string {
 	t.Helper()
 	downloads := t.TempDir()
 	for _, shard := range shards {
@@ -97,14 +97,14 @@ func TestActionMergesShards(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	const focus = "--focus alloc-upper-band-first,api-type-values --service-cidr 10.96.0.0/24"
-	passed := downloadedShards(t, focus, "1/2", "2/2")
+	passed := runActionShards(t, focus, "1/2", "2/2")
 	for _, c := range []struct {
 		name, downloads, summary string
 		code                     int
 	}{
 		{"all passed", passed, "# reference", 0},
-		{"a fault", downloadedShards(t, focus+" --fault lower-band-first", "1/2", "2/2"), "# reference", 1},
-		{"one of one", filepath.Join(downloadedShards(t, focus, "1/1"), "results-shard-1-of-1"), "# reference", 0},
+		{"a fault", runActionShards(t, focus+" --fault lower-band-first", "1/2", "2/2"), "# reference", 1},
+		{"one of one", filepath.Join(runActionShards(t, focus, "1/1"), "results-shard-1-of-1"), "# reference", 0},
 		{"one of two", filepath.Join(passed, "results-shard-1-of-2"), "No verdict", 64},
 		{"none", t.TempDir(), "No verdict", 64},
 	} {
@@ -119,7 +119,7 @@ func TestActionMergesTheHighestAttemptOfEachShard(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	const focus = "--focus alloc-upper-band-first --service-cidr 10.96.0.0/24"
-	downloads := downloadedShards(t, focus, "1/2", "2/2")
+	downloads := runActionShards(t, focus, "1/2", "2/2")
 	for _, c := range []struct {
 		attempt, fault string
 		code           int
@@ -218,7 +218,7 @@ func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
 	}
 }
 
-// With go-version-file: go.mod, setup-go installs the oldest Go that go.mod allows and forbids newer ones. Other modules here need newer ones.
+// With go-version-file: go.mod, setup-go installs the oldest Go that go.mod allows and forbids newer ones. Other modules here need a newer Go.
 func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
 	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(mustReadFile(t, "../../go.mod"))[1]
 	latest := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)

@@ -15,7 +15,7 @@ func newAgent() *cobra.Command {
 	return &cobra.Command{
 		Use:    "agent",
 		Short:  "serve and send test traffic inside a test pod",
-		Args:   noArguments,
+		Args:   rejectArguments,
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			config, err := agent.ParseConfig(os.Getenv(agent.ConfigVariable))

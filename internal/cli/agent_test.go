@@ -37,7 +37,7 @@ func TestAgentOutlivesTerminationUntilItIsToldToExit(t *testing.T) {
 	free.Close()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "agent")
 	config := fmt.Sprintf(`{"tokenDigest":%q,"pod":{"namespace":"ns","name":"web"},"control":%d}`, agent.TokenDigest("secret"), address.Port)
-	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", agent.ConfigVariable+"="+config)
+	cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", agent.ConfigVariable+"="+config)
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// runWithFaults runs the hand-written checks of some requirements on the reference with faults.
+// runWithFaults runs the non-generated checks of the given requirements on the reference implementation, with the given faults injected.
 func runWithFaults(t *testing.T, ids []spec.ID, faults ...string) *report.Report {
 	t.Helper()
 	args := []string{"--parallel", "1", "--skip", "*generated:*", "--fault", strings.Join(faults, ",")}
@@ -34,9 +34,9 @@ func TestASecondBugDoesNotHideAFailedMust(t *testing.T) {
 		t.Errorf("two unrelated bugs are reported as %v", r.Roots)
 	}
 
-	// In each sampled pair, a requirement that the first fault breaks builds on one that the second fault breaks.
+	// In each sampled pair, the first fault breaks a requirement that depends on a requirement that the second fault breaks.
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.DeleteFunc(slices.Clone(fault.All()), func(f *fault.Fault) bool { return f.Slow })
-	for tried := 0; tried < *faultPairs; {
+	for tried := 0; tried < *faultPairCount; {
 		first, second := all[random.IntN(len(all))], all[random.IntN(len(all))]
 		id, base := first.Breaks[0], second.Breaks[0]
 		if spec.Default().Get(id).Level != spec.Must || !slices.Contains(spec.Default().Foundations(id), base) {
@@ -79,12 +79,12 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 	}
 }
 
-var faultPairs = flag.Int("fault-pairs", 4, "how many pairs of faults to sample")
+var faultPairCount = flag.Int("fault-pairs", 4, "how many pairs of faults to sample")
 
 func TestAFailedControlFailsOnlyTheRequirementOfItsPath(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	// These checks have cases that expect no response, dedicated nodes, SCTP and a second IP family.
+	// Together, these checks cover probes that expect no response, dedicated nodes, SCTP and a second IP family.
 	checks := []spec.ID{"proxy-external-local-*", spec.ProxyNoEndpointsRefused, spec.ProxyGapFollowed, spec.ProxySCTPForwarded, spec.ProxyDualStackPolicies, spec.ProxyAffinityBackendLost, spec.ProxyTerminatingDrains, spec.ProxyEndpointAdded}
 	for name, feature := range map[string]string{"external-ips-not-served": spec.FeatureExternalIPs, "node-port-not-served": spec.FeatureNodePort} {
 		for _, c := range runWithFaults(t, checks, name).Checks {
@@ -131,7 +131,7 @@ func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
 		{"deleted-affinity-service-served", "*generated: pairs 1", "affinity-timeouts"},
 		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
-		{"external-ips-not-served", "*generated: pairs 1", ""}, // some of its scenarios have affinity or a policy
+		{"external-ips-not-served", "*generated: pairs 1", ""}, // some scenarios of this check use session affinity or a traffic policy
 	}) {
 		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {

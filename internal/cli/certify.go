@@ -39,7 +39,7 @@ The exit codes are those of run, except that an untested MUST requirement of a c
 scope: it needs another Service CIDR, node port range or IP family, a third node, or control of the cluster's components.`,
 		Example: `  conformance certify --implementation implementation.yaml --tier kind --out example-proxy-1.2.0
   conformance certify --implementation implementation.yaml --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
-		Args: noArguments,
+		Args: rejectArguments,
 	}
 	out := cmd.Flags().String("out", "conformance-bundle", "directory for the bundle, which must not exist; the archive is written next to it")
 	sign := cmd.Flags().String("sign", "", "minisign secret key to sign the bundle with; its password is read from "+passwordEnvVar)
@@ -127,7 +127,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if runErr != nil {
 		return runErr
 	}
-	return checkCoverage(out, dir)
+	return checkProfilesCovered(out, dir)
 }
 
 // flagRejectedByCertify returns the name of a flag that the user set and that certify does not accept, or "".
@@ -140,8 +140,8 @@ func (f *runFlags) flagRejectedByCertify() string {
 	return ""
 }
 
-// checkCoverage prints the profiles that the bundle in dir cannot certify because a MUST requirement was not tested. If there are any, it fails.
-func checkCoverage(out io.Writer, dir string) error {
+// checkProfilesCovered prints the profiles that the bundle in dir cannot certify because a MUST requirement was not tested, and fails if any exist.
+func checkProfilesCovered(out io.Writer, dir string) error {
 	r, err := report.Open(dir)
 	if err != nil {
 		return harnessError("%w", err)

@@ -46,18 +46,18 @@ var bundleLocks sync.Map
 // smallClaimYAML claims one small suite, so that its bundle is quick to make and to verify. It is for tests that can use any bundle.
 const smallClaimYAML = "suites: [apischema]"
 
-// makeBundle certifies the reference with the lines in more added to its implementation file, and returns the path of a private copy of the bundle.
-func makeBundle(t *testing.T, name string, more ...string) string {
+// makeBundle certifies the reference implementation with extraLines added to the implementation file, and returns the path of a copy of the bundle.
+func makeBundle(t *testing.T, name string, extraLines ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	kept := filepath.Join(sharedCacheDir(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(more, "\n")))))
+	kept := filepath.Join(sharedCacheDir(), fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(extraLines, "\n")))))
 	lock, _ := bundleLocks.LoadOrStore(kept, &sync.Mutex{})
 	lock.(*sync.Mutex).Lock()
 	defer lock.(*sync.Mutex).Unlock()
 	if _, err := os.Stat(kept); err == nil {
 		return copyBundle(t, kept, filepath.Join(dir, name))
 	}
-	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testSubmitterYAML+strings.Join(more, "\n")), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "implementation.yaml"), []byte(testSubmitterYAML+strings.Join(extraLines, "\n")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := runConformance(t, dir, "certify", "--implementation", "implementation.yaml", "--out", name)
@@ -149,7 +149,7 @@ func TestADistributionIsCertifiedByItsParts(t *testing.T) {
 	}
 }
 
-// Whether a check is out of scope depends on the capabilities that it declares, not on the reason in its result.
+// The capabilities that a check requires determine whether it is out of scope for certification. The reason in its result does not.
 func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	var results []check.Result
 	for _, d := range check.All() {
@@ -162,7 +162,7 @@ func TestOnlyWhatOneClusterCannotRunIsOutOfScope(t *testing.T) {
 	if all := r.ByID(); !all[spec.AllocRecordSurvivesRestart].OutOfScope || all[spec.APIPortNamesUnique].OutOfScope {
 		t.Errorf("requirements %+v", r.Requirements)
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +178,7 @@ func TestABundleOfAnotherCatalogueOrProgramIsVerifiedAsFarAsThisOneCan(t *testin
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,10 +226,10 @@ func bundleWithReport(t *testing.T, files bundle.Files, r *report.Report) bundle
 			t.Fatal(err)
 		}
 	}
-	return withDigests(t, changed)
+	return withRecomputedDigests(t, changed)
 }
 
-func withDigests(t *testing.T, files bundle.Files) bundle.Files {
+func withRecomputedDigests(t *testing.T, files bundle.Files) bundle.Files {
 	t.Helper()
 	dir := t.TempDir()
 	delete(files, bundle.SumsFile)
@@ -268,7 +268,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -316,12 +316,12 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 	for _, name := range []string{report.JSONFile, bundle.ImplementationFile, bundle.ManifestFile} {
 		files := clone()
 		delete(files, name)
-		add("without "+name+", summed", withDigests(t, files))
+		add("without "+name+", summed", withRecomputedDigests(t, files))
 	}
 	for _, face := range report.Faces {
 		files := clone()
 		files[face.File] = append(files[face.File], "<!-- better -->"...)
-		add("another "+face.File, withDigests(t, files))
+		add("another "+face.File, withRecomputedDigests(t, files))
 	}
 	replaced := func(name, file, old, new string) {
 		files := clone()
@@ -329,7 +329,7 @@ func TestEveryTamperedBundleIsRejected(t *testing.T) {
 			t.Fatalf("%s: %s does not hold %q", name, file, old)
 		}
 		files[file] = bytes.Replace(files[file], []byte(old), []byte(new), 1)
-		add(name, withDigests(t, files))
+		add(name, withRecomputedDigests(t, files))
 	}
 	replaced("manifest of another catalogue", bundle.ManifestFile, spec.Digest(), "sha256:00")
 	replaced("manifest of another suite", bundle.ManifestFile, "suite: ", "suite: v9.")

@@ -19,14 +19,14 @@ func TestAnInterruptedCertificateAdvisesOnlyResume(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 		if isFromAPICheck(r) {
 			interrupt()
 		}
 	}}), t.TempDir()
 	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), testSubmitterYAML+smallClaimYAML+"\nprofiles: [core]\n")
 	cmd := exec.CommandContext(ctx, os.Args[0], s.arguments("certify --implementation claim.yaml --disposable --parallel 1 --out b")...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), runAsProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, _ := cmd.CombinedOutput()
 	t.Log(string(out))

@@ -29,7 +29,7 @@ service-conformance/run, waits until they are gone, and restores the DNS Service
 It never removes another controller's finalizer, such as that of a load balancer. Do not use it while a run is using the cluster.
 
 It exits 70 if something could not be removed.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if timeout <= 0 {
 				return usage("--timeout %s: it must be positive", timeout)
@@ -58,7 +58,7 @@ It exits 70 if something could not be removed.`,
 				fmt.Fprintln(cmd.OutOrStdout(), "namespace", name)
 			}
 			if err != nil {
-				if e := interruptionError(cmd.Context(), err); e != nil {
+				if e := errorIfInterrupted(cmd.Context(), err); e != nil {
 					return e
 				}
 				return harnessError("%w", err)

@@ -16,7 +16,7 @@ import (
 )
 
 func TestCleanupRemovesWhatARunLeft(t *testing.T) {
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
 	left := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-left", Labels: map[string]string{candidate.RunLabel: "run"}}}
 	if _, err := s.admin.CoreV1().Namespaces().Create(t.Context(), left, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ type clusterCommands struct{ create, teardown string }
 
 func (c *clusterCommands) validate(f *runFlags) error {
 	switch {
-	case c.create == "" && f.keep && (f.Certificate || f.previewCertification):
+	case c.create == "" && f.keep && (f.Certificate || f.warnAboutCertifyGaps):
 		return usage("--keep stops a run on an existing cluster at its first failure; use it with conformance run")
 	case c.create == "" && c.teardown == "":
 		return nil

@@ -22,18 +22,18 @@ import (
 	"github.com/service-conformance/conformance/internal/run/clusterrun"
 )
 
-// commandClusters is a fixture for --cluster-command. Its clusters are reference API servers that keep their files in dir.
-type commandClusters struct {
+// clusterFixture is a fixture for --cluster-command. Its clusters are reference API servers that keep their files in dir.
+type clusterFixture struct {
 	t                *testing.T
 	dir, tmpDir      string
 	create, teardown string
 	livenessPipe     *os.File // read end of a pipe that reaches EOF when every process of the run has exited
 }
 
-// newCommandClusters returns the fixture. Its commands find the program and the directory in environment variables.
-func newCommandClusters(t *testing.T) *commandClusters {
+// newClusterFixture returns the fixture. Its commands find the program and the directory in environment variables.
+func newClusterFixture(t *testing.T) *clusterFixture {
 	t.Helper()
-	m := &commandClusters{t: t, dir: t.TempDir(), tmpDir: privateTempDir(t)}
+	m := &clusterFixture{t: t, dir: t.TempDir(), tmpDir: privateTempDir(t)}
 	t.Setenv("PROGRAM", os.Args[0])
 	t.Setenv("D", m.dir)
 	m.create = `echo making {name} >&2; "$PROGRAM" serve --service-cidr {service-cidr} --kubeconfig "$D/{name}.kc" >/dev/null 2>&1 </dev/null & echo $! >"$D/{name}.pid"
@@ -47,7 +47,7 @@ until [ -s "$D/{name}.kc" ]; do sleep 0.02; done; cat "$D/{name}.kc"`
 	return m
 }
 
-func (m *commandClusters) clusterPIDs() (pids []int) {
+func (m *clusterFixture) clusterPIDs() (pids []int) {
 	files, _ := filepath.Glob(filepath.Join(m.dir, "*.pid"))
 	for _, f := range files {
 		var pid int
@@ -60,27 +60,27 @@ func (m *commandClusters) clusterPIDs() (pids []int) {
 	return pids
 }
 
-func (m *commandClusters) teardownCount() int {
+func (m *clusterFixture) teardownCount() int {
 	text, _ := os.ReadFile(filepath.Join(m.dir, "gone"))
 	return strings.Count(string(text), "conformance-")
 }
 
-func (m *commandClusters) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.tmpDir} }
+func (m *clusterFixture) env() []string { return []string{"HOME=" + m.dir, "TMPDIR=" + m.tmpDir} }
 
-func (m *commandClusters) reportDir() string { return filepath.Join(m.dir, "report") }
+func (m *clusterFixture) reportDir() string { return filepath.Join(m.dir, "report") }
 
-func (m *commandClusters) arguments(more ...string) []string {
+func (m *clusterFixture) arguments(more ...string) []string {
 	return append([]string{
 		"run", "--tier", "cluster", "--cluster-command", m.create, "--cluster-teardown-command", m.teardown, "--expectations", "none", "--report-dir", m.reportDir(),
 	}, more...)
 }
 
-func (m *commandClusters) run(more ...string) (stdout, stderr string, code int) {
+func (m *clusterFixture) run(more ...string) (stdout, stderr string, code int) {
 	m.t.Helper()
 	return runConformanceWithEnv(m.t, m.dir, m.env(), m.arguments(more...)...)
 }
 
-func (m *commandClusters) readReport() *report.Report {
+func (m *clusterFixture) readReport() *report.Report {
 	m.t.Helper()
 	data, err := os.ReadFile(filepath.Join(m.reportDir(), report.JSONFile))
 	if err != nil {
@@ -94,7 +94,7 @@ func (m *commandClusters) readReport() *report.Report {
 }
 
 // expectNoLeftovers asserts that the given number of clusters were torn down, and that none left anything behind.
-func (m *commandClusters) expectNoLeftovers(clusters int) {
+func (m *clusterFixture) expectNoLeftovers(clusters int) {
 	m.t.Helper()
 	if m.livenessPipe != nil { // wait for all processes, because the child of a killed run still writes its report
 		if err := m.livenessPipe.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
@@ -113,7 +113,7 @@ func (m *commandClusters) expectNoLeftovers(clusters int) {
 }
 
 func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--focus", "api-loadbalancer-*", "--service-cidr", "10.96.0.0/24", "--service-cidr", "10.97.0.0/25,fd00::/112")
 	if code != report.ExitConformant || stderr != "" {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
@@ -138,7 +138,7 @@ func TestACommandMakesAClusterForEachServiceRange(t *testing.T) {
 }
 
 func TestACommandMayChooseTheServiceRange(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	m.create = strings.ReplaceAll(m.create, "{service-cidr}", "10.98.0.0/24")
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--allow-disruptive")
 	if code != report.ExitConformant || !strings.Contains(stdout, "with Service CIDR 10.98.0.0/24") || strings.Contains(stdout, "10.96") {
@@ -160,7 +160,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 		"no kubeconfig": {func(string) string { return "echo done" }, `it printed something else, which begins with "done"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newCommandClusters(t)
+			m := newClusterFixture(t)
 			m.create = c.create(m.create)
 			stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24")
 			if code != report.ExitUnknown || !strings.Contains(stdout, c.want) || stderr != "" {
@@ -180,7 +180,7 @@ func TestAClusterThatACommandCouldNotMakeIsUnknown(t *testing.T) {
 }
 
 func TestAClusterOfACommandIsKept(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24", "--keep")
 	if code != report.ExitConformant || !strings.Contains(stdout, "is kept: kubeconfig "+m.tmpDir) || !strings.Contains(stdout, `rm "$D/conformance-`) {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
@@ -190,11 +190,11 @@ func TestAClusterOfACommandIsKept(t *testing.T) {
 	}
 }
 
-// startRun starts a run on one cluster, and returns once a file in m.dir matches the glob until. The caller then stops the run.
-func (m *commandClusters) startRun(until string, more ...string) (*exec.Cmd, *bytes.Buffer) {
+// startRun starts a run on one cluster, and returns once a file in m.dir matches the glob pattern. The caller then stops the run.
+func (m *clusterFixture) startRun(pattern string, more ...string) (*exec.Cmd, *bytes.Buffer) {
 	m.t.Helper()
 	cmd := exec.CommandContext(m.t.Context(), os.Args[0], m.arguments(append(more, "--service-cidr", "10.96.0.0/24")...)...)
-	cmd.Env = slices.Concat(os.Environ(), []string{asProgramEnvVar + "=1"}, m.env())
+	cmd.Env = slices.Concat(os.Environ(), []string{runAsProgramEnvVar + "=1"}, m.env())
 	cmd.Dir = m.dir
 	outputText := &bytes.Buffer{}
 	cmd.Stdout, cmd.Stderr = outputText, outputText
@@ -208,7 +208,7 @@ func (m *commandClusters) startRun(until string, more ...string) (*exec.Cmd, *by
 	if err := cmd.Start(); err != nil {
 		m.t.Fatal(err)
 	}
-	gomega.NewWithT(m.t).Eventually(func() ([]string, error) { return filepath.Glob(filepath.Join(m.dir, until)) }).WithTimeout(time.Minute).ShouldNot(gomega.BeEmpty(), "files %s", until)
+	gomega.NewWithT(m.t).Eventually(func() ([]string, error) { return filepath.Glob(filepath.Join(m.dir, pattern)) }).WithTimeout(time.Minute).ShouldNot(gomega.BeEmpty(), "files %s", pattern)
 	return cmd, outputText
 }
 
@@ -218,7 +218,7 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 		"while it is judged": {"", "report/conformance-*/results.partial.jsonl"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newCommandClusters(t)
+			m := newClusterFixture(t)
 			m.create += c.create
 			cmd, outputText := m.startRun(c.until)
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {
@@ -239,7 +239,7 @@ func TestAnInterruptedRunTearsDownItsCluster(t *testing.T) {
 }
 
 func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	cmd, _ := m.startRun("report/conformance-*/results.partial.jsonl")
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -260,7 +260,7 @@ func TestCleanupTearsDownTheClusterOfAKilledRun(t *testing.T) {
 }
 
 func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	m.teardown = `test -e "$D/free" || { echo the cloud is busy >&2; exit 1; }; ` + m.teardown
 	stdout, stderr, code := m.run("--focus", "alloc-dynamic-assigned", "--service-cidr", "10.96.0.0/24")
 	if code != report.ExitConformant || !strings.Contains(stderr, "the cloud is busy") || !strings.Contains(stderr, "`conformance cleanup` retries the teardown command") {
@@ -296,7 +296,7 @@ func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 }
 
 func TestOutsideTakesThePlaceholdersOfTheClusterCommand(t *testing.T) {
-	m := newCommandClusters(t)
+	m := newClusterFixture(t)
 	m.create = `(sleep 0.3; echo 'failed: none for this test' >"$D/{name}.outside") >/dev/null 2>&1 & ` + m.create
 	stdout, stderr, code := m.run("--focus", "api-type-default", "--outside", filepath.Join(m.dir, "{name}.outside"))
 	if code != report.ExitConformant || strings.Contains(stdout, "cannot send traffic from outside") {

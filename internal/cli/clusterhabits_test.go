@@ -16,19 +16,19 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-func reservesPodSecurityLabel(o metav1.Object) string {
+func rejectPodSecurityLabel(o metav1.Object) string {
 	return rejectUnless(o.GetLabels()[candidate.PodSecurityLabel] == "", "Unauthorized")
 }
 
-func requiresProbes(p *corev1.Pod) string {
+func rejectPodWithoutProbes(p *corev1.Pod) string {
 	return rejectUnless(p.Spec.Containers[0].LivenessProbe != nil && p.Spec.Containers[0].ReadinessProbe != nil, "denied by rule 7")
 }
 
 func TestARunAdaptsWhatNoCheckDependsOn(t *testing.T) {
 	t.Parallel()
 	var refusals atomic.Int64
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(func(o metav1.Object) string {
-		reason := reservesPodSecurityLabel(o) + podPolicy(requiresProbes)(o)
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(func(o metav1.Object) string {
+		reason := rejectPodSecurityLabel(o) + podPolicy(rejectPodWithoutProbes)(o)
 		if p, ok := o.(*corev1.Pod); ok && reason == "" {
 			reason = rejectUnless(p.Spec.SecurityContext.RunAsUser == nil, "runAsUser: Invalid value")
 		}
@@ -38,7 +38,7 @@ func TestARunAdaptsWhatNoCheckDependsOn(t *testing.T) {
 		return reason
 	})})
 	c, findings := runPreflight(t, s)
-	if !allOK(findings) || !sendsTraffic(c) || len(c.Adaptations()) != 3 || !strings.Contains(findings, "to satisfy admission") {
+	if !allFindingsOK(findings) || !sendsTraffic(c) || len(c.Adaptations()) != 3 || !strings.Contains(findings, "to satisfy admission") {
 		t.Fatalf("adaptations %q:\n%s", c.Adaptations(), findings)
 	}
 	before := refusals.Load()
@@ -56,27 +56,27 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 	t.Parallel()
 	var selectors sync.Map
 	for name, c := range map[string]struct {
-		like    standInOptions
-		flags   []string
-		want    string
-		traffic bool
+		clusterOptions fakeClusterOptions
+		flags          []string
+		want           string
+		traffic        bool
 	}{
 		"the user's own Pod Security label": {
-			like: standInOptions{intercept: admissionHandler(reservesPodSecurityLabel)}, flags: []string{"--namespace-label=" + candidate.PodSecurityLabel + "=privileged"},
+			clusterOptions: fakeClusterOptions{intercept: admissionHandler(rejectPodSecurityLabel)}, flags: []string{"--namespace-label=" + candidate.PodSecurityLabel + "=privileged"},
 			want: "problem admission: the cluster refuses a Namespace",
 		},
 		"no host network without the label": {
-			like: standInOptions{intercept: admissionHandler(func(o metav1.Object) string {
-				return reservesPodSecurityLabel(o) + podPolicy(func(p *corev1.Pod) string { return rejectUnless(!p.Spec.HostNetwork, "violates PodSecurity") })(o)
+			clusterOptions: fakeClusterOptions{intercept: admissionHandler(func(o metav1.Object) string {
+				return rejectPodSecurityLabel(o) + podPolicy(func(p *corev1.Pod) string { return rejectUnless(!p.Spec.HostNetwork, "violates PodSecurity") })(o)
 			})},
 			want: "not used, because admission rejects pods with hostNetwork", traffic: true,
 		},
 		"a rule behind the probes": {
-			like: standInOptions{intercept: admissionHandler(podPolicy(func(p *corev1.Pod) string { return cmp.Or(requiresProbes(p), "unknown registry") }))},
-			want: "unknown registry; name an image",
+			clusterOptions: fakeClusterOptions{intercept: admissionHandler(podPolicy(func(p *corev1.Pod) string { return cmp.Or(rejectPodWithoutProbes(p), "unknown registry") }))},
+			want:           "unknown registry; name an image",
 		},
 		"equal selectors": {
-			like: standInOptions{intercept: admissionHandler(func(o metav1.Object) string {
+			clusterOptions: fakeClusterOptions{intercept: admissionHandler(func(o metav1.Object) string {
 				svc, ok := o.(*corev1.Service)
 				if !ok {
 					return ""
@@ -87,7 +87,7 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 			want: "warning admission: checks that create two Services with the same selector will be unknown", traffic: true,
 		},
 		"an unavailable APIService": {
-			like: standInOptions{intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			clusterOptions: fakeClusterOptions{intercept: func(w http.ResponseWriter, r *http.Request) bool {
 				return r.URL.Path == "/apis" && respondJSON(w, http.StatusOK, json.RawMessage(`{"items":[
 					{"metadata":{"name":"apps"},"versions":[{"version":"v1","freshness":"Current"}]},
 					{"metadata":{"name":"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`))
@@ -95,17 +95,17 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 			want: "stay Terminating while these APIServices are unavailable: v1beta1.metrics.k8s.io;", traffic: true,
 		},
 		"no cluster CIDR": {
-			like: standInOptions{proxySettings: `clusterCIDR: ""`},
-			want: "warning kube-proxy: expect proxy-external-local-from-cluster to fail", traffic: true,
+			clusterOptions: fakeClusterOptions{proxySettings: `clusterCIDR: ""`},
+			want:           "warning kube-proxy: expect proxy-external-local-from-cluster to fail", traffic: true,
 		},
 		"nodes of one IP family": {
-			like: standInOptions{cidrs: "10.96.0.0/16,fd00:10:96::/112"},
-			want: "warning network: some checks will be unknown, because node node-1 has no IPv6 address", traffic: true,
+			clusterOptions: fakeClusterOptions{cidrs: "10.96.0.0/16,fd00:10:96::/112"},
+			want:           "warning network: some checks will be unknown, because node node-1 has no IPv6 address", traffic: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.like.cidrs = cmp.Or(c.like.cidrs, "10.96.0.0/16")
-			cluster, findings := runPreflight(t, startStandIn(t, c.like), c.flags...)
+			c.clusterOptions.cidrs = cmp.Or(c.clusterOptions.cidrs, "10.96.0.0/16")
+			cluster, findings := runPreflight(t, startFakeCluster(t, c.clusterOptions), c.flags...)
 			if !strings.Contains(findings, c.want) || c.traffic != (sendsTraffic(cluster) && !strings.Contains(findings, "problem")) {
 				t.Errorf("want %q, and traffic %t:\n%s", c.want, c.traffic, findings)
 			}
@@ -116,11 +116,11 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 func TestARunSurvivesATunnelThatLosesRequests(t *testing.T) {
 	t.Parallel()
 	var seen sync.Map
-	c, findings := runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", timesOut: func(r *http.Request) bool {
+	c, findings := runPreflight(t, startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", shouldTimeOut: func(r *http.Request) bool {
 		_, again := seen.LoadOrStore(r.URL.Path, true) // the first request of each kind to each pod
 		return !again && strings.Contains(r.URL.Path, "/proxy/") && !strings.Contains(r.URL.Path, "/again/")
 	}}))
-	if !allOK(findings) || !sendsTraffic(c) {
+	if !allFindingsOK(findings) || !sendsTraffic(c) {
 		t.Error(findings)
 	}
 }
@@ -128,7 +128,7 @@ func TestARunSurvivesATunnelThatLosesRequests(t *testing.T) {
 func TestChecksLearnWhichProtocolsAFirewallBlocks(t *testing.T) {
 	t.Parallel()
 	for closed, want := range map[uint16][]string{1: nil, 8080: {"TCP", "UDP"}} {
-		c, findings := runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", portBlocked: func(port uint16) bool { return port == closed }}))
+		c, findings := runPreflight(t, startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", isPortBlocked: func(port uint16) bool { return port == closed }}))
 		if got := c.Describe().BlockedProtocols; !slices.Equal(got, want) {
 			t.Errorf("port %d: %v\n%s", closed, got, findings)
 		}

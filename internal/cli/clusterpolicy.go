@@ -105,15 +105,15 @@ type portRangeFlag struct {
 	spec.PortRange
 }
 
-func (f *portRangeFlag) parse(flag string, fewest int) (err error) {
+func (f *portRangeFlag) parse(flag string, minPorts int) (err error) {
 	if f.text == "" {
 		return nil
 	}
 	if f.PortRange, err = spec.ParsePortRange(f.text); err != nil {
 		return fmt.Errorf("--%s %q: write it as FIRST-LAST, within 1-65535", flag, f.text)
 	}
-	if f.Size() < fewest {
-		return fmt.Errorf("--%s %s: the range needs at least %d ports", flag, f.text, fewest)
+	if f.Size() < minPorts {
+		return fmt.Errorf("--%s %s: the range needs at least %d ports", flag, f.text, minPorts)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func admissionHandler(policy func(metav1.Object) string) func(http.ResponseWrite
 }
 
 // runPreflight opens s with flags and runs the preflight checks, as doctor does but with a fake agent binary. It returns the findings as text.
-func runPreflight(t *testing.T, s *standIn, flags ...string) (*cluster.Cluster, string) {
+func runPreflight(t *testing.T, s *fakeCluster, flags ...string) (*cluster.Cluster, string) {
 	t.Helper()
 	f := parsedFlags(t, append(flags, "--tier=cluster")...)
 	if err := f.cluster.policy.parse(); err != nil {
@@ -98,7 +98,7 @@ func sendsTraffic(c *cluster.Cluster) bool {
 	return what.Has(spec.DataPlane)
 }
 
-func allOK(findings string) bool {
+func allFindingsOK(findings string) bool {
 	return strings.Contains(findings, "ok host network") && !strings.Contains(findings, "warning") && !strings.Contains(findings, "problem")
 }
 
@@ -118,7 +118,7 @@ func rejectUnless(admitted bool, reason string) string {
 	return reason
 }
 
-func requiresLabel[T metav1.Object](o metav1.Object) string {
+func rejectWithoutTeamLabel[T metav1.Object](o metav1.Object) string {
 	_, concerned := o.(T)
 	return rejectUnless(!concerned || o.GetLabels()["team"] != "", "the label team is required")
 }
@@ -129,10 +129,10 @@ func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
 		policy         func(metav1.Object) string
 		finding, fixed string
 	}{
-		"namespace label": {requiresLabel[*corev1.Namespace], "problem admission", "--namespace-label=team=net"},
-		"Service label":   {requiresLabel[*corev1.Service], "problem admission", "--object-label=team=net"},
-		"Endpoints label": {requiresLabel[*corev1.Endpoints], "warning admission", "--object-label=team=net"},
-		"Pod label":       {requiresLabel[*corev1.Pod], "warning test pods", "--object-label=team=net"},
+		"namespace label": {rejectWithoutTeamLabel[*corev1.Namespace], "problem admission", "--namespace-label=team=net"},
+		"Service label":   {rejectWithoutTeamLabel[*corev1.Service], "problem admission", "--object-label=team=net"},
+		"Endpoints label": {rejectWithoutTeamLabel[*corev1.Endpoints], "warning admission", "--object-label=team=net"},
+		"Pod label":       {rejectWithoutTeamLabel[*corev1.Pod], "warning test pods", "--object-label=team=net"},
 		"namespace annotation": {func(o metav1.Object) string {
 			_, namespace := o.(*corev1.Namespace)
 			return rejectUnless(!namespace || o.GetAnnotations()["owner"] == "a, b", "the annotation owner is required")
@@ -149,14 +149,14 @@ func TestDoctorNamesTheFlagThatFixesARefusal(t *testing.T) {
 		}), "warning test pods", "--base-image=mirror.example/busybox"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(c.policy)})
+			s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(c.policy)})
 			flag, _, _ := strings.Cut(c.fixed, "=")
 			t.Run("refused", func(t *testing.T) {
 				if _, findings := runPreflight(t, s); !strings.Contains(findings, c.finding) || !strings.Contains(findings, flag) {
 					t.Errorf("want %q and %s:\n%s", c.finding, flag, findings)
 				}
 			})
-			if _, findings := runPreflight(t, s, c.fixed); !allOK(findings) {
+			if _, findings := runPreflight(t, s, c.fixed); !allFindingsOK(findings) {
 				t.Errorf("with %s:\n%s", c.fixed, findings)
 			}
 		})
@@ -181,13 +181,13 @@ func TestPodsNeedNoFlagForCommonRules(t *testing.T) {
 			return rejectUnless(len(p.Spec.Tolerations) == 0, "tolerations are not allowed")
 		},
 	} {
-		if _, findings := runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(podPolicy(policy))})); !allOK(findings) {
+		if _, findings := runPreflight(t, startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: admissionHandler(podPolicy(policy))})); !allFindingsOK(findings) {
 			t.Errorf("%s:\n%s", name, findings)
 		}
 	}
 }
 
-func failToStart(p *corev1.Pod, state corev1.ContainerState) {
+func markPodFailed(p *corev1.Pod, state corev1.ContainerState) {
 	p.Status.Phase, p.Status.Conditions = corev1.PodFailed, nil
 	p.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "agent", State: state}}
 }
@@ -201,20 +201,20 @@ func isAgentSourcePod(p *corev1.Pod) bool { return strings.HasPrefix(p.Name, "so
 
 func TestARunGoesOnWithoutTrafficIfTheAgentCannotBeDelivered(t *testing.T) {
 	t.Parallel()
-	for want, like := range map[string]standInOptions{
-		"ErrImagePull": {onPodStart: func(p *corev1.Pod) { failToStart(p, imagePullFailedState) }},
+	for want, like := range map[string]fakeClusterOptions{
+		"ErrImagePull": {onPodStart: func(p *corev1.Pod) { markPodFailed(p, imagePullFailedState) }},
 		"allow connections between namespaces": {onPodStart: func(p *corev1.Pod) {
 			if !isAgentSourcePod(p) {
-				failToStart(p, agentDownloadFailedState)
+				markPodFailed(p, agentDownloadFailedState)
 			}
 		}},
-		"TCP port 9599": {timesOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }},
+		"TCP port 9599": {shouldTimeOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }},
 		"list the nodes": {intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			return r.URL.Path == "/api/v1/nodes" && respondJSON(w, http.StatusForbidden, nil)
 		}},
 	} {
 		like.cidrs = "10.96.0.0/16"
-		c, findings := runPreflight(t, startStandIn(t, like))
+		c, findings := runPreflight(t, startFakeCluster(t, like))
 		if !strings.Contains(findings, "warning test pods") || !strings.Contains(findings, want) || strings.Contains(findings, "problem") || sendsTraffic(c) {
 			t.Errorf("want a warning with %q, and no data plane:\n%s", want, findings)
 		}
@@ -224,16 +224,16 @@ func TestARunGoesOnWithoutTrafficIfTheAgentCannotBeDelivered(t *testing.T) {
 func TestALostSourceIsReplaced(t *testing.T) {
 	t.Parallel()
 	var lost, replaced atomic.Bool
-	c, _ := runPreflight(t, startStandIn(t, standInOptions{
+	c, _ := runPreflight(t, startFakeCluster(t, fakeClusterOptions{
 		cidrs: "10.96.0.0/16",
-		timesOut: func(r *http.Request) bool {
+		shouldTimeOut: func(r *http.Request) bool {
 			return lost.Load() && !replaced.Load() && strings.Contains(r.URL.Path, "source-node-2-")
 		},
 		onPodStart: func(p *corev1.Pod) {
 			if lost.Load() && isAgentSourcePod(p) {
 				replaced.Store(true)
 			} else if lost.Load() && !replaced.Load() {
-				failToStart(p, agentDownloadFailedState)
+				markPodFailed(p, agentDownloadFailedState)
 			}
 		},
 	}))
@@ -251,10 +251,10 @@ func TestALostSourceIsReplaced(t *testing.T) {
 func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	t.Parallel()
 	var commands sync.Map
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", onPodStart: func(p *corev1.Pod) {
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", onPodStart: func(p *corev1.Pod) {
 		commands.Store(strings.TrimRight(p.Name, "0123456789"), p.Spec.Containers[0].Command)
 		if p.Spec.NodeName == "node-4" && p.Spec.Containers[0].Image == "amd64-only" {
-			failToStart(p, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 255, Message: "exec format error"}})
+			markPodFailed(p, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 255, Message: "exec format error"}})
 		}
 	}})
 	if err := s.server.StoreNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-4"}, Status: corev1.NodeStatus{
@@ -266,7 +266,7 @@ func TestANodeOfAnotherArchitectureGetsItsAgentOrIsLeftOut(t *testing.T) {
 	t.Run("delivered", func(t *testing.T) {
 		_, findings := runPreflight(t, s)
 		arm, _ := delivery.Pack([]byte("arm64"))
-		if command, _ := commands.Load("source-node-4-"); !allOK(findings) || !slices.Equal(command.([]string), arm.Serve("/agent", "9599")) {
+		if command, _ := commands.Load("source-node-4-"); !allFindingsOK(findings) || !slices.Equal(command.([]string), arm.Serve("/agent", "9599")) {
 			t.Errorf("the source on the arm64 node runs %q\n%s", command, findings)
 		}
 	})
@@ -285,7 +285,7 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 	t.Parallel()
 	const login = `{"auths":{}}`
 	var copies sync.Map
-	s := startStandIn(t, standInOptions{
+	s := startFakeCluster(t, fakeClusterOptions{
 		cidrs: "10.96.0.0/16",
 		intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			secret := corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Type: corev1.SecretTypeOpaque}
@@ -302,7 +302,7 @@ func TestAPullSecretIsCopiedToEachNamespaceWithPods(t *testing.T) {
 				copied, _ := copies.Load(p.Namespace + "/" + s.Name)
 				return copied == login
 			}) {
-				failToStart(p, imagePullFailedState)
+				markPodFailed(p, imagePullFailedState)
 			}
 		},
 	})
@@ -344,7 +344,7 @@ func TestCredentialsThatExpireDuringARun(t *testing.T) {
 				os.Rename(filepath.Join(dir, "next"), filepath.Join(dir, "credential"))
 			}
 			issue()
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+			s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 				mu.Lock()
 				defer mu.Unlock()
 				if r.Header.Get("Authorization") != "Bearer "+token() {

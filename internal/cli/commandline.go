@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// noArguments rejects positional arguments. If the command has subcommands, it suggests or lists them.
-func noArguments(cmd *cobra.Command, args []string) error {
+// rejectArguments rejects positional arguments. If the command has subcommands, it suggests or lists them.
+func rejectArguments(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -32,7 +32,7 @@ func noArguments(cmd *cobra.Command, args []string) error {
 // parseErrorPrefix matches the prefix that strconv and time put before the reason for a parse error.
 var parseErrorPrefix = regexp.MustCompile(`strconv\.\w+: parsing "(?:[^"\\]|\\.)*": |time: `)
 
-// plainFlagError removes the names of Go packages and functions from a flag error.
-func plainFlagError(_ *cobra.Command, err error) error {
+// simplifyFlagError removes the names of Go packages and functions from a flag error.
+func simplifyFlagError(_ *cobra.Command, err error) error {
 	return errors.New(parseErrorPrefix.ReplaceAllString(err.Error(), ""))
 }

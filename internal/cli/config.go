@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// conflictingFlags maps a flag to the flags that it cannot be combined with. If one comes from --config, the one on the command line wins.
+// conflictingFlags maps a flag to the flags that it cannot be combined with. A flag on the command line overrides a conflicting --config option.
 // --resume and --cluster-command are not listed, so they stay an error: ignoring the file's option would send the run to another cluster.
 var conflictingFlags = map[string][]string{
 	"explore": {"smoke", "quick", "slow", "shard"},
@@ -49,7 +49,7 @@ func (f *runFlags) readConfig() error {
 			f.appliedConfig, err = f.optionTable.ApplyFile(f.flagSet, f.configFile, data)
 		}
 		if err != nil {
-			return usage("--config: %w", plainFlagError(nil, err))
+			return usage("--config: %w", simplifyFlagError(nil, err))
 		}
 	}
 	// The path of the signing key is private, so it is not recorded.

@@ -42,7 +42,7 @@ type sonobuoyPlugin struct {
 	ConfigMap    map[string]string `json:"config-map"`
 }
 
-// readManifest strictly decodes the file name of fixtures/deploy, and asserts that it documents a sed command that replaces imagePlaceholder.
+// readManifest strictly decodes the named file in fixtures/deploy, and asserts that the file documents a sed command that replaces imagePlaceholder.
 func readManifest(t *testing.T, name string, into any) {
 	t.Helper()
 	path := filepath.Join("..", "..", "fixtures", "deploy", name)
@@ -67,8 +67,8 @@ func readManifest(t *testing.T, name string, into any) {
 }
 
 // expectRunnableContainer asserts that the container can run this program: its flags exist, its directories are writable, agents use the
-// same image, and it meets the restricted Pod Security Standard. pod is the security context of its Pod, or nil.
-func expectRunnableContainer(t *testing.T, c corev1.Container, pod *corev1.PodSecurityContext, volumes []corev1.Volume) {
+// same image, and it meets the restricted Pod Security Standard. podSecurity is the security context of the container's Pod, or nil.
+func expectRunnableContainer(t *testing.T, c corev1.Container, podSecurity *corev1.PodSecurityContext, volumes []corev1.Volume) {
 	t.Helper()
 	if c.Image != imagePlaceholder || !slices.Contains(c.Args, "--agent-image="+imagePlaceholder) {
 		t.Errorf("the image is %s, that of agents is another one: %v", c.Image, c.Args)
@@ -102,8 +102,8 @@ func expectRunnableContainer(t *testing.T, c corev1.Container, pod *corev1.PodSe
 		}
 	}
 	s := c.SecurityContext
-	if pod == nil {
-		pod = &corev1.PodSecurityContext{RunAsNonRoot: s.RunAsNonRoot, SeccompProfile: s.SeccompProfile}
+	if podSecurity == nil {
+		podSecurity = &corev1.PodSecurityContext{RunAsNonRoot: s.RunAsNonRoot, SeccompProfile: s.SeccompProfile}
 	}
 	yes, no := true, false
 	restricted := corev1.SecurityContext{
@@ -111,21 +111,21 @@ func expectRunnableContainer(t *testing.T, c corev1.Container, pod *corev1.PodSe
 		AllowPrivilegeEscalation: &no, ReadOnlyRootFilesystem: &yes, Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 	}
 	got := *s
-	got.RunAsNonRoot, got.SeccompProfile = pod.RunAsNonRoot, pod.SeccompProfile
+	got.RunAsNonRoot, got.SeccompProfile = podSecurity.RunAsNonRoot, podSecurity.SeccompProfile
 	if !equality.Semantic.DeepEqual(got, restricted) {
-		t.Errorf("it asks for more than the restricted standard allows: %+v %+v", pod, s)
+		t.Errorf("it asks for more than the restricted standard allows: %+v %+v", podSecurity, s)
 	}
 }
 
 var singleCheckRequirements = []string{"api-put-creates", "alloc-any-port", "alloc-concurrent-dynamic"}
 
-// runOnStandIn runs a few checks against a fake cluster with a container's args. variables are environment variables that Kubernetes would set.
-func runOnStandIn(t *testing.T, args, variables []string) (stdout string) {
+// runOnFakeCluster runs a few checks against a fake cluster with a container's args. env holds the environment variables that Kubernetes would set.
+func runOnFakeCluster(t *testing.T, args, env []string) (stdout string) {
 	t.Helper()
-	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables"}), t.TempDir()
+	cluster, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables"}), t.TempDir()
 	args = append(slices.DeleteFunc(slices.Clone(args), func(a string) bool { return strings.HasPrefix(a, "--report-dir=") }),
 		"--kubeconfig", cluster.kubeconfig, "--focus", strings.Join(singleCheckRequirements, ","), "--expectations", "none")
-	stdout, stderr, code := runConformanceWithEnv(t, dir, append(variables, "TMPDIR="+privateTempDir(t)), args...)
+	stdout, stderr, code := runConformanceWithEnv(t, dir, append(env, "TMPDIR="+privateTempDir(t)), args...)
 	if code != report.ExitConformant {
 		t.Fatalf("exit code %d of %v\n%s%s", code, args, stdout, stderr)
 	}
@@ -166,7 +166,7 @@ func TestTheJobRunsWithTheRightsOfRBAC(t *testing.T) {
 	if job.Spec.BackoffLimit == nil || *job.Spec.BackoffLimit != 0 {
 		t.Error("a verdict is no reason to try again")
 	}
-	found := reportLinesInLog(runOnStandIn(t, container.Args, nil))
+	found := reportLinesInLog(runOnFakeCluster(t, container.Args, nil))
 	var r report.Report
 	if len(found) != 1 || json.Unmarshal([]byte(found[0]), &r) != nil || len(r.Checks) == 0 {
 		t.Errorf("the log holds %d reports: %v", len(found), found)
@@ -188,7 +188,7 @@ func TestThePodsOfTheIndexedJobAreShards(t *testing.T) {
 	dir := t.TempDir()
 	merge := []string{"report", "merge", "--out", "merged"}
 	for i := range *s.Completions {
-		found := reportLinesInLog(runOnStandIn(t, container.Args, []string{fmt.Sprintf("%s=%d", completionIndexEnvVar, i)}))
+		found := reportLinesInLog(runOnFakeCluster(t, container.Args, []string{fmt.Sprintf("%s=%d", completionIndexEnvVar, i)}))
 		if len(found) != 1 {
 			t.Fatalf("the log of pod %d holds %d reports", i, len(found))
 		}
@@ -214,7 +214,7 @@ func TestThePluginIsOneOfSonobuoy(t *testing.T) {
 	expectRunnableContainer(t, p.Spec, nil, volumes)
 
 	a := startFakeSonobuoy(t)
-	runOnStandIn(t, p.Spec.Args, nil)
+	runOnFakeCluster(t, p.Spec.Args, nil)
 	if c := summarizeJUnit(t, a.results(t)); c.cases < 2 || len(c.failed) > 0 {
 		t.Errorf("Sonobuoy counts %+v", c)
 	}

@@ -23,7 +23,7 @@ func newDifferential() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "differential",
 		Short: "compare the reference implementation with real components, using random or recorded inputs",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newDifferentialReplay(), newDifferentialAPI(), newDifferentialEndpoints(), newDifferentialDNS(), newDifferentialTraffic())

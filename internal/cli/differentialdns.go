@@ -54,7 +54,7 @@ func (f *differentialDNSFlags) run(ctx context.Context, out io.Writer, files []s
 	}
 	s := scenarioSuite{filePrefix: "dns", sentNoun: "queries", observer: dns.Observer{}, generate: dns.Random, convergenceTimeout: f.convergenceTimeout}
 	for _, t := range dns.Tolerances {
-		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
+		s.toleratedKinds = append(s.toleratedKinds, [2]string{t.Name, t.Why})
 	}
 	return s.run(ctx, out, &f.randomFlags, lab.Options{Version: f.version, DataPlane: true}, files, inputs)
 }

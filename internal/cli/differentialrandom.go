@@ -61,8 +61,8 @@ func (f *randomFlags) validate(files []string) error {
 	return nil
 }
 
-// withReferenceAndLab starts the reference and a lab, passes both to do, and stops them when it returns.
-func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o lab.Options, do func(ref, other candidate.Candidate) error) error {
+// withReferenceAndLab starts the reference implementation and a lab, passes both to callback, and stops them when callback returns.
+func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o lab.Options, callback func(ref, other candidate.Candidate) error) error {
 	if done, err := reexecInNamespaces(ctx, out, o); done || err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (f *randomFlags) withReferenceAndLab(ctx context.Context, out io.Writer, o 
 		return err
 	}
 	defer pipeline.Close(other)
-	return do(ref, other)
+	return callback(ref, other)
 }
 
 // differentialTest sends inputs of type Input to the reference and to a real component, and reports differences of type D.
@@ -89,8 +89,8 @@ type differentialTest[Input any, D random.Difference] struct {
 	reproCommands func(Input, D) (string, error)
 	// describeWork describes the amount of work done, such as "120 requests".
 	describeWork func() string
-	// tolerated has the name and the reason of each accepted kind of difference.
-	tolerated [][2]string
+	// toleratedKinds lists the accepted kinds of difference, each as a name and a reason.
+	toleratedKinds [][2]string
 }
 
 // readInputs parses the input files, so that a bad file is reported before any server starts.
@@ -181,7 +181,7 @@ func (s *differentialTest[Input, D]) compareRandom(ctx context.Context, out io.W
 	for _, class := range classes {
 		fmt.Fprintf(out, "%6d  %s\n", tally.Classes[class], class)
 	}
-	for _, t := range s.tolerated {
+	for _, t := range s.toleratedKinds {
 		if n := tally.Tolerated[t[0]]; n > 0 {
 			fmt.Fprintf(out, "%6d  tolerated, %s: %s\n", n, t[0], t[1])
 		}
@@ -194,7 +194,7 @@ func (s *differentialTest[Input, D]) compareRandom(ctx context.Context, out io.W
 	case err != nil:
 		return incompleteComparisonError(ctx, err)
 	case ctx.Err() != nil:
-		return interruptionError(ctx, context.Cause(ctx))
+		return errorIfInterrupted(ctx, context.Cause(ctx))
 	case len(classes) > 0:
 		return &exitError{report.ExitNonConformant, nil}
 	}
@@ -235,7 +235,7 @@ func (s *differentialTest[Input, D]) shrinkAndSave(ctx context.Context, out io.W
 
 // incompleteComparisonError returns the exit error for a comparison that ended early, because a component failed or a signal arrived.
 func incompleteComparisonError(ctx context.Context, err error) error {
-	if e := interruptionError(ctx, err); e != nil {
+	if e := errorIfInterrupted(ctx, err); e != nil {
 		return e
 	}
 	return &exitError{report.ExitUnknown, err}

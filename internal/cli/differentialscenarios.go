@@ -21,7 +21,7 @@ type scenarioSuite struct {
 	observer             pair.Observer
 	generate             func(*rand.Rand) scenario.Scenario
 	convergenceTimeout   time.Duration
-	tolerated            [][2]string
+	toleratedKinds       [][2]string
 }
 
 func (s *scenarioSuite) run(ctx context.Context, out io.Writer, f *randomFlags, o lab.Options, files []string, inputs []scenario.Scenario) error {
@@ -32,7 +32,7 @@ func (s *scenarioSuite) run(ctx context.Context, out io.Writer, f *randomFlags, 
 		}
 		test := differentialTest[scenario.Scenario, pair.Difference]{
 			Test:       random.Test[scenario.Scenario, pair.Difference]{Make: s.generate, Compare: p.Compare, Slots: scenario.Slots},
-			filePrefix: s.filePrefix, shrink: p.Shrink, tolerated: s.tolerated,
+			filePrefix: s.filePrefix, shrink: p.Shrink, toleratedKinds: s.toleratedKinds,
 			describeWork:  func() string { return fmt.Sprint(p.Tests.Load(), " ", s.sentNoun) },
 			reproCommands: func(input scenario.Scenario, d pair.Difference) (string, error) { return p.Commands(input, d), nil },
 		}

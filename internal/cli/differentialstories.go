@@ -85,13 +85,13 @@ func (t *sequenceSuite) run(ctx context.Context, out io.Writer, f *randomFlags, 
 		},
 	}
 	for _, t := range t.tolerances {
-		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
+		s.toleratedKinds = append(s.toleratedKinds, [2]string{t.Name, t.Why})
 	}
 	return s.compare(ctx, out, f, other, files, inputs)
 }
 
-func printComparisonHeader(out io.Writer, other candidate.Candidate, f *randomFlags) {
-	what := other.Describe()
+func printComparisonHeader(out io.Writer, labCandidate candidate.Candidate, f *randomFlags) {
+	what := labCandidate.Describe()
 	fmt.Fprintf(out, "comparing the reference with %s, seed %d, starting at input %d\n", pipeline.Title(&what, nil), f.seed, f.firstInput)
 }
 

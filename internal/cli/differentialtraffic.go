@@ -62,7 +62,7 @@ func (f *differentialTrafficFlags) run(ctx context.Context, out io.Writer, files
 	}
 	s := scenarioSuite{filePrefix: "traffic", sentNoun: "probes", observer: traffic.Observer{}, generate: traffic.Random, convergenceTimeout: f.convergenceTimeout}
 	for _, t := range traffic.Tolerances {
-		s.tolerated = append(s.tolerated, [2]string{t.Name, t.Why})
+		s.toleratedKinds = append(s.toleratedKinds, [2]string{t.Name, t.Why})
 	}
 	return s.run(ctx, out, &f.randomFlags, lab.Options{Version: f.version, DataPlane: true, Proxy: f.proxy}, files, inputs)
 }

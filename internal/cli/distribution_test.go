@@ -21,7 +21,7 @@ func TestADistributionCoversEveryMustOfTheSixBehaviors(t *testing.T) {
 
 func TestADistributionAnswersForWhatItServes(t *testing.T) {
 	t.Parallel()
-	// Without a list of features, --without would also narrow the claim.
+	// Claim every feature explicitly. Otherwise --without would also remove the feature from the claimed features.
 	ignores := "--feature " + strings.Join(spec.Default().FeaturesWithout(), ",") + " --without proxy:"
 	const (
 		external = " --focus proxy-external-local-cluster-ip-type-1,proxy-internal-local-drops-1"
@@ -53,7 +53,7 @@ func TestADistributionAnswersForWhatItServes(t *testing.T) {
 }
 
 func TestOnlyAnImpliedFeatureCanBeUnserved(t *testing.T) {
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		t.Fatal(err)
 	}

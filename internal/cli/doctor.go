@@ -30,7 +30,7 @@ implementation file, also exit 2 if certify would refuse to start.
 With --tier cluster, it dry-runs each kind of object and starts test pods, in namespaces that it deletes again.`,
 		Example: `  conformance doctor --tier kind
   conformance doctor --tier cluster --context staging`,
-		Args: noArguments,
+		Args: rejectArguments,
 	}
 	f := newRunFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -21,8 +21,8 @@ import (
 )
 
 type documentedCommand struct {
-	where string // file:line
-	line  string // as a shell reads it
+	position string // file:line
+	line     string // the command text, with its continuation lines
 }
 
 // documentedCommands returns the lines that start with "$ " in the console blocks of all Markdown files, with their continuation lines.
@@ -65,8 +65,8 @@ func documentedCommands(t *testing.T) (all []documentedCommand) {
 	return all
 }
 
-// extractCalls evaluates d in bash, and returns the arguments of each call of conformance or make. It runs no program.
-func extractCalls(t *testing.T, d documentedCommand) (all [][]string) {
+// extractCommandCalls evaluates d in bash, and returns the arguments of each call of conformance or make. It runs no program.
+func extractCommandCalls(t *testing.T, d documentedCommand) (all [][]string) {
 	t.Helper()
 	const script = `conformance() { printf '%s\0' conformance "$@" '' >&3; }
 make() { printf '%s\0' make "$@" '' >&3; }
@@ -79,7 +79,7 @@ PATH=/nowhere
 	shell.Dir, shell.Env = dir, []string{"HOME=" + dir, "ARTIFACTS=" + dir}
 	out, err := shell.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) || strings.Contains(string(out), "syntax error") {
-		t.Errorf("%s: %s: %v\n%s", d.where, d.line, err, out)
+		t.Errorf("%s: %s: %v\n%s", d.position, d.line, err, out)
 	}
 	recorded, err := os.ReadFile(filepath.Join(dir, "calls"))
 	if err != nil {
@@ -111,11 +111,11 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 	ofProgram := 0
 	for _, d := range documentedCommands(t) {
-		for _, call := range extractCalls(t, d) {
+		for _, call := range extractCommandCalls(t, d) {
 			if call[0] == "make" {
 				for _, target := range call[1:] {
 					if !strings.Contains(target, "=") && !slices.Contains(targets, target) {
-						t.Errorf("%s: make has no target %s", d.where, target)
+						t.Errorf("%s: make has no target %s", d.position, target)
 					}
 				}
 				continue
@@ -129,7 +129,7 @@ func TestDocumentedCommandsExist(t *testing.T) {
 				err = cmd.Args(cmd, cmd.Flags().Args())
 			}
 			if err != nil && !errors.Is(err, pflag.ErrHelp) {
-				t.Errorf("%s: %s: %v", d.where, strings.Join(call, " "), err)
+				t.Errorf("%s: %s: %v", d.position, strings.Join(call, " "), err)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
 	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test already runs this command
 	for _, d := range documentedCommands(t) {
-		for _, call := range extractCalls(t, d) {
+		for _, call := range extractCommandCalls(t, d) {
 			text := strings.Join(call, " ")
 			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1])
 			if len(call) > 3 && call[1] == "report" { // a report command can run only if an earlier command wrote its input
@@ -159,7 +159,7 @@ func TestDocumentedCommandsWork(t *testing.T) {
 			_, stderr, code := runConformance(t, dir, call[1:]...)
 			faulty := call[1] == "run" && strings.Contains(text, "--fault")
 			if want := map[bool]int{false: report.ExitConformant, true: report.ExitNonConformant}[faulty]; code != want {
-				t.Errorf("%s: %s: exit code %d, want %d\n%s", d.where, text, code, want, stderr)
+				t.Errorf("%s: %s: exit code %d, want %d\n%s", d.position, text, code, want, stderr)
 			}
 		}
 	}

@@ -12,16 +12,16 @@ import (
 
 const figuresStartMarker, figuresEndMarker = "<!-- figures: written by make generate -->\n", "<!-- end of figures -->"
 
-// pageWithFigures reads the file page, and returns its text with the current numbers of requirements, checks and faults between the markers.
-func pageWithFigures(page string) (string, error) {
-	text, err := os.ReadFile(page)
+// pageWithFigures reads the file at pagePath, and returns its text with the current numbers of requirements, checks and faults between the markers.
+func pageWithFigures(pagePath string) (string, error) {
+	text, err := os.ReadFile(pagePath)
 	if err != nil {
 		return "", usage("%w", err)
 	}
 	before, rest, _ := strings.Cut(string(text), figuresStartMarker)
 	_, after, found := strings.Cut(rest, figuresEndMarker)
 	if !found {
-		return "", usage("%s has no place for the figures: add %q", page, figuresStartMarker+figuresEndMarker)
+		return "", usage("%s has no place for the figures: add %q", pagePath, figuresStartMarker+figuresEndMarker)
 	}
 	checked := len(checksByRequirement())
 	figures := fmt.Sprintf("The specification has **%d requirements**. **%d checks** test %d of them, and the others state why they have no check.\n"+

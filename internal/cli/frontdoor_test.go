@@ -113,7 +113,7 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: faults}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults}), t.TempDir()
 	left := func() (names []string) {
 		list, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
 		if err != nil {
@@ -143,7 +143,7 @@ func TestKeepLeavesOnlyTheObjectsOfAFailedCheck(t *testing.T) {
 func TestPodsStayOnlyInAKeptNamespace(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []bool{false, true} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
 		o := s.clusterOptions()
 		o.KeepPods = keep
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "conformance-check", Annotations: map[string]string{candidate.CheckAnnotation: "a check"}}}

@@ -18,7 +18,7 @@ func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name, cidr, focus string
-		services, ports   int // other users' Services, and the ports of each
+		services, ports   int // the number of Services that other users own, and the number of node ports of each
 		want              string
 	}{
 		{"few addresses", "10.96.0.0/24", "alloc-concurrent-dynamic", 100, 0, "free addresses, but the check needs 64 at once"},
@@ -26,7 +26,7 @@ func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 		{"no address", "10.96.0.0/27", "alloc-static-exact", 28, 0, "but the Service CIDR is too full"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := startStandIn(t, standInOptions{cidrs: c.cidr})
+			s := startFakeCluster(t, fakeClusterOptions{cidrs: c.cidr})
 			for i := range c.services {
 				svc := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("s%d", i)}, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
 				if c.ports > 0 {

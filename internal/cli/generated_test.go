@@ -20,9 +20,9 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 	t.Parallel()
 	for fault, want := range map[string]struct {
 		broken spec.ID
-		// needed must appear in the commands that reproduce the failure, and patches is the number of updates in those commands.
-		needed  string
-		patches int
+		// wantText must appear in the commands that reproduce the failure, and patches is the number of updates in those commands.
+		wantText string
+		patches  int
 	}{
 		"source-ranges-added-ignored": {spec.ProxyLoadBalancerSourceRanges, `-p '{"spec":{"loadBalancerSourceRanges":`, 1},
 		"source-ranges-of-ipv4-only":  {spec.ProxyLoadBalancerSourceRanges, `"addressType":"IPv6"`, 0},
@@ -44,7 +44,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 			}
 			commands := strings.Join(c.Failure.Reproduce, "\n")
 			patches := strings.Count(commands, "kubectl patch") - strings.Count(commands, "--subresource=status")
-			if !strings.Contains(commands, want.needed) || patches != want.patches*len(c.Failure.Violated) || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
+			if !strings.Contains(commands, want.wantText) || patches != want.patches*len(c.Failure.Violated) || strings.Contains(commands, "sessionAffinity") || strings.Contains(commands, "externalIPs") {
 				t.Errorf("%s: %s:\n%s", fault, c.Check, commands)
 			}
 		}
@@ -130,7 +130,7 @@ func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 	}
 }
 
-// Both faults make a load balancer IP unreachable. The second shows only beside another Service, so its scenarios pass when they run alone.
+// Both faults make a load balancer IP unreachable. The second fault needs another Service to exist, so its scenarios pass when run alone.
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -205,7 +205,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		t.Fatal(err)
 	}

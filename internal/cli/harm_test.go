@@ -29,7 +29,7 @@ func TestNoNodePortShadowsAPortOfTheNodes(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	for _, ports := range []spec.PortRange{{First: 1, Last: 65535}, {First: 80, Last: 32767}, {First: 9000, Last: 11000}} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: ports})
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", nodePorts: ports})
 		events, err := s.admin.CoreV1().Services("").Watch(t.Context(), metav1.ListOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestNodePortRangeIsNeverAssumedSilently(t *testing.T) {
 		{80, " --node-port-range 80-32767", "80-32767; only 30000-32767", 0},
 	} {
 		var hidden atomic.Bool
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", nodePorts: spec.PortRange{First: c.first, Last: 32767}, intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", nodePorts: spec.PortRange{First: c.first, Last: 32767}, intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/services") && !strings.Contains(r.URL.Path, "-run/") && !hidden.Swap(true) && respondJSON(w, http.StatusUnprocessableEntity, metav1.Status{})
 		}})
 		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --focus api-port-names-unique"+c.flag)...)
@@ -86,7 +86,7 @@ func TestNodePortRangeIsNeverAssumedSilently(t *testing.T) {
 	}
 }
 
-func (s *standIn) snapshotObjects(t *testing.T) []string {
+func (s *fakeCluster) snapshotObjects(t *testing.T) []string {
 	t.Helper()
 	all := []string{fmt.Sprint("backup: ", s.dnsBackup.Load() != nil)}
 	for _, path := range []string{"/api/v1/namespaces", "/api/v1/services", check.ServiceCIDRs, "/apis/networking.k8s.io/v1/ipaddresses"} {
@@ -107,9 +107,9 @@ func (s *standIn) snapshotObjects(t *testing.T) []string {
 	return all
 }
 
-// killAfter returns a hook for standInOptions.afterRequest, and a function that runs the program. The program is killed once the hook
+// killAfterRequests returns a hook for fakeClusterOptions.afterRequest, and a function that runs the program. The program is killed once the hook
 // has seen n requests whose method and path contain text.
-func killAfter(t *testing.T, n int, text string) (after func(*http.Request, int), run func(dir string, args ...string)) {
+func killAfterRequests(t *testing.T, n int, text string) (after func(*http.Request, int), run func(dir string, args ...string)) {
 	ctx, kill := context.WithCancel(t.Context())
 	t.Cleanup(kill)
 	killed := make(chan struct{})
@@ -123,7 +123,7 @@ func killAfter(t *testing.T, n int, text string) (after func(*http.Request, int)
 	return after, func(dir string, args ...string) {
 		defer close(killed)
 		cmd := exec.CommandContext(ctx, os.Args[0], args...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), runAsProgramEnvVar+"=1", "TMPDIR="+privateTempDir(t))
 		if out, _ := cmd.CombinedOutput(); ctx.Err() == nil {
 			t.Fatalf("the run ended before request %d with %q\n%s", n, text, out)
 		}
@@ -144,8 +144,8 @@ func TestCleanupUndoesAKilledRun(t *testing.T) {
 		{"alloc-ip-address-*", "POST /apis/networking.k8s.io", 2},
 		{"alloc-*", "", 1000}, {"alloc-*", "", 1000}, {"api-*", "", 1000},
 	} {
-		after, run := killAfter(t, 1+random.IntN(c.among), c.request)
-		s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/20", afterRequest: after}), t.TempDir()
+		after, run := killAfterRequests(t, 1+random.IntN(c.among), c.request)
+		s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/20", afterRequest: after}), t.TempDir()
 		before := s.snapshotObjects(t)
 		run(dir, s.arguments(fmt.Sprintf("run --disposable --parallel 1 --seed %d --focus %s", 1+random.IntN(1000), c.focus))...)
 		if slices.Equal(before, s.snapshotObjects(t)) && c.request != "" {
@@ -171,7 +171,7 @@ func TestBugsInLoadBalancerClassFailInAClusterInUse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", faults: faults})
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", faults: faults})
 		stdout, stderr, code := runConformance(t, t.TempDir(), s.arguments("run --parallel 1 --skip *generated* --focus "+string(id)+":*")...)
 		if code != 1 || !strings.Contains(stdout, "FAILED  "+string(id)) {
 			t.Errorf("%s: exit code %d\n%s%s", name, code, stdout, stderr)

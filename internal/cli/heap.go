@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 )
 
-// The reference allocates a lot but retains little, so by default the garbage collector would run hundreds of times.
+// The reference implementation allocates a lot but retains little, so by default the garbage collector would run hundreds of times.
 // Both functions below respect a GOGC that the user has set.
 
 // reduceGCFrequency lets the heap grow to five times its live size between collections.

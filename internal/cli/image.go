@@ -22,7 +22,7 @@ func newImage() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "image",
 		Short: "build or push a container image of conformance or its test agent",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newImageBuild(), newImagePush())
@@ -44,7 +44,7 @@ Load the archive with kind load image-archive or ctr images import. A single-pla
 A multi-platform archive is an OCI image layout.`,
 		Example: `  conformance image build --agent --output agent.tar
   kind load image-archive agent.tar`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := name.NewTag(tag); err != nil {
 				return usage("--tag: %w", err)
@@ -88,7 +88,7 @@ func newImagePush() *cobra.Command {
 			return f.withImages(cmd, func(images []v1.Image, platforms string) error {
 				pushed, err := image.Push(cmd.Context(), args[0], images)
 				if err != nil {
-					if e := interruptionError(cmd.Context(), err); e != nil {
+					if e := errorIfInterrupted(cmd.Context(), err); e != nil {
 						return e
 					}
 					return harnessError("%w", err)
@@ -113,9 +113,9 @@ func (f *imageFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.agentOnly, "agent", false, "include only the agent; if this binary has none built in, it is compiled with the installed Go toolchain")
 }
 
-// withImages builds an image for each binary, and calls use with the images and their platforms. Temporary binaries are kept until use
+// withImages builds an image for each binary, and calls callback with the images and their platforms. Temporary binaries are kept until callback
 // returns, because layers are read lazily.
-func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, platforms string) error) error {
+func (f *imageFlags) withImages(cmd *cobra.Command, callback func(images []v1.Image, platforms string) error) error {
 	if f.agentOnly && len(f.binaries) > 0 {
 		return usage("--agent and --binary cannot be used together")
 	}
@@ -158,7 +158,7 @@ func (f *imageFlags) withImages(cmd *cobra.Command, use func(images []v1.Image, 
 			return harnessError("%w", err)
 		}
 	}
-	return use(images, strings.Join(platforms, ", "))
+	return callback(images, strings.Join(platforms, ", "))
 }
 
 // writeImage writes an archive atomically, and returns its size in bytes.

@@ -59,7 +59,7 @@ func parseImplementation(path string, data []byte) (*implementation, error) {
 		return nil, err
 	}
 	i, err := decodeImplementation(path, root)
-	// This is not in decodeImplementation, which also reads old bundles that may have an empty contact.
+	// Check for an empty contact here, because decodeImplementation also reads old bundles, which may have empty contacts.
 	if err == nil && i.Submitter != nil && slices.Contains(i.Submitter.Contact, "") {
 		return nil, fmt.Errorf(`%s: each contact must be plain text, such as "Team <team@example.com>" or "@handle"`, path)
 	}
@@ -111,30 +111,30 @@ func errorAt(n *yaml.Node, format string, args ...any) error {
 	return lineError{n.Line, fmt.Sprintf(format, args...)}
 }
 
-// forEachField calls read for each key and value of the YAML mapping n. what names the mapping in errors.
-func forEachField(n *yaml.Node, what string, read func(key, value *yaml.Node) error) error {
+// forEachField calls visit for each key and value of the YAML mapping n. Errors refer to the mapping by description.
+func forEachField(n *yaml.Node, description string, visit func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return errorAt(n, "%s must be a mapping of names to values", what)
+		return errorAt(n, "%s must be a mapping of names to values", description)
 	}
 	for k := 0; k+1 < len(n.Content); k += 2 {
-		if err := read(n.Content[k], cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
+		if err := visit(n.Content[k], cmp.Or(n.Content[k+1].Alias, n.Content[k+1])); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readKnownNames reads a non-empty list of names, each of which must be in known.
-func readKnownNames(n *yaml.Node, what string, known []string) (all []string, err error) {
+// readKnownNames reads a non-empty list of names, each of which must be in validNames.
+func readKnownNames(n *yaml.Node, itemNoun string, validNames []string) (all []string, err error) {
 	if n.Kind != yaml.SequenceNode {
-		return nil, errorAt(n, "%ss must be a list, such as [%s]", what, known[0])
+		return nil, errorAt(n, "%ss must be a list, such as [%s]", itemNoun, validNames[0])
 	}
 	if len(n.Content) == 0 {
-		return nil, errorAt(n, "%ss is an empty list: list at least one %s, or remove the field to claim all", what, what)
+		return nil, errorAt(n, "%ss is an empty list: list at least one %s, or remove the field to claim all", itemNoun, itemNoun)
 	}
 	for _, v := range n.Content {
-		if !slices.Contains(known, v.Value) {
-			return nil, errorAt(v, "unknown %s %q; must be one of %s", what, v.Value, strings.Join(known, ", "))
+		if !slices.Contains(validNames, v.Value) {
+			return nil, errorAt(v, "unknown %s %q; must be one of %s", itemNoun, v.Value, strings.Join(validNames, ", "))
 		}
 		all = append(all, v.Value)
 	}
@@ -246,20 +246,20 @@ func readString(n *yaml.Node) (string, error) {
 	return n.Value, nil
 }
 
-func readNameAndVersion(of, n *yaml.Node) (part candidate.Implementation, err error) {
-	err = forEachField(n, of.Value, func(key, value *yaml.Node) (err error) {
+func readNameAndVersion(keyNode, n *yaml.Node) (part candidate.Implementation, err error) {
+	err = forEachField(n, keyNode.Value, func(key, value *yaml.Node) (err error) {
 		switch key.Value {
 		case "name":
 			part.Name, err = readString(value)
 		case "version":
 			part.Version, err = readString(value)
 		default:
-			err = errorAt(key, "unknown field %q of %s; valid fields are name and version", key.Value, of.Value)
+			err = errorAt(key, "unknown field %q of %s; valid fields are name and version", key.Value, keyNode.Value)
 		}
 		return err
 	})
 	if err == nil && part.Name == "" {
-		err = errorAt(of, "%s needs a name", of.Value)
+		err = errorAt(keyNode, "%s needs a name", keyNode.Value)
 	}
 	return part, err
 }

@@ -102,7 +102,7 @@ func TestAFileCanClaimEverySuiteThatHasChecks(t *testing.T) {
 	}
 }
 
-// The reference declares that something other than the service controller provisions its load balancers.
+// The implementation file declares that something other than the service controller provisions load balancers.
 func TestLoadBalancersOfAnotherWayAreJudged(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

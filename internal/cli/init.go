@@ -38,7 +38,7 @@ with the reason. With --disposable, so is an optional profile that certify could
 It writes reports only with --report-dir. Exit 2 if nothing could be observed.`,
 		Example: `  conformance init --tier cluster --context staging --out implementation.yaml
   conformance init --tier lab --proxy-command 'example-proxy --kubeconfig={kubeconfig}'`,
-		Args: noArguments,
+		Args: rejectArguments,
 	}
 	out := cmd.Flags().String("out", "implementation.yaml", "file to write, which must not exist")
 	f := newRunFlags(cmd)
@@ -65,7 +65,7 @@ func (f *runFlags) runInit(ctx context.Context, out io.Writer, path string) erro
 	if err := checkNewFile(path); err != nil {
 		return usage("--out: %w", err)
 	}
-	f.previewCertification = true
+	f.warnAboutCertifyGaps = true
 	result, err := f.observe(ctx, out)
 	if err != nil {
 		return err

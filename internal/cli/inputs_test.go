@@ -126,7 +126,7 @@ func TestARerunBeatsTheFocusOfTheConfigFile(t *testing.T) {
 	dir := t.TempDir()
 	mustWriteFile(t, filepath.Join(dir, "run.yaml"), "focus: [api-port-names-unique-1, api-type-values-1]\nfault: port-names-repeated")
 	expectExit(t, dir, 1, "run --config run.yaml --report-dir first")
-	expectPrinted(t, dir, 1, "focus is ignored, because of --rerun", "run", "--config", "run.yaml", "--rerun", "first")
+	expectExitAndOutput(t, dir, 1, "focus is ignored, because of --rerun", "run", "--config", "run.yaml", "--rerun", "first")
 	if r := openDefaultReport(t, dir); len(r.Checks) != 1 {
 		t.Errorf("%d checks ran again, want 1", len(r.Checks))
 	}
@@ -143,7 +143,7 @@ func TestEveryInputFileIsRefusedPastItsLimits(t *testing.T) {
 	clusters := func(flag string) func(string) error {
 		return func(path string) error {
 			f := parsedFlags(t, flag, path)
-			_, err := f.kind.describedClusters(f)
+			_, err := f.kind.clustersFromFlagsOrFiles(f)
 			return err
 		}
 	}

@@ -96,7 +96,7 @@ func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptible
 		args = append([]string{"/bin/sh", "-c", `trap "" HUP; exec "$0" "$@"`}, args...)
 	}
 	r.cmd = exec.CommandContext(t.Context(), args[0], args[1:]...)
-	r.cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", "HOME="+dir)
+	r.cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", "HOME="+dir)
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if r.namespaceEvents, err = r.namespaces.Watch(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel}); err != nil {

@@ -36,14 +36,14 @@ type interruptHandler struct {
 	cancel context.CancelCauseFunc
 	exit   func(code int)
 
-	mu            sync.Mutex
-	disabled      bool      // the command handles signals itself
-	leftovers     string    // what an immediate exit would leave behind, if anything
-	firstSignalAt time.Time // time of the first signal, or zero
-	childSignals  chan<- os.Signal
+	mu              sync.Mutex
+	disabled        bool      // true if the running subcommand does its own signal handling
+	leftoverWarning string    // what an immediate exit would leave behind, if anything
+	firstSignalAt   time.Time // time of the first signal, or zero
+	childSignals    chan<- os.Signal
 
 	clusterResponds func() bool // set by extendCleanupWhile
-	exitCode        *int        // the exit code that matches the printed verdict; nil until there is one
+	exitCode        *int        // the exit code that matches the printed verdict; nil until a verdict is printed
 }
 
 // signalHandler is the signal handler of this process. It is nil in tests that call commands directly.
@@ -52,8 +52,8 @@ var signalHandler *interruptHandler
 // errInterrupted is the cause of a context that a signal canceled.
 var errInterrupted = errors.New("interrupted")
 
-// interruptionError returns the exit error for an interrupted command if ctx is done or err is a cancellation. Otherwise it returns nil.
-func interruptionError(ctx context.Context, err error) error {
+// errorIfInterrupted returns the exit error for an interrupted command if ctx is done or err is a cancellation. Otherwise it returns nil.
+func errorIfInterrupted(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, context.Canceled) || errors.Is(err, errInterrupted) {
 		return &exitError{code: report.ExitUnknown, err: errors.New("interrupted")}
 	}
@@ -80,8 +80,7 @@ func startSignalHandler() (context.Context, *interruptHandler) {
 	return ctx, i
 }
 
-// handleClosedPipe makes a closed output pipe trigger a graceful shutdown. By default, SIGPIPE would kill the program before it cleans
-// up.
+// handleClosedPipe makes a closed output pipe trigger a graceful shutdown. By default, SIGPIPE would kill the program before its cleanup.
 func (i *interruptHandler) handleClosedPipe() {
 	if i == nil {
 		return
@@ -101,7 +100,7 @@ var signalDescriptions = map[os.Signal]string{
 	os.Interrupt: "SIGINT", syscall.SIGTERM: "SIGTERM", syscall.SIGHUP: "the exit of the parent process", syscall.SIGPIPE: "a closed output pipe",
 }
 
-// handleSignal starts a graceful shutdown on the first signal, and exits on a later one.
+// handleSignal starts a graceful shutdown on the first signal, and exits on a later signal.
 func (i *interruptHandler) handleSignal(s os.Signal, now time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -150,14 +149,14 @@ func (i *interruptHandler) awaitCleanup(deadline time.Time) {
 	i.exitOnTimeout()
 }
 
-// extendCleanupWhile gives the cleanup after a signal up to cleanupTimeout instead of shutdownTimeout, as long as responds returns true.
-func (i *interruptHandler) extendCleanupWhile(responds func() bool) {
+// extendCleanupWhile gives the cleanup after a signal up to cleanupTimeout instead of shutdownTimeout, as long as clusterResponds returns true.
+func (i *interruptHandler) extendCleanupWhile(clusterResponds func() bool) {
 	if i == nil {
 		return
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.clusterResponds = responds
+	i.clusterResponds = clusterResponds
 }
 
 // setExitCode sets the code that the process exits with if a second signal or a timeout cuts the cleanup short.
@@ -212,7 +211,7 @@ func (i *interruptHandler) setLeftoverWarning(what string) {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.leftovers = what
+	i.leftoverWarning = what
 }
 
 // exitNow exits immediately. The caller must hold i.mu.
@@ -220,8 +219,8 @@ func (i *interruptHandler) exitNow() {
 	if i.disabled {
 		return
 	}
-	if i.leftovers != "" {
-		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leftovers)
+	if i.leftoverWarning != "" {
+		fmt.Fprintln(os.Stderr, "conformance: this may leave", i.leftoverWarning)
 	}
 	i.exit(*cmp.Or(i.exitCode, new(report.ExitUnknown)))
 }

@@ -24,8 +24,8 @@ import (
 // exitTimeout is how long a run may take to end after a signal, with slack for a machine that is busy with other tests.
 const exitTimeout = 10*time.Second + 5*time.Second
 
-// signalledRun is a run that a test stops with a signal.
-type signalledRun struct {
+// signaledRun is a run that a test stops with a signal.
+type signaledRun struct {
 	t              *testing.T
 	cmd            *exec.Cmd
 	dir, markerEnv string
@@ -33,15 +33,15 @@ type signalledRun struct {
 	printedText    bytes.Buffer // output, complete once the run has exited
 }
 
-func startSignalledRun(t *testing.T, args ...string) *signalledRun {
+func startSignaledRun(t *testing.T, args ...string) *signaledRun {
 	t.Helper()
-	r := &signalledRun{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
+	r := &signaledRun{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
 	r.markerEnv = "CONFORMANCE_TEST_RUN=" + r.dir
 	if err := os.Mkdir(r.tmpDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	r.cmd = exec.CommandContext(t.Context(), os.Args[0], append(args, "--report-dir", r.reportDir())...)
-	r.cmd.Env = append(os.Environ(), asProgramEnvVar+"=1", r.markerEnv, "TMPDIR="+r.tmpDir(), "HOME="+r.dir)
+	r.cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", r.markerEnv, "TMPDIR="+r.tmpDir(), "HOME="+r.dir)
 	out, in, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -61,10 +61,10 @@ func startSignalledRun(t *testing.T, args ...string) *signalledRun {
 	return r
 }
 
-func (r *signalledRun) tmpDir() string    { return filepath.Join(r.dir, "tmp") }
-func (r *signalledRun) reportDir() string { return filepath.Join(r.dir, "report") }
+func (r *signaledRun) tmpDir() string    { return filepath.Join(r.dir, "tmp") }
+func (r *signaledRun) reportDir() string { return filepath.Join(r.dir, "report") }
 
-func (r *signalledRun) awaitLine(text string) {
+func (r *signaledRun) awaitLine(text string) {
 	r.t.Helper()
 	for line := range r.lines {
 		fmt.Fprintln(&r.printedText, line)
@@ -76,7 +76,7 @@ func (r *signalledRun) awaitLine(text string) {
 }
 
 // signalAndWait signals only the main process, and waits for it to exit.
-func (r *signalledRun) signalAndWait(s syscall.Signal) (code int) {
+func (r *signaledRun) signalAndWait(s syscall.Signal) (code int) {
 	r.t.Helper()
 	if err := r.cmd.Process.Signal(s); err != nil {
 		r.t.Fatal(err)
@@ -93,7 +93,7 @@ func (r *signalledRun) signalAndWait(s syscall.Signal) (code int) {
 }
 
 // processes lists the run's process and its descendants.
-func (r *signalledRun) processes() (left []string) {
+func (r *signaledRun) processes() (left []string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range paths {
 		env, err := os.ReadFile(filepath.Join(path, "environ"))
@@ -105,7 +105,7 @@ func (r *signalledRun) processes() (left []string) {
 }
 
 // awaitProcesses waits until the run has n processes, including its own.
-func (r *signalledRun) awaitProcesses(n int) {
+func (r *signaledRun) awaitProcesses(n int) {
 	r.t.Helper()
 	for there := 1; there < n; there = len(r.processes()) {
 		if there == 0 {
@@ -115,7 +115,7 @@ func (r *signalledRun) awaitProcesses(n int) {
 }
 
 // expectNoLeftovers asserts that no process and no temporary file is left.
-func (r *signalledRun) expectNoLeftovers() {
+func (r *signaledRun) expectNoLeftovers() {
 	r.t.Helper()
 	files, err := os.ReadDir(r.tmpDir())
 	if err != nil || len(files) > 0 {
@@ -133,7 +133,7 @@ func (r *signalledRun) expectNoLeftovers() {
 }
 
 // expectInterrupted asserts that the output, report.json and JUnit all report the interruption, and that the run did not pass.
-func (r *signalledRun) expectInterrupted(code int) {
+func (r *signaledRun) expectInterrupted(code int) {
 	r.t.Helper()
 	printedText := r.printedText.String()
 	if code != report.ExitUnknown || !strings.Contains(printedText, "conformance: interrupted by") || !strings.Contains(printedText, "verdict: inconclusive, the run was interrupted") {
@@ -166,7 +166,7 @@ func (r *signalledRun) expectInterrupted(code int) {
 func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 	for _, parallel := range []string{"1", "4"} {
 		t.Run(parallel, func(t *testing.T) {
-			r := startSignalledRun(t, "run", "--parallel", parallel)
+			r := startSignaledRun(t, "run", "--parallel", parallel)
 			r.awaitLine(" checks, suite ")
 			r.expectInterrupted(r.signalAndWait(syscall.SIGTERM))
 			r.expectNoLeftovers()
@@ -174,7 +174,7 @@ func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 	}
 }
 
-// The server stalls the request that creates a check's namespace, which is one that the check does not cancel on a signal.
+// The server stalls the request that creates a check's namespace, which the check does not cancel on a signal.
 func TestARunThatServersHoldUpEnds(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
@@ -182,7 +182,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 			t.Parallel()
 			held := make(chan struct{})
 			var once sync.Once
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+			s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 				if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/namespaces") {
 					return
 				}
@@ -195,7 +195,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 				<-r.Context().Done()
 				panic(http.ErrAbortHandler)
 			}})
-			r := startSignalledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", parallel)
+			r := startSignaledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", parallel)
 			<-held
 			r.expectInterrupted(r.signalAndWait(syscall.SIGINT))
 			r.expectNoLeftovers()
@@ -211,7 +211,7 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			began := makeFIFO(t)
 			programs := writeFakeLabBinaries(t, "echo > "+began+"; exec sleep 1000")
-			r := startSignalledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag)
+			r := startSignaledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--suite", "proxy", "--parallel", "2", dummyProxyFlag)
 			r.awaitLine(" checks, suite ")
 			if _, err := os.ReadFile(began); err != nil { // blocks until the fake etcd has started
 				t.Fatal(err)
@@ -224,7 +224,7 @@ func TestASignalToTheOuterProcessOfALabEndsIt(t *testing.T) {
 
 // The self-test must not report a worker that it stopped itself as a failure.
 func TestASelftestThatIsInterruptedSaysSo(t *testing.T) {
-	r := startSignalledRun(t, "selftest", "--fault", "lower-band-first")
+	r := startSignaledRun(t, "selftest", "--fault", "lower-band-first")
 	r.awaitProcesses(2) // the second process is the worker that tests the reference without a fault
 	if code := r.signalAndWait(syscall.SIGINT); code != report.ExitUnknown || !strings.HasSuffix(r.printedText.String(), "\nconformance: interrupted\n") {
 		t.Errorf("exit code %d\n%s", code, r.printedText.String())
@@ -232,8 +232,8 @@ func TestASelftestThatIsInterruptedSaysSo(t *testing.T) {
 	r.expectNoLeftovers()
 }
 
-// The signal arrives while the lab asks a binary for its version. A report must be written, or the previous run's report would be taken
-// for this one.
+// The signal arrives while the lab asks a binary for its version. A report must be written, or the previous run's report would be mistaken
+// for this run's report.
 func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 	for _, focus := range []string{"alloc-dynamic-assigned", "proxy-clusterip-reachable"} {
 		t.Run(focus, func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestASignalBeforeTheRunBeginsIsReported(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(programs, "kube-apiserver"), []byte("#!/bin/sh\necho > "+began+"; exec sleep 1000\n"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			r := startSignalledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", focus, dummyProxyFlag)
+			r := startSignaledRun(t, "run", "--tier", "lab", "--kubernetes-bin-dir", programs, "--focus", focus, dummyProxyFlag)
 			if _, err := os.ReadFile(began); err != nil {
 				t.Fatal(err)
 			}
@@ -261,7 +261,7 @@ const dummyProxyFlag = "--proxy-command=exec sleep 1000"
 // The test repeatedly sends SIGPIPE, as writes to broken connections do, to a run whose output is still being read.
 func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 	t.Parallel()
-	r := startSignalledRun(t, "run", "--suite", "apischema")
+	r := startSignaledRun(t, "run", "--suite", "apischema")
 	r.awaitLine("checks, suite")
 	for range 5 {
 		if err := r.cmd.Process.Signal(syscall.SIGPIPE); err != nil {
@@ -307,14 +307,14 @@ func makeFIFO(t *testing.T) string {
 	return path
 }
 
-// writeFakeLabBinaries returns a directory of fake lab binaries that serve nothing. etcd is the shell command that runs in place
+// writeFakeLabBinaries returns a directory of fake lab binaries that serve nothing. etcdCommand is the shell command that runs in place
 // of the etcd server.
-func writeFakeLabBinaries(t *testing.T, etcd string) (dir string) {
+func writeFakeLabBinaries(t *testing.T, etcdCommand string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, does := range map[string]string{
 		"kube-apiserver": `echo "Kubernetes v1.37.1"`,
-		"etcd":           `case "$1" in --version) echo "etcd Version: 3.7.0";; *) ` + etcd + `;; esac`,
+		"etcd":           `case "$1" in --version) echo "etcd Version: 3.7.0";; *) ` + etcdCommand + `;; esac`,
 		"kube-proxy":     "exit 1", "kube-controller-manager": "exit 1",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+does+"\n"), 0o700); err != nil {
@@ -326,8 +326,8 @@ func writeFakeLabBinaries(t *testing.T, etcd string) (dir string) {
 
 // The test kills the parent process of a run on a cluster. Its workers must exit, and cleanup must remove its files.
 func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
-	r := startSignalledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema,allocation", "--parallel", "4")
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
+	r := startSignaledRun(t, "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema,allocation", "--parallel", "4")
 	r.awaitLine(" checks, suite ")
 	r.awaitProcesses(5) // the parent and four workers
 	r.signalAndWait(syscall.SIGKILL)
@@ -340,7 +340,7 @@ func TestAKilledRunLeavesNoProcessAndCleanupTheRest(t *testing.T) {
 
 // The test kills the parent process while each worker runs its own copy of the reference.
 func TestAKilledRunOfTheReferenceLeavesNothing(t *testing.T) {
-	r := startSignalledRun(t, "run", "--parallel", "3")
+	r := startSignaledRun(t, "run", "--parallel", "3")
 	r.awaitLine(" checks, suite ")
 	r.awaitProcesses(3)
 	r.signalAndWait(syscall.SIGKILL)

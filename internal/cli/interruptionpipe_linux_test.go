@@ -22,7 +22,7 @@ func TestCtrlCOnAPipelineReportsAndCleansUp(t *testing.T) {
 	var creates atomic.Int64
 	const enough = 100
 	busy := make(chan struct{})
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 		services := strings.Contains(r.URL.Path, "/services") && !strings.HasSuffix(r.URL.Path, "/presence")
 		if services && r.Method == http.MethodPost && creates.Add(1) == enough {
 			close(busy)
@@ -39,7 +39,7 @@ func TestCtrlCOnAPipelineReportsAndCleansUp(t *testing.T) {
 	var stderr strings.Builder
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--suite", "apischema", "--expectations", "none", "--parallel", "2", "--report-dir", dir)
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), asProgramEnvVar+"=1", "HOME="+t.TempDir()), stdout, &stderr
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), runAsProgramEnvVar+"=1", "HOME="+t.TempDir()), stdout, &stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

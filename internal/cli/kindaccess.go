@@ -19,7 +19,7 @@ import (
 )
 
 // addKindCapabilities adds to o what only a kind cluster offers: dedicated API servers, spare nodes, low-MTU links, and control over
-// its proxies and controllers. If one of them should work but cannot be set up, the checks that need it become inconclusive.
+// its proxies and controllers. If a capability should be available but cannot be set up, the checks that need it become inconclusive.
 func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
 	o.MaxTrafficWorkers = t.maxTrafficWorkers
 	o.SetupErrors = map[spec.Capability]string{}

@@ -22,8 +22,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// describedClusters returns the clusters that the flags describe: one for each file or Service CIDR.
-func (t *kindTier) describedClusters(f *runFlags) (clusters []kindcluster.Options, err error) {
+// clustersFromFlagsOrFiles returns the clusters that the flags describe: one for each file or Service CIDR.
+func (t *kindTier) clustersFromFlagsOrFiles(f *runFlags) (clusters []kindcluster.Options, err error) {
 	t.fileContents = nil
 	switch {
 	case t.kindConfigFile != "":
@@ -90,7 +90,7 @@ func (t *kindTier) clusterOptionsFor(file kindcluster.File) (o kindcluster.Optio
 	return o, err
 }
 
-// clustersFromKindConfig returns the cluster of --kind-config, or one like it for each --service-cidr.
+// clustersFromKindConfig returns the cluster that --kind-config describes, or a copy of that cluster for each --service-cidr.
 func (t *kindTier) clustersFromKindConfig(f *runFlags) (clusters []kindcluster.Options, err error) {
 	data, err := t.readFile(t.kindConfigFile)
 	var o kindcluster.Options

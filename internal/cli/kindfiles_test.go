@@ -20,8 +20,8 @@ containerdConfigPatches: ['password = "secret"']
 nodes: [{role: control-plane}, {role: worker}]
 `
 
-// plannedClusters plans a run on kind. FILE in the arguments stands for testKindConfig.
-func plannedClusters(t *testing.T, arguments string) (*runFlags, []kindcluster.Options, error) {
+// planKindClusters plans a run on kind. FILE in the arguments stands for testKindConfig.
+func planKindClusters(t *testing.T, arguments string) (*runFlags, []kindcluster.Options, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "kind.yaml")
 	if err := os.WriteFile(path, []byte(testKindConfig), 0o600); err != nil {
@@ -54,7 +54,7 @@ func TestKindConfigDescribesTheClusters(t *testing.T) {
 		"--kind-config FILE --kind-cluster x":            "either",
 		"--kind-config FILE --reuse x":                   "--reuse takes a cluster as it is",
 	} {
-		_, clusters, err := plannedClusters(t, arguments)
+		_, clusters, err := planKindClusters(t, arguments)
 		var got []string
 		for _, c := range clusters {
 			got = append(got, fmt.Sprintf("%s %s %d+%d", spec.ServiceCIDRs(c.ServiceCIDRs), c.ProxyMode, c.Workers, c.Spares))
@@ -66,7 +66,7 @@ func TestKindConfigDescribesTheClusters(t *testing.T) {
 }
 
 func TestTheBundleHoldsTheKindConfig(t *testing.T) {
-	f, _, err := plannedClusters(t, "--kind-config FILE")
+	f, _, err := planKindClusters(t, "--kind-config FILE")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestTheBundleHoldsTheKindConfig(t *testing.T) {
 
 func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 	count := func(arguments string) int {
-		f, _, err := plannedClusters(t, arguments)
+		f, _, err := planKindClusters(t, arguments)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,7 +111,7 @@ func TestKindConfigIsReadFromStandardInput(t *testing.T) {
 	defer file.Close()
 	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
 	os.Stdin = file
-	if _, clusters, err := plannedClusters(t, "--kind-config -"); err != nil || clusters[0].ServiceCIDRs[0].String() != "10.33.0.0/20" {
+	if _, clusters, err := planKindClusters(t, "--kind-config -"); err != nil || clusters[0].ServiceCIDRs[0].String() != "10.33.0.0/20" {
 		t.Errorf("got %v and error %v", clusters, err)
 	}
 }

@@ -17,12 +17,12 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	if t.reusedCluster != "" {
 		return nil, nil
 	}
-	all, err := t.describedClusters(f)
+	all, err := t.clustersFromFlagsOrFiles(f)
 	if err != nil {
 		return nil, err
 	}
 	t.units = schedule.Units(p.Selection, all)
-	t.severalServiceCIDRs = len(t.units) > 1
+	t.hasSeveralServiceCIDRs = len(t.units) > 1
 	if p.Shard.Of > 0 {
 		t.units, p.ShardPlan = schedule.Shard(t.units, p.Shard)
 	}

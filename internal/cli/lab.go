@@ -27,7 +27,7 @@ func newLab() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lab",
 		Short: "manage a local lab of real Kubernetes components",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newLabBuild(), newLabFetch(), newLabUp(), newLabList(), newLabShell(), newLabRestartProxy(), newLabDown())
@@ -39,13 +39,13 @@ func newLabBuild() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "build",
 		Short: "build the lab's binaries from Go modules and cache them",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			progress := newLabProgress(cmd.OutOrStdout())
 			b, err := programs.Build(cmd.Context(), programs.BuildOptions{Version: version, Components: (&lab.Options{DataPlane: true}).Components(), Progress: progress.showBuild, Say: progress.printLine})
 			progress.clearLine()
 			if err != nil {
-				return labError(cmd.Context(), err)
+				return labErrorWithExitCode(cmd.Context(), err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Kubernetes %s, etcd %s: %s\n", b.Version, b.EtcdVersion, b.Dir)
 			return nil
@@ -60,11 +60,11 @@ func newLabDown() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down",
 		Short: "stop a lab and remove its files",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			running, err := standing.Down(cmd.Context(), "", name)
 			if err != nil {
-				return labError(cmd.Context(), err)
+				return labErrorWithExitCode(cmd.Context(), err)
 			}
 			if running == nil {
 				fmt.Fprintf(cmd.OutOrStdout(), "%v\n", standing.NotUp("", name))
@@ -82,7 +82,7 @@ func newLabList() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "list running labs and any components that have exited",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			up, err := standing.List("")
 			if err != nil {
@@ -124,7 +124,7 @@ func cannotTestTrafficError(reason error) error {
 	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
 }
 
-// openLab starts a lab. For a lab with nodes, the process must already be in its own namespaces; see isolate.
+// openLab starts a lab. For a lab with nodes, the process must already be in its own Linux namespaces; see reexecInNamespaces.
 func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
 	progress, err := enableDownloads(out, &o)
 	if err != nil {
@@ -133,7 +133,7 @@ func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candi
 	l, err := lab.New(ctx, o)
 	progress.clearLine()
 	if err != nil {
-		return nil, labError(ctx, err)
+		return nil, labErrorWithExitCode(ctx, err)
 	}
 	if reason := l.WithoutDataPlane(); o.DataPlane && reason != nil {
 		_ = l.Close(ctx) // an error does not matter, because no component has started
@@ -173,7 +173,7 @@ func programCPUTimes(c candidate.Candidate) (programs []report.Program) {
 	return programs
 }
 
-// reexecInNamespaces re-executes this program in new Linux namespaces, unless it is already there. If it ran a child, done is true and err
+// reexecInNamespaces re-executes this program in new Linux namespaces, unless it is already isolated. If it ran a child, done is true and err
 // carries the child's exit code. It downloads or builds the lab's binaries first, because the namespaces have no network.
 func reexecInNamespaces(ctx context.Context, out io.Writer, o lab.Options) (done bool, err error) {
 	if isolation.Isolated() {
@@ -190,19 +190,19 @@ func reexecInNamespaces(ctx context.Context, out io.Writer, o lab.Options) (done
 	_, _, err = lab.ProgramsOf(ctx, o)
 	progress.clearLine()
 	if err != nil {
-		return false, labError(ctx, err)
+		return false, labErrorWithExitCode(ctx, err)
 	}
 	if o.Proxy.NeedsGuest() {
 		fmt.Fprintln(out, "this kernel has no IPVS, so the lab will run in user-mode-linux, which is much slower")
 		code, err := withForwardedSignals(ctx, isolation.RunInGuest)
 		if err != nil {
-			return false, labError(ctx, err)
+			return false, labErrorWithExitCode(ctx, err)
 		}
 		return true, &exitError{code: code}
 	}
 	code, err := withForwardedSignals(ctx, isolation.Isolate)
 	if err != nil {
-		if e := interruptionError(ctx, err); e != nil {
+		if e := errorIfInterrupted(ctx, err); e != nil {
 			return false, e
 		}
 		return false, harnessError("%w", err)
@@ -220,9 +220,9 @@ func withForwardedSignals(ctx context.Context, run func(<-chan os.Signal) (int, 
 	return run(signals)
 }
 
-// labError gives a lab error its exit code. A lab that cannot start is a usage error, unless it was interrupted.
-func labError(ctx context.Context, err error) error {
-	if e := interruptionError(ctx, err); e != nil {
+// labErrorWithExitCode gives a lab error its exit code. A lab that cannot start is a usage error, unless it was interrupted.
+func labErrorWithExitCode(ctx context.Context, err error) error {
+	if e := errorIfInterrupted(ctx, err); e != nil {
 		return e
 	}
 	return usage("%w", err)

@@ -20,7 +20,7 @@ type programRunner interface {
 	KeepLogs(dir string) ([]lab.Log, error)
 }
 
-// reexecInLab re-executes this program in the network namespace of the running lab called name, unless it is already there. If it ran a
+// reexecInLab re-executes this program in the network namespace of the named running lab, unless it is already in that namespace. If it ran a
 // child, done is true and err carries the child's exit code.
 func reexecInLab(ctx context.Context, name string) (done bool, err error) {
 	if isolation.Entered() {
@@ -28,7 +28,7 @@ func reexecInLab(ctx context.Context, name string) (done bool, err error) {
 	}
 	code, err := withForwardedSignals(ctx, func(signals <-chan os.Signal) (int, error) { return standing.Enter("", name, signals) })
 	if err != nil {
-		return false, labError(ctx, err)
+		return false, labErrorWithExitCode(ctx, err)
 	}
 	return true, &exitError{code: code}
 }
@@ -37,7 +37,7 @@ func reexecInLab(ctx context.Context, name string) (done bool, err error) {
 func attachLab(ctx context.Context) (candidate.Candidate, error) {
 	a, err := standing.Attach(ctx)
 	if err != nil {
-		return nil, labError(ctx, err)
+		return nil, labErrorWithExitCode(ctx, err)
 	}
 	return a, nil
 }
@@ -77,7 +77,7 @@ func restartProxies(ctx context.Context, out io.Writer, name string, nodes []str
 		}
 	}
 	if first != nil {
-		return labError(ctx, first)
+		return labErrorWithExitCode(ctx, first)
 	}
 	for _, node := range nodes {
 		fmt.Fprintf(out, "the proxy on %s is ready\n", node)

@@ -31,7 +31,7 @@ The service controller, which provisions load balancers, has no release binary. 
   conformance lab fetch --kubernetes-version v1.36.3
   conformance lab fetch --from https://mirror.example/k8s
   conformance lab fetch --from dl.k8s.io=https://mirror.example/k8s --from github.com=https://mirror.example/github`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
 			if len(mirrors) == 0 {
@@ -56,7 +56,7 @@ The service controller, which provisions load balancers, has no release binary. 
 			got, err := programs.Fetch(cmd.Context(), o)
 			progress.clearLine()
 			if err != nil {
-				if e := interruptionError(cmd.Context(), err); e != nil {
+				if e := errorIfInterrupted(cmd.Context(), err); e != nil {
 					return &exitError{code: 2, err: errors.New("interrupted; run the command again to resume the download")}
 				}
 				return usage("%w", err)

@@ -31,8 +31,8 @@ type releaseServer struct {
 	files map[string][]byte // keyed by file name
 
 	mu       sync.Mutex
-	requests []string // requested names, each with its byte range
-	// halfway, if set, makes the first download of kube-apiserver stall in the middle until the channel is closed.
+	requests []string // requested file names, each with its byte range
+	// stallUntil, if set, makes the first download of kube-apiserver stall in the middle until the channel is closed.
 	stallUntil chan bool
 }
 
@@ -212,7 +212,7 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 			dir := t.TempDir()
 			env := fetchEnvironment(t, dir)
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "lab", "fetch", "--from", server.URL)
-			cmd.Env = append(append(os.Environ(), asProgramEnvVar+"=1"), env...)
+			cmd.Env = append(append(os.Environ(), runAsProgramEnvVar+"=1"), env...)
 			var outputText bytes.Buffer
 			cmd.Stdout, cmd.Stderr = &outputText, &outputText
 			if err := cmd.Start(); err != nil {

@@ -31,7 +31,7 @@ func startLab(t *testing.T, name string, flags ...string) *runningLab {
 
 func (l *runningLab) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Dir, cmd.Env = l.dir, append(os.Environ(), asProgramEnvVar+"=1")
+	cmd.Dir, cmd.Env = l.dir, append(os.Environ(), runAsProgramEnvVar+"=1")
 	return cmd
 }
 

@@ -38,7 +38,7 @@ If you cannot create network namespaces, only the control plane starts, as with 
   conformance lab shell node-1 -- sh -c 'curl http://$(kubectl get service web -o jsonpath={.spec.clusterIP})'
   conformance run --tier lab --attach --focus proxy-tcp-forwarded
   conformance lab down`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			out := cmd.OutOrStdout()
 			if err := standing.CheckName(o.Name); err != nil {
@@ -75,7 +75,7 @@ If you cannot create network namespaces, only the control plane starts, as with 
 			running, err := standing.Up(cmd.Context(), o)
 			progress.clearLine()
 			if err != nil {
-				return labError(cmd.Context(), err)
+				return labErrorWithExitCode(cmd.Context(), err)
 			}
 			printLabSummary(out, running)
 			return nil

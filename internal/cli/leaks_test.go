@@ -43,7 +43,7 @@ func TestLeakedNodePorts(t *testing.T) {
 				if c.leaked > 0 {
 					faults = faults.With(fault.PortRangeDeleteKeeps)
 				}
-				s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: faults})
+				s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: faults})
 				services := s.admin.CoreV1().Services(metav1.NamespaceDefault)
 				for i := range c.used + c.leaked {
 					svc := check.Service(fmt.Sprint("other-", i), check.OfType(corev1.ServiceTypeNodePort), check.WithPorts(corev1.ServicePort{Port: 80, NodePort: 30000 + i}))
@@ -64,11 +64,11 @@ func TestLeakedNodePorts(t *testing.T) {
 	}
 }
 
-// Addresses that earlier dry runs leaked must not be blamed on a rejected create, and must not hide a real leak by that create.
+// A rejected create request must not be blamed for addresses that earlier dry runs leaked. If that request does leak, the check must still fail.
 func TestAddressesThatLeakedEarlier(t *testing.T) {
 	t.Parallel()
 	for want, faults := range map[check.Verdict][]*fault.Fault{check.Conformant: nil, check.NonConformant: {fault.RefusedDualStackKeeps}} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.DryRunReserves).With(faults...)})
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/20,fd00:10:96::/112", faults: fault.Of(fault.DryRunReserves).With(faults...)})
 		for range 400 {
 			_, err := s.admin.CoreV1().Services(metav1.NamespaceDefault).Create(t.Context(), check.Service("tried"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
 			if err != nil {

@@ -25,7 +25,7 @@ With a flag that selects checks, list the checks that run selects with the same 
 implementation lacks what they need, and the slow ones on a real server unless it has --slow.`,
 		Example: `  conformance list --focus 'proxy-affinity-*'
   conformance list --suite apischema --feature=-SCTP`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if slices.ContainsFunc(selectionFlags, f.flagSet.Changed) {
 				return f.listSelected(cmd.OutOrStdout(), format)

@@ -30,20 +30,20 @@ func openDefaultReport(t *testing.T, dir string) *report.Report {
 	return r
 }
 
-func (s *standIn) commandLine(args string) string { return strings.Join(s.arguments(args), " ") }
+func (s *fakeCluster) commandLine(args string) string { return strings.Join(s.arguments(args), " ") }
 
 func TestResumeKeepsAFailureThatWouldNotRecur(t *testing.T) {
 	t.Parallel()
 	const run = "run --focus api-port-* --parallel 1 --seed 1"
 	var broke atomic.Bool
-	kill, killed := killAfter(t, 20, "-api-")
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: kill, intercept: func(w http.ResponseWriter, r *http.Request) bool {
+	kill, killed := killAfterRequests(t, 20, "-api-")
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", afterRequest: kill, intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		return isFromAPICheck(r) && r.Method == http.MethodPost && !broke.Swap(true) && respondJSON(w, http.StatusTeapot, metav1.Status{})
 	}}), t.TempDir()
 	before := s.snapshotObjects(t)
 	killed(dir, s.arguments(run)...)
 	for args, want := range map[string]string{
-		startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).commandLine(run): "another cluster", s.commandLine(run + " --profile core"): "another claim",
+		startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}).commandLine(run): "another cluster", s.commandLine(run + " --profile core"): "another claim",
 	} {
 		if outputText := expectExit(t, dir, report.ExitUsage, args+" --resume"); !strings.Contains(outputText, want) {
 			t.Errorf("got %q, want %q", outputText, want)
@@ -83,10 +83,10 @@ func TestASecondRunRefusesAtTheStart(t *testing.T) {
 		{"--shard 1/2 --disposable", "--shard 2/2", true},
 		{"--shard 1/2", "--shard 2/2 --disposable", true},
 	}) {
-		var s *standIn
+		var s *fakeCluster
 		var started atomic.Bool
 		ended := make(chan struct{})
-		s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+		s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 			if !isFromAPICheck(r) || started.Swap(true) {
 				return
 			}
@@ -106,10 +106,10 @@ func TestASecondRunRefusesAtTheStart(t *testing.T) {
 
 func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
 	t.Parallel()
-	var s *standIn
+	var s *fakeCluster
 	var dns *corev1.Service
 	var recreated atomic.Bool
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", afterRequest: func(r *http.Request, _ int) {
+	s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", afterRequest: func(r *http.Request, _ int) {
 		if isFromAPICheck(r) && !recreated.Load() {
 			_, err := s.admin.CoreV1().Services(metav1.NamespaceSystem).Create(t.Context(), dns, metav1.CreateOptions{})
 			recreated.CompareAndSwap(false, err == nil)
@@ -130,7 +130,7 @@ func TestAnAddOnManagerMayRecreateTheDNSService(t *testing.T) {
 
 func TestDoctorFindsClosedHostPorts(t *testing.T) {
 	t.Parallel()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", portBlocked: func(port uint16) bool { return port/10000 == 2 }})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", isPortBlocked: func(port uint16) bool { return port/10000 == 2 }})
 	for flag, blocked := range map[string]bool{"": true, "--host-ports 9000-9999": false} {
 		if outputText, _, _ := runConformance(t, t.TempDir(), s.arguments("doctor --agent-image agent "+flag)...); strings.Contains(outputText, "--host-ports moves them") != blocked {
 			t.Errorf("with %q:\n%s", flag, outputText)
@@ -140,7 +140,7 @@ func TestDoctorFindsClosedHostPorts(t *testing.T) {
 
 func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 	t.Parallel()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 		if isFromAPICheck(r) {
 			t.Error("a check has started")
 		}
@@ -158,7 +158,7 @@ func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {
 	t.Parallel()
 	for _, d := range check.All() {
 		for _, name := range []string{d.Name, spec.TitledCheck(d.Name), spec.DefaultCheckNames().Stable(d.Name)} {
-			s := runner.Selection{Focus: splitFocus([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
+			s := runner.Selection{Focus: splitCheckPatterns([]string{check.DisplayName(name, "10.96.0.0/16,fd00::/112")})}
 			if len(s.Focus) != 1 || s.Divided([]check.Declaration{d}) != 1 {
 				t.Errorf("%q selects %q", name, s.Focus)
 			}
@@ -174,7 +174,7 @@ func TestBehaviorsComeFirstOnACluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
 	expectExit(t, dir, 1, s.commandLine("run --suite allocation,apischema --fail-fast --parallel 1"+skipLargeFillsFlag))
 	if r := openDefaultReport(t, dir); len(r.Checks) > r.NotRun/10 {
 		t.Errorf("%d checks ran before the failure, and %d did not", len(r.Checks), r.NotRun)
@@ -191,7 +191,7 @@ func TestTheBugDraftUsesOneNamespace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", faults: bug}), t.TempDir()
 	expectExit(t, dir, 1, s.commandLine("run --focus api-cluster-ip* --parallel 1"))
 	draft, outputText, code := runConformance(t, dir, "report", "defect", "conformance-report", string(openDefaultReport(t, dir).Roots[0].Requirement))
 	if code != 0 || !strings.Contains(draft, "kubectl") || regexp.MustCompile(`kubectl .*conformance-\w+-api`).MatchString(draft) {

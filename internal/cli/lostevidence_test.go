@@ -30,7 +30,7 @@ type misbehavingServer struct {
 	*apiserver.Server
 	dir  string
 	down atomic.Bool
-	// handleCreate handles the creation of a Service by a check.
+	// handleCreate handles each request in which a check creates a Service.
 	handleCreate func(w http.ResponseWriter, r *http.Request, body []byte)
 	// startServing starts to accept requests. The run method calls it, so that a test can set handleCreate first.
 	startServing func()

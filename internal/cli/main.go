@@ -95,7 +95,7 @@ func newRoot() *cobra.Command {
 		Example:       "  conformance run --tier kind\n  conformance run --tier cluster --context staging\n  conformance explain proxy-affinity-timeout",
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args:          noArguments,
+		Args:          rejectArguments,
 	}
 	// Cobra's built-in --version flag needs the version string up front, which would make every command load the catalogue.
 	version := root.Flags().Bool("version", false, "same as the version command")
@@ -112,7 +112,7 @@ func newRoot() *cobra.Command {
 	addGroup(root, "Commands for maintainers of this suite:", newSelftest(), newDifferential(), newServe(), newVerify())
 	root.AddCommand(newVersion(), newAgent())
 	root.PersistentPreRunE = trimListFlags
-	root.SetFlagErrorFunc(plainFlagError)
+	root.SetFlagErrorFunc(simplifyFlagError)
 	root.SuggestionsMinimumDistance = 2
 	return root
 }

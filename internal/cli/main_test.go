@@ -21,17 +21,17 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// TestMain makes the test binary act as the conformance program if asProgramEnvVar is set, so that tests can run it as a child process.
+// TestMain makes the test binary act as the conformance program if runAsProgramEnvVar is set, so that tests can run it as a child process.
 func TestMain(m *testing.M) {
 	// Hashing this binary takes longer than most commands, so child processes get the digest from the environment.
 	if digest := os.Getenv(programDigestEnvVar); digest != "" {
 		executableDigest = func() (string, error) { return digest, nil }
 	}
 	yamlcache.Dir = os.Getenv(yamlCacheDirEnvVar)
-	if os.Getenv(asProgramEnvVar) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
+	if os.Getenv(runAsProgramEnvVar) != "" || os.Getenv("CONFORMANCE_WORKER") != "" {
 		os.Exit(Main())
 	}
-	if os.Getenv(asRecorderEnvVar) != "" {
+	if os.Getenv(runAsRecorderEnvVar) != "" {
 		os.Exit(recordChecks())
 	}
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // otherwise a test in a pod could run against its own cluster
@@ -47,7 +47,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-const asProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
+const runAsProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "CONFORMANCE_TEST_PROGRAM_DIGEST"
 
 // yamlCacheDirEnvVar passes yamlcache.Dir to child processes.
 const yamlCacheDirEnvVar = "CONFORMANCE_TEST_DECODED_FIXTURES"
@@ -69,12 +69,12 @@ func isolatedEnv(t *testing.T, dir string) []string {
 	return []string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + privateTempDir(t)}
 }
 
-// runConformanceWithEnv is like runConformance, but adds env to the test's environment instead of isolatedEnv.
+// runConformanceWithEnv is like runConformance, but sets the variables in env instead of those from isolatedEnv.
 func runConformanceWithEnv(t *testing.T, dir string, env []string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
 	cmd.Dir = dir
-	cmd.Env = slices.Concat(os.Environ(), []string{asProgramEnvVar + "=1"}, env)
+	cmd.Env = slices.Concat(os.Environ(), []string{runAsProgramEnvVar + "=1"}, env)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()
@@ -147,7 +147,7 @@ func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 	}
 }
 
-// One process and two must give the same report. The flags change verdicts, so a worker that ignored them would be noticed.
+// Runs with one worker and with two workers must give the same report. The flags change verdicts, so a worker that ignored them would be noticed.
 func TestWorkersBuildTheSameReference(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -165,7 +165,7 @@ func TestWorkersBuildTheSameReference(t *testing.T) {
 // A relative kubeconfig path must also work for workers that run in other directories.
 func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 	t.Parallel()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"})
 	dir, name := filepath.Split(s.kubeconfig)
 	stdout, stderr, code := runConformance(t, dir, "run", "--tier", "cluster", "--kubeconfig", name, "--focus", "alloc-dynamic-assigned", "--parallel", "2", "--expectations", "none")
 	if code != report.ExitConformant {
@@ -179,7 +179,7 @@ func TestWorkersFindARelativeKubeconfig(t *testing.T) {
 // Addresses from an additional ServiceCIDR must not fail any check, with or without workers.
 func TestChecksOfTheRangeDoNotApplyToAnExtendedCluster(t *testing.T) {
 	t.Parallel()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28"})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/28"})
 	more := &networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: "more"}, Spec: networkingv1.ServiceCIDRSpec{CIDRs: []string{"10.97.0.0/16"}}}
 	if _, err := s.admin.NetworkingV1().ServiceCIDRs().Create(t.Context(), more, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)

@@ -22,9 +22,9 @@ func (f *runFlags) clusterServiceCIDRs() []string {
 	return f.ServiceCIDRs
 }
 
-// provisionClusters provisions a run that tests each cluster in a child process. open prepares the clusters, and the children get extraFlags.
-func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
-	clusters, err := open(clusterrun.Options{
+// provisionClusters provisions a run that tests each cluster in a child process. openClusters prepares the clusters. Each child gets extraFlags.
+func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, openClusters func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
+	clusters, err := openClusters(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
 		Expectations: p.ExpectationsFor, FailFast: p.FailFast, Out: p.Out, Err: os.Stderr, Terminal: p.Terminal,
 		Runnable:  func(u *schedule.Unit) check.Plan { return p.Runnable(new(predictedDescription(new(u.Options())))) },

@@ -23,7 +23,7 @@ func TestAnOptionalPathCostsOnlyItsShouldAndHidesNoBug(t *testing.T) {
 		{"pod-external-ips,host-external-ips", "proxy-every-way*: routes*", nil},
 		{"pod-external-ips,host-external-ips", generated, nil},
 		{"pod-external-ips,third-external-ip-unserved", generated, []spec.ID{spec.ProxyExternalIPReachable}},
-		// The check fails before it tests the SHOULD requirements pod and node, so they are inconclusive.
+		// The check fails before it tests the two SHOULD requirements for pod and node clients, so those are inconclusive.
 		{"pod-external-ips,far-external-ip", reachable, []spec.ID{node, pod, spec.ProxyExternalIPReachable}},
 		// Pods can reach the external IP of an ordinary Service here, so they must also reach it with externalTrafficPolicy Local.
 		{"host-external-ips,local-pod-external-ip", "proxy-external-local-from-cluster: *", []spec.ID{spec.ProxyExternalLocalFromCluster}},

@@ -23,16 +23,16 @@ func writeErrorWithExitCode(err error) error {
 	return harnessError("%w", err)
 }
 
-func writeFileOrPrint(out io.Writer, kind *owned.Kind, write string, text []byte) error {
-	if write == "" {
+func writeFileOrPrint(out io.Writer, kind *owned.Kind, outputPath string, text []byte) error {
+	if outputPath == "" {
 		_, err := out.Write(text)
 		return err
 	}
-	if err := kind.Write(write, text); err != nil {
+	if err := kind.Write(outputPath, text); err != nil {
 		if at, ok := errors.AsType[*fs.PathError](err); ok { // drop the path, which names a temporary file
 			err = at.Err
 		}
-		return usage("--write %s: %w", write, err)
+		return usage("--write %s: %w", outputPath, err)
 	}
 	return nil
 }
@@ -65,32 +65,32 @@ func writeSite(dir string, files map[string][]byte) error {
 	return nil
 }
 
-func setReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
+func setOldReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
 
 func isDirectory(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && info.IsDir()
 }
 
-// copyLogs copies the files in the directory from, if it exists, to reportDir/subdirectory. If the name of a log is taken, the copy
-// gets another name, and the entries of ended that refer to that log are updated.
-func copyLogs(from, reportDir, subdirectory string, ended []report.EndedProgram) error {
-	if !isDirectory(from) {
+// copyLogs copies the files in sourceDir, if it exists, to reportDir/subdirectory. If the name of a log is taken, the copy
+// gets another name, and the entries of endedPrograms that refer to that log are updated.
+func copyLogs(sourceDir, reportDir, subdirectory string, endedPrograms []report.EndedProgram) error {
+	if !isDirectory(sourceDir) {
 		return nil
 	}
 	copies := map[string]string{}
 	err := owned.Reports.Update(reportDir, func(d *owned.Dir) error {
-		return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
+		return fs.WalkDir(os.DirFS(sourceDir), ".", func(name string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() {
 				to := path.Join(subdirectory, name)
-				copies[to], err = d.Copy(filepath.Join(from, name), to)
+				copies[to], err = d.Copy(filepath.Join(sourceDir, name), to)
 			}
 			return err
 		})
 	})
-	for i := range ended {
-		if name := copies[ended[i].Log]; name != "" {
-			ended[i].Log = name
+	for i := range endedPrograms {
+		if name := copies[endedPrograms[i].Log]; name != "" {
+			endedPrograms[i].Log = name
 		}
 	}
 	return err

@@ -19,11 +19,11 @@ const (
 	userFileContent   = "the user's own text\n"
 )
 
-// writingCommands are the commands in the table of docs/reference/reports.md. IN stands for the directory of inputs.
-var writingCommands = []struct {
+// fileWritingCommands are the commands in the table of docs/reference/reports.md. IN stands for the directory of inputs.
+var fileWritingCommands = []struct {
 	docsRow, args  string
 	blockingPaths  string // the command must fail if a user's file is at any of these paths
-	preservedPaths string // the command must succeed and leave a user's files at these paths intact; empty if it is too slow to run
+	preservedPaths string // the command must succeed and leave a user's files at these paths intact; empty if the command is too slow to run
 }{
 	{"run --report-dir", "run --report-dir out" + focusOneCheckFlag, "out/report.json out/junit_01.xml out/results.partial.jsonl", "out/logs/build.log out/previous/report.json out/previous/logs/a.log out/.lock out/metrics.txt"},
 	{"run --metrics", "run --metrics m/run.prom" + focusOneCheckFlag, "m/run.prom", "m/other.prom"},
@@ -74,7 +74,7 @@ func TestOutputNeverDestroysAForeignFile(t *testing.T) {
 	expectExit(t, in, 1, "run --fault port-names-repeated --report-dir failed"+focusOneCheckFlag)
 	mustWriteFile(t, filepath.Join(in, "shard/logs/proxy.log"), "log")
 	mustWriteFile(t, filepath.Join(in, "claim.yaml"), testSubmitterYAML)
-	for _, c := range effort.Cases(writingCommands) {
+	for _, c := range effort.Cases(fileWritingCommands) {
 		t.Run(c.docsRow, func(t *testing.T) {
 			if !strings.Contains(manual, "`"+c.docsRow) {
 				t.Error("docs/reference/reports.md does not list the command")

@@ -47,7 +47,7 @@ With --client-cidr, it also tests external IPs and many clients. Run it as root 
 adds 32 addresses for each, and routes their traffic through that node. On exit it removes the addresses and the routes.`,
 		Example: `  conformance outside --listen 127.0.0.1:9599   # and reach it with ssh -L 9599:127.0.0.1:9599
   conformance outside --kubeconfig kubeconfig --client-cidr 192.0.2.128/25 --out outside.yaml`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	cmd.Flags().StringVar(&f.source.Files, "kubeconfig", "", "kubeconfig file (default: $KUBECONFIG or ~/.kube/config)")
@@ -90,9 +90,9 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	return f.serve(ctx, out, cmp.Or(listen, netip.AddrPortFrom(plan.Address(), 0)), plan.Clients())
 }
 
-// serve runs the agent on listen. clients maps each node to the source addresses routed through it. If it is nil, the machine's address is used.
-func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listen netip.AddrPort, clients map[string][]netip.Addr) error {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listen.String())
+// serve runs the agent on listenAddr. clients maps each node to the source addresses routed through it. Nil means this machine's own address.
+func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listenAddr netip.AddrPort, clients map[string][]netip.Addr) error {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listenAddr.String())
 	if err != nil {
 		return &exitError{report.ExitUnknown, fmt.Errorf("--listen: %w", err)}
 	}

@@ -24,8 +24,8 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	var mu sync.Mutex
 	var listening []candidate.PodPort
 	var labeledWhileReady bool
-	var s *standIn
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+	var s *fakeCluster
+	s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		mu.Lock()
 		defer mu.Unlock()
 		pods, _ := s.admin.CoreV1().Pods("").List(r.Context(), metav1.ListOptions{LabelSelector: "unready"})
@@ -57,7 +57,7 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	} {
 		lease, err := c.DataPlane(ctx, candidate.DataPlaneRequest{LendNamespace: true})
 		must(err)
-		want.Namespace, want.Name, want.AnyName, want.Node = lease.(candidate.NamespaceLender).LentNamespace(), "new", true, standInNodes[0]
+		want.Namespace, want.Name, want.AnyName, want.Node = lease.(candidate.NamespaceLender).LentNamespace(), "new", true, fakeClusterNodes[0]
 		got, err := lease.StartPod(ctx, want)
 		must(err)
 		if i == 0 {
@@ -80,17 +80,17 @@ func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) {
 	t.Parallel()
 	var r requestRecorder
-	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: r.add}).clusterOptions())
+	c, err := cluster.Open(t.Context(), startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", afterRequest: r.add}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close(t.Context())
-	for i, sender := range standInNodes[:2] {
+	for i, sender := range fakeClusterNodes[:2] {
 		lease, err := c.DataPlane(t.Context(), candidate.DataPlaneRequest{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		client, err := lease.StartPod(t.Context(), candidate.Pod{Node: standInNodes[2], ClientOnly: true})
+		client, err := lease.StartPod(t.Context(), candidate.Pod{Node: fakeClusterNodes[2], ClientOnly: true})
 		probes := []candidate.Probe{{From: candidate.Client{Node: sender}}, {From: candidate.Client{Pod: client.PodName}}}
 		if err == nil {
 			_, err = lease.Send(t.Context(), probes[:2-i])
@@ -119,10 +119,10 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 	t.Parallel()
 	var dead atomic.Bool
 	var started atomic.Int32
-	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{
-		cidrs:      "10.96.0.0/16",
-		timesOut:   func(r *http.Request) bool { return dead.Load() && strings.Contains(r.URL.Path, "client-1:") },
-		onPodStart: func(*corev1.Pod) { started.Add(1); dead.Store(false) },
+	c, err := cluster.Open(t.Context(), startFakeCluster(t, fakeClusterOptions{
+		cidrs:         "10.96.0.0/16",
+		shouldTimeOut: func(r *http.Request) bool { return dead.Load() && strings.Contains(r.URL.Path, "client-1:") },
+		onPodStart:    func(*corev1.Pod) { started.Add(1); dead.Store(false) },
 	}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
@@ -150,7 +150,7 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 		{2, 0, true, "node-1-client-1", 4},
 	} {
 		dead.Store(step.dies)
-		pod, err := leases[step.lease].LendPod(t.Context(), standInNodes[step.node], nil)
+		pod, err := leases[step.lease].LendPod(t.Context(), fakeClusterNodes[step.node], nil)
 		if err != nil || pod.Name != step.want || started.Load() != step.started {
 			t.Errorf("step %d: got %s after %d pod starts, %v; want %s after %d", i, pod.Name, started.Load(), err, step.want, step.started)
 		}
@@ -162,7 +162,7 @@ func TestConcurrentChecksShareClientsThatStillAnswer(t *testing.T) {
 
 func TestADNSCheckReusesANamespaceOnlyIfNothingCachesNames(t *testing.T) {
 	t.Parallel()
-	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).clusterOptions()
+	o := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}).clusterOptions()
 	for _, o.UncachedDNS = range []bool{false, true} {
 		c, err := cluster.Open(t.Context(), o)
 		if err != nil {
@@ -188,7 +188,7 @@ func podIsReady(p corev1.Pod) bool {
 
 func TestTheNamespaceOfAFailedCheckIsNotLentAgain(t *testing.T) {
 	t.Parallel()
-	c, err := cluster.Open(t.Context(), startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}).clusterOptions())
+	c, err := cluster.Open(t.Context(), startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}).clusterOptions())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 func TestARangeThatAllocatesNothingIsNotReportedAsANamingBug(t *testing.T) {
 	t.Parallel()
 	for want, namedToo := range map[string]bool{"api-name-required": false, "alloc-dynamic-assigned": true} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/28", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/28", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") {
 				return false
 			}
@@ -40,7 +40,7 @@ func TestALateEndpointsObjectDoesNotChangeTheResultOfMirroring(t *testing.T) {
 	t.Parallel()
 	var reads atomic.Int32
 	var tooLate atomic.Bool
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodPatch && strings.HasSuffix(r.URL.Path, "/services/app") && reads.Load() < 3 {
 			tooLate.Store(true)
 		}

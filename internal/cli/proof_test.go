@@ -88,8 +88,8 @@ func TestAFaultFailsItsOwnProfileAndNoOther(t *testing.T) {
 
 func TestAKnownDeviationDoesNotCoverAServerError(t *testing.T) {
 	t.Parallel()
-	var s *standIn
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+	var s *fakeCluster
+	s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodPut || !isFromAPICheck(r) {
 			return false
 		}

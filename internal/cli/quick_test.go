@@ -47,7 +47,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 // Without --slow, a run on kind must catch every fault of the six behaviors that it catches with --slow.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	effort.Sweep(t)
-	t.Setenv(asProgramEnvVar, "1")
+	t.Setenv(runAsProgramEnvVar, "1")
 	o := selftest.Options{Worker: []string{os.Args[0], "selftest", "worker"}, Parallel: 2, Setups: slices.Clone(selftest.Setups()[:1]), Recheck: true}
 	o.Setups[0].Slow = true
 	for _, f := range fault.All() {
@@ -110,7 +110,7 @@ func TestAQuickRunIsPartialAndNoCertification(t *testing.T) {
 func TestASmokeRunCatchesMissingBandsWithASmallSample(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.OnePool)}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/18", faults: fault.Of(fault.OnePool)}), t.TempDir()
 	stdout, stderr, code := runConformance(t, dir, s.arguments("run --smoke --seed 1 --focus alloc-upper-band-first-13")...)
 	stored, err := os.ReadFile(filepath.Join(dir, "conformance-report", "report.json"))
 	if err != nil || code != report.ExitNonConformant || !regexp.MustCompile(`\b100\d dynamically allocated addresses`).Match(stored) {

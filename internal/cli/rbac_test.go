@@ -115,15 +115,15 @@ func (l *hybridLease) Access() candidate.Access {
 	return a
 }
 
-// asRecorderEnvVar holds recorderOptions as JSON. If it is set, the test binary runs all checks on a cluster and prints their requests.
-const asRecorderEnvVar = "CONFORMANCE_TEST_AS_RECORDER"
+// runAsRecorderEnvVar holds recorderOptions as JSON. If it is set, the test binary runs all checks on a cluster and prints their requests.
+const runAsRecorderEnvVar = "CONFORMANCE_TEST_AS_RECORDER"
 
 type recorderOptions struct {
 	cluster.Options
 	Slow bool
 }
 
-// recording is the output of a process started with asRecorderEnvVar.
+// recording is the output of a process started with runAsRecorderEnvVar.
 type recording struct {
 	Sent    []recordedRequest `json:"sent"` // requests of data plane checks; the fake cluster records all others
 	Results []check.Result    `json:"results"`
@@ -134,7 +134,7 @@ func recordChecks() int {
 	var out recording
 	err := func() error {
 		var o recorderOptions
-		if err := json.Unmarshal([]byte(os.Getenv(asRecorderEnvVar)), &o); err != nil {
+		if err := json.Unmarshal([]byte(os.Getenv(runAsRecorderEnvVar)), &o); err != nil {
 			return err
 		}
 		c, err := cluster.Open(context.Background(), o.Options)
@@ -172,19 +172,19 @@ func recordChecks() int {
 	return 0
 }
 
-// recordCheckRequests runs the checks on a fake cluster configured by like, and returns their requests. thorough adds the slow checks and
+// recordCheckRequests runs the checks on a fake cluster and returns their requests. If thorough is true, it adds the slow checks and
 // those that fill large Service CIDRs, whose kinds of requests are the same on every cluster. It also makes admission control
 // require labels, which must change no verdict although some checks set the same label keys.
-func recordCheckRequests(t *testing.T, like standInOptions, thorough bool) []recordedRequest {
+func recordCheckRequests(t *testing.T, clusterOptions fakeClusterOptions, thorough bool) []recordedRequest {
 	t.Helper()
 	var r requestRecorder
 	var metadata candidate.Metadata
-	like.afterRequest = r.add
+	clusterOptions.afterRequest = r.add
 	if thorough {
 		labels := map[string]string{"team": "net", "app": "conformance"}
-		like.intercept, metadata = admissionHandler(requiresLabel[metav1.Object]), candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
+		clusterOptions.intercept, metadata = admissionHandler(rejectWithoutTeamLabel[metav1.Object]), candidate.Metadata{NamespaceLabels: labels, ObjectLabels: labels}
 	}
-	o := startStandIn(t, like).clusterOptions()
+	o := startFakeCluster(t, clusterOptions).clusterOptions()
 	o.Metadata = metadata
 	rec := runRecorderProcess(t, recorderOptions{o, thorough})
 	return append(r.requests, rec.Sent...)
@@ -198,7 +198,7 @@ func runRecorderProcess(t *testing.T, o recorderOptions) recording {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), asRecorderEnvVar+"="+string(options))
+	cmd.Env = append(os.Environ(), runAsRecorderEnvVar+"="+string(options))
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {
@@ -225,7 +225,7 @@ func runRecorderProcess(t *testing.T, o recorderOptions) recording {
 }
 
 // recordTierRequests returns the API requests that the cluster tier sends for each operation that checks can call, and for `conformance cleanup`.
-func recordTierRequests(t *testing.T, like standInOptions) []recordedRequest {
+func recordTierRequests(t *testing.T, clusterOptions fakeClusterOptions) []recordedRequest {
 	t.Helper()
 	ctx := t.Context()
 	must := func(err error) {
@@ -235,8 +235,8 @@ func recordTierRequests(t *testing.T, like standInOptions) []recordedRequest {
 		}
 	}
 	var r requestRecorder
-	like.afterRequest = r.add
-	s := startStandIn(t, like)
+	clusterOptions.afterRequest = r.add
+	s := startFakeCluster(t, clusterOptions)
 	c, err := cluster.Open(ctx, s.clusterOptions())
 	must(err)
 	namespace := func(name string) string {
@@ -287,7 +287,7 @@ func recordTierRequests(t *testing.T, like standInOptions) []recordedRequest {
 }
 
 // expectAPIChecksReuseNamespace asserts that consecutive API checks get the same namespace, until one of them leaves a Service in it.
-func expectAPIChecksReuseNamespace(t *testing.T, s *standIn, c *cluster.Cluster) {
+func expectAPIChecksReuseNamespace(t *testing.T, s *fakeCluster, c *cluster.Cluster) {
 	t.Helper()
 	var names []string
 	for i := range 3 {
@@ -310,7 +310,7 @@ func expectAPIChecksReuseNamespace(t *testing.T, s *standIn, c *cluster.Cluster)
 }
 
 // expectSecondLeaseReusesPod asserts that a second lease reuses the namespace and the pod of the first, with nothing else left over.
-func expectSecondLeaseReusesPod(t *testing.T, s *standIn, c *cluster.Cluster) {
+func expectSecondLeaseReusesPod(t *testing.T, s *fakeCluster, c *cluster.Cluster) {
 	t.Helper()
 	ctx := t.Context()
 	must := func(err error) {
@@ -384,9 +384,9 @@ func (a rbacAttributes) String() string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s %s", a.verb, schema.GroupResource{Group: a.group, Resource: a.resource}, a.name))
 }
 
-// attributesOf derives the attributes of a request as the API server does (k8s.io/apiserver, pkg/endpoints/request). A
+// rbacAttributesOf derives the attributes of a request as the API server does (k8s.io/apiserver, pkg/endpoints/request). A
 // PUT or apply creates a missing object, so it also needs the create permission (pkg/endpoints/handlers).
-func attributesOf(t *testing.T, s recordedRequest) []rbacAttributes {
+func rbacAttributesOf(t *testing.T, s recordedRequest) []rbacAttributes {
 	t.Helper()
 	at, err := url.ParseRequestURI(s.URI)
 	if err != nil {
@@ -462,7 +462,7 @@ func TestRequestsHaveTheAttributesThatTheAPIServerFinds(t *testing.T) {
 		{recordedRequest{Method: "GET", URI: "/version?timeout=10s"}, "get /version"},
 	} {
 		var all []string
-		for _, a := range attributesOf(t, c.request) {
+		for _, a := range rbacAttributesOf(t, c.request) {
 			all = append(all, a.String())
 		}
 		if got := strings.Join(all, ", "); got != c.want {
@@ -540,14 +540,14 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 	if binding.RoleRef.Name != role.Name || !slices.Equal(binding.Subjects, []rbacv1.Subject{bound}) {
 		t.Errorf("the role %s is not bound to the service account %s/%s: %+v", role.Name, account.Namespace, account.Name, binding)
 	}
-	used := map[rbacAttributes]string{} // the value is the User-Agent of a sender
-	for i, like := range []standInOptions{
+	used := map[rbacAttributes]string{} // maps each kind of request to the User-Agent of a client that sent it
+	for i, clusterOptions := range []fakeClusterOptions{
 		{cidrs: "10.96.0.0/16", proxyMode: "iptables"},
 		{cidrs: "fd00:10:96::/108,10.96.0.0/16", proxyMode: "nftables"},
 		{cidrs: "10.96.0.0/16", proxyMode: "ipvs", version: "v1.31.0", noStreamingLists: true},
 	} {
-		for _, s := range append(recordCheckRequests(t, like, i == 0), recordTierRequests(t, like)...) {
-			for _, a := range attributesOf(t, s) {
+		for _, s := range append(recordCheckRequests(t, clusterOptions, i == 0), recordTierRequests(t, clusterOptions)...) {
+			for _, a := range rbacAttributesOf(t, s) {
 				if !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.ResourceNames, a.name) }) {
 					a.name = "" // otherwise each object would get its own entry
 				}
@@ -556,9 +556,9 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 		}
 	}
 	var fallback requestRecorder
-	runPreflight(t, startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", afterRequest: fallback.add, timesOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
+	runPreflight(t, startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", afterRequest: fallback.add, shouldTimeOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }}))
 	for _, s := range fallback.requests {
-		if a := attributesOf(t, s)[0]; a.resource == "pods/portforward" || a.resource == "resourcequotas" {
+		if a := rbacAttributesOf(t, s)[0]; a.resource == "pods/portforward" || a.resource == "resourcequotas" {
 			used[a] = s.By
 		}
 	}
@@ -586,14 +586,14 @@ func TestTheDisposableRoleAddsWhatSuchARunSendsAndNothingElse(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r requestRecorder
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/24", proxyMode: "iptables", afterRequest: r.add})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/24", proxyMode: "iptables", afterRequest: r.add})
 	o := s.clusterOptions()
 	o.Disposable = true
 	traffic := runRecorderProcess(t, recorderOptions{o, true}).Sent
 	expectExit(t, t.TempDir(), 0, "cleanup --kubeconfig "+s.kubeconfig)
 	used, rules := map[rbacAttributes]string{}, slices.Concat(basic.Rules, role.Rules)
 	for _, request := range slices.Concat(r.requests, traffic) {
-		for _, a := range attributesOf(t, request) {
+		for _, a := range rbacAttributesOf(t, request) {
 			if used[a] == "" && !allowedForEveryUser(a) && !slices.ContainsFunc(rules, func(rule rbacv1.PolicyRule) bool { return ruleGrants(rule, a) }) {
 				t.Errorf("%s is sent by %s and not granted", a, request.By)
 			}

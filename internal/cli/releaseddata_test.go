@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// releasedFiles returns the files that match pattern in each release's directory under testdata/released. Those files are never edited.
-func releasedFiles(t *testing.T, pattern string) []string {
+// filesOfPastReleases returns the files that match pattern in each release's directory under testdata/released. Those files are never edited.
+func filesOfPastReleases(t *testing.T, pattern string) []string {
 	t.Helper()
 	paths, _ := filepath.Glob("testdata/released/*/" + pattern)
 	if len(paths) == 0 {
@@ -33,7 +33,7 @@ func TestReleasedUserFilesOpen(t *testing.T) {
 		"outside/*":        func(path string) error { _, err := cluster.ReadOutside(path); return err },
 		"kind/*":           func(path string) error { _, err := kindcluster.ReadFile(path); return err },
 	} {
-		for _, path := range releasedFiles(t, pattern) {
+		for _, path := range filesOfPastReleases(t, pattern) {
 			if err := open(path); err != nil {
 				t.Errorf("%s: %v", path, err)
 			}
@@ -42,7 +42,7 @@ func TestReleasedUserFilesOpen(t *testing.T) {
 }
 
 func TestReleasedConfigFilesOpen(t *testing.T) {
-	for _, path := range releasedFiles(t, "config/*") {
+	for _, path := range filesOfPastReleases(t, "config/*") {
 		f := newRunFlags(&cobra.Command{})
 		f.configFile = path
 		if err := f.readConfig(); err != nil || f.Tier == tierReference {
@@ -54,7 +54,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 func TestReleasedBundlesAndReportsOpen(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for _, path := range releasedFiles(t, "bundle.tar.gz") {
+	for _, path := range filesOfPastReleases(t, "bundle.tar.gz") {
 		t.Run(filepath.Base(filepath.Dir(path)), func(t *testing.T) {
 			dir := t.TempDir()
 			mustWriteFile(t, filepath.Join(dir, "b.tar.gz"), mustReadFile(t, path))
@@ -76,7 +76,7 @@ func TestReleasedBundlesAndReportsOpen(t *testing.T) {
 
 // These reports cover fields that a bundle cannot have: a selection of checks, and a user's known deviations.
 func TestReleasedReportsOfJobsOpen(t *testing.T) {
-	for _, path := range releasedFiles(t, report.JSONFile) {
+	for _, path := range filesOfPastReleases(t, report.JSONFile) {
 		expectLosslessRoundTrip(t, path, []byte(mustReadFile(t, path)))
 	}
 }

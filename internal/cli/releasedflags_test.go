@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 )
 
-// commandLineInterface lists every command and flag, including hidden ones, one per line.
-func commandLineInterface(cmd *cobra.Command) []string {
+// listCommandsAndFlags lists every command and flag, including hidden ones, one per line.
+func listCommandsAndFlags(cmd *cobra.Command) []string {
 	lines := []string{cmd.CommandPath()}
 	describe := func(f *pflag.Flag) {
 		value := f.DefValue
@@ -39,13 +39,13 @@ func commandLineInterface(cmd *cobra.Command) []string {
 	cmd.LocalFlags().VisitAll(describe)
 	cmd.InheritedFlags().VisitAll(describe)
 	for _, sub := range cmd.Commands() {
-		lines = append(lines, commandLineInterface(sub)...)
+		lines = append(lines, listCommandsAndFlags(sub)...)
 	}
 	return lines
 }
 
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
-	current := commandLineInterface(newRoot())
+	current := listCommandsAndFlags(newRoot())
 	if path := os.Getenv("WRITE_COMMANDS"); path != "" { // set by `make compat-baseline`
 		if err := os.WriteFile(path, []byte(strings.Join(current, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)

@@ -19,11 +19,11 @@ var newlyDetectedFailures = map[string]string{
 	"c41e5149/another-seed":              "proxy-internal-local-node-endpoints",
 }
 
-// A job that passes with a baseline must still pass after an upgrade, and one with a new bug must still fail.
+// A CI job that passes with a baseline must still pass after an upgrade, and a job with a new bug must still fail.
 func TestReleasedJobsKeepTheirExitCodes(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	for _, path := range releasedFiles(t, "jobs.yaml") {
+	for _, path := range filesOfPastReleases(t, "jobs.yaml") {
 		var jobs []struct {
 			Name, Command string
 			ExitCode      int

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 )
 
-func junitClasses(t *testing.T, data []byte) map[string]string {
+func junitClassesByName(t *testing.T, data []byte) map[string]string {
 	t.Helper()
 	var file struct {
 		Cases []struct {
@@ -42,7 +42,7 @@ func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	released, current, compared := junitClasses(t, files["junit_01.xml"]), junitClasses(t, data), 0
+	released, current, compared := junitClassesByName(t, files["junit_01.xml"]), junitClassesByName(t, data), 0
 	for name, want := range released {
 		if got, ok := current[name]; ok {
 			compared++

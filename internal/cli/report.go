@@ -19,7 +19,7 @@ func newReport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report",
 		Short: "render, merge, compare, verify and publish reports",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE: func(*cobra.Command, []string) error {
 			return usage("specify a subcommand; see `conformance report --help`")
 		},
@@ -38,7 +38,7 @@ func newReportRender() *cobra.Command {
 		Long: `Render a report as a web page (html), Markdown for a pull request (md), a summary for reviewers (yaml),
 JUnit by check (junit) or by requirement (requirements), or OpenMetrics.
 The partial results of a killed run can be rendered too.
-` + reportHelp,
+` + reportArgumentHelp,
 		Example: `  conformance report render conformance-report
   conformance report render conformance-report --format html,md --to public`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -61,7 +61,7 @@ The partial results of a killed run can be rendered too.
 			}
 			if to == "" {
 				to = args[0]
-				if isArchive(to) {
+				if isBundleArchive(to) {
 					to = strings.TrimSuffix(to, ".tar.gz") + "-report"
 				} else if info, err := os.Stat(to); err == nil && !info.IsDir() {
 					to = filepath.Dir(to)

@@ -46,7 +46,7 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	case !isDirectory(dir):
 		return usage("%s is not a directory; set --to to reports/ in a clone of this project", dir)
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		return harnessError("%w", err)
 	}
@@ -54,7 +54,7 @@ func addBundle(out io.Writer, archive, dir, mode string) error {
 	if err != nil {
 		return usage("%s was not added: %w", archive, err)
 	}
-	all, err := openCollection(dir)
+	all, err := openBundleCollection(dir)
 	if err != nil && !errors.Is(err, collection.ErrEmpty) {
 		return err
 	}

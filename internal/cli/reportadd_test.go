@@ -11,7 +11,7 @@ import (
 
 func TestACertificateIsAddedUnderAnyName(t *testing.T) {
 	t.Parallel()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	names := strings.NewReplacer("reference", "Acme | Engine", "v0.1.0", "v1.37.1+k3s1")
 	mustWriteFile(t, filepath.Join(dir, "claim.yaml"), names.Replace(testSubmitterYAML)+smallClaimYAML+"\nprofiles: [ServerSideApply]\n")
 	const certify = "certify --implementation claim.yaml --disposable --out b"

@@ -10,7 +10,7 @@ func newReportBadge() *cobra.Command {
 	return &cobra.Command{
 		Use:     "badge REPORT",
 		Short:   "print an SVG badge with the subject, scope and verdict of a report",
-		Long:    "Print an SVG badge with the subject, scope and verdict of a report. A bundle gets a conformant badge only if it passes verification.\n" + reportHelp,
+		Long:    "Print an SVG badge with the subject, scope and verdict of a report. A bundle gets a conformant badge only if it passes verification.\n" + reportArgumentHelp,
 		Example: "  conformance report badge conformance-report >docs/badge.svg",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -21,7 +21,7 @@ func newReportBadge() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := readReport(args[0])
 			if err == nil && r.Standing() == check.Conformant && isBundle(args[0]) {
-				_, err = verifiedReport(args[0])
+				_, err = readVerifiedReport(args[0])
 			}
 			if err != nil {
 				return usage("%w", err)

@@ -22,7 +22,7 @@ func newReportBaseline() *cobra.Command {
 		Short: "print or update an expectations file that lists a report's failures as known deviations",
 		Long: "Print an expectations file that adds the bugs of a report to the built-in known deviations.\n" +
 			"With it, the failures of that run exit 0 and others exit 1, so use the widest run that you have.\n" +
-			"The file records the selection and seed of the run, and later runs take that seed.\n" + reportHelp,
+			"The file records the selection and seed of the run, and later runs take that seed.\n" + reportArgumentHelp,
 		Example: `  conformance report baseline conformance-report >baseline.yaml
   conformance run --tier cluster --expectations baseline.yaml
   conformance report baseline conformance-report --update baseline.yaml`,

@@ -13,13 +13,13 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-const collectionHelp = "DIR holds bundles as IMPLEMENTATION/VERSION/MODE/" + collection.BundleFile + ". All of them are verified before anything is written."
+const collectionArgumentHelp = "DIR holds bundles as IMPLEMENTATION/VERSION/MODE/" + collection.BundleFile + ". All of them are verified before anything is written."
 
-func openCollection(dir string) ([]collection.Entry, error) {
+func openBundleCollection(dir string) ([]collection.Entry, error) {
 	if isReport(dir) {
 		return nil, usage("%w", fmt.Errorf("%s is not a directory of bundles: copy each bundle to DIR/IMPLEMENTATION/VERSION/MODE/%s, or use `conformance report render` for one report", dir, collection.BundleFile))
 	}
-	suite, err := currentSuite()
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		return nil, harnessError("%w", err)
 	}
@@ -40,10 +40,10 @@ func isReport(path string) bool {
 	return err == nil
 }
 
-func matrixColumns(paths []string) (all []collection.Entry, err error) {
+func loadMatrixEntries(paths []string) (all []collection.Entry, err error) {
 	for _, path := range paths {
 		if !isReport(path) {
-			entries, err := openCollection(path)
+			entries, err := openBundleCollection(path)
 			if err != nil {
 				return nil, err
 			}
@@ -70,10 +70,10 @@ func newReportIndex() *cobra.Command {
 	return &cobra.Command{
 		Use:   "index DIR",
 		Short: "write an index of a directory of bundles, with a badge and a report.md for each",
-		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the newest result of each implementation and the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionHelp,
+		Long:  "Write README.md into a directory of bundles, and report.md and badge.svg beside each bundle.\nREADME.md lists the newest result of each implementation and the reports of the newest catalogue, and EARLIER.md any others.\n" + collectionArgumentHelp,
 		Args:  requireOneCollectionArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			all, err := openCollection(args[0])
+			all, err := openBundleCollection(args[0])
 			if err != nil {
 				return err
 			}
@@ -95,7 +95,7 @@ func newReportMatrix() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "matrix DIR | REPORT...",
 		Short:   "compare several reports, requirement by requirement",
-		Long:    "Compare the verdicts and declared behavior of several reports.\n" + reportHelp + "\n" + collectionHelp,
+		Long:    "Compare the verdicts and declared behavior of several reports.\n" + reportArgumentHelp + "\n" + collectionArgumentHelp,
 		Example: "  conformance report matrix reports\n  conformance report matrix reports --all --format md >matrix.md",
 		Args: func(cmd *cobra.Command, args []string) error {
 			return requireOneCollectionArg(cmd, args[:min(len(args), 1)])
@@ -104,7 +104,7 @@ func newReportMatrix() *cobra.Command {
 			if !slices.Contains([]string{"text", "md", "json"}, format) {
 				return usage("--format %s: must be one of text, md, json", format)
 			}
-			all, err := matrixColumns(args)
+			all, err := loadMatrixEntries(args)
 			if err != nil {
 				return err
 			}
@@ -130,7 +130,7 @@ func newReportSite() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "site DIR --out DIR",
 		Short: "generate a website from a directory of bundles",
-		Long:  "Generate a static website from a directory of bundles: an overview, a page for each implementation, and a page for each requirement.\nIt works from a file:// URL or any web server, and loads no external resources.\n" + collectionHelp,
+		Long:  "Generate a static website from a directory of bundles: an overview, a page for each implementation, and a page for each requirement.\nIt works from a file:// URL or any web server, and loads no external resources.\n" + collectionArgumentHelp,
 		Args:  requireOneCollectionArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if out == "" {
@@ -139,7 +139,7 @@ func newReportSite() *cobra.Command {
 			if info, err := os.Stat(out); err == nil && !info.IsDir() {
 				return usage("--out %s is not a directory", out)
 			}
-			all, err := openCollection(args[0])
+			all, err := openBundleCollection(args[0])
 			if err != nil {
 				return err
 			}

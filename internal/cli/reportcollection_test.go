@@ -31,7 +31,7 @@ func TestTheReportsOfThisProjectAreSoundAndTheirIndexIsOfThem(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	const dir = "../../reports"
-	all, err := openCollection(dir)
+	all, err := openBundleCollection(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func newReportCoverage() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "coverage NAME=REPORT...",
 		Short:   "show which runs tested each check, and why the others did not",
-		Long:    "Show which runs tested each check, and why the others did not.\n" + reportHelp,
+		Long:    "Show which runs tested each check, and why the others did not.\n" + reportArgumentHelp,
 		Example: `  conformance report coverage lab=lab/report.json kind=kind/report.json --write coverage.md`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {

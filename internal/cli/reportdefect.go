@@ -23,7 +23,7 @@ func newReportDefect() *cobra.Command {
 
 With --script, print a reproducer instead. It needs only bash and kubectl. It exits 1 if the bug shows, 0 if not, and 2 if the cluster does not fit.
 If no script can show the failure reliably, the command says why, prints the command that repeats the check, and exits 2.
-` + reportHelp,
+` + reportArgumentHelp,
 		Example: `  conformance report defect conformance-report proxy-hairpin
   conformance report defect conformance-report proxy-hairpin --write defect.md
   conformance report defect conformance-report proxy-hairpin --script >reproduce.sh`,
@@ -41,7 +41,7 @@ If no script can show the failure reliably, the command says why, prints the com
 			if err != nil {
 				return usage("%w", err)
 			}
-			// In a merged report, each check records the seed that it ran with.
+			// Use the seed of the failed check, because the checks of a merged report may have run with different seeds.
 			if failed, _ := r.SimplestChecks(spec.ID(args[1])); len(failed) > 0 && failed[0].Seed != 0 {
 				r.Seed = failed[0].Seed
 			}
@@ -67,7 +67,7 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 	if _, err := r.FailedChecks(id); err != nil {
 		return usage("%w", err)
 	}
-	f := recordedFlags(r)
+	f := flagsFromReport(r)
 	policy, err := f.reproducerPolicy()
 	var script []byte
 	if err == nil {
@@ -83,8 +83,8 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 	return err
 }
 
-// recordedFlags parses the command line that is recorded in r. It ignores flags that this release does not know.
-func recordedFlags(r *report.Report) *runFlags {
+// flagsFromReport parses the command line that is recorded in r. It ignores flags that this release does not know.
+func flagsFromReport(r *report.Report) *runFlags {
 	f := newRunFlags(&cobra.Command{})
 	f.flagSet.ParseErrorsAllowlist.UnknownFlags = true // certify has flags that run lacks
 	command := []string{"run", "--tier", r.Candidate.Tier}

@@ -37,7 +37,7 @@ func TestDefectScript(t *testing.T) {
 func TestReproducersFollowTheRecordedCommand(t *testing.T) {
 	r := &report.Report{Seed: 7, Selection: &report.Selection{Arguments: strings.Fields("certify --out bundle --tier cluster --kubeconfig kc --disposable " +
 		"--namespace-label team=net --toleration dedicated=test --node-selector pool=test --base-image mirror.example/busybox --image-pull-secret ci/login")}}
-	f := recordedFlags(r)
+	f := flagsFromReport(r)
 	if got, want := f.rerunCommand([]string{"proxy-hairpin"}), "conformance run --tier cluster --slow --seed 7 --disposable --kubeconfig kc "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want it to start with %q", got, want)
 	}

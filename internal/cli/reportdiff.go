@@ -16,7 +16,7 @@ func newReportDiff() *cobra.Command {
 		Long: "Show the new bugs, the fixed bugs and the requirements that are no longer tested. A bug is fixed only if its failed cases ran again and passed.\n" +
 			"The exit code is 1 on a regression: a new bug, or a requirement that passed and is inconclusive.\n" +
 			"A bug is new if the known deviations from `report baseline OLD` would not cover it.\n" +
-			"If OLD did not try its cases, it is listed apart, and the exit code is the same.\n" + reportHelp,
+			"If OLD did not try its cases, it is listed apart, and the exit code is the same.\n" + reportArgumentHelp,
 		Example: `  conformance report diff main/ branch/
   conformance report diff main/report.json branch/report.json --format md >>"$GITHUB_STEP_SUMMARY"`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/framework/report/bundle"
 )
 
-const reportHelp = "A report is a report.json, a report directory, or a bundle (directory or .tar.gz)."
+const reportArgumentHelp = "A report is a report.json, a report directory, or a bundle (directory or .tar.gz)."
 
-// isArchive reports whether a path is a bundle archive, by its name or its gzip header.
-func isArchive(path string) bool {
+// isBundleArchive reports whether a path is a bundle archive, by its name or its gzip header.
+func isBundleArchive(path string) bool {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // do not peek into a pipe, which can be read only once
 		return false
 	}
@@ -32,11 +32,11 @@ func isArchive(path string) bool {
 // isBundle reports whether a path is an archive, or a directory with a bundle manifest.
 func isBundle(path string) bool {
 	_, err := os.Stat(filepath.Join(path, bundle.ManifestFile))
-	return err == nil || isArchive(path)
+	return err == nil || isBundleArchive(path)
 }
 
 func readReport(path string) (*report.Report, error) {
-	if !isArchive(path) {
+	if !isBundleArchive(path) {
 		return report.Open(path)
 	}
 	files, err := bundle.Open(path)

@@ -25,7 +25,7 @@ func newReportMerge() *cobra.Command {
 Shards (run --shard) must all be present and complete, with the same suite version, flags, implementation and seed.
 Other runs must have the same implementation and claim. A later pass replaces a failure only if it tried the same cases,
 with the same seed, and is shown as a retry. Merged runs are at best conformant in part.
-` + reportHelp,
+` + reportArgumentHelp,
 		Example: `  conformance run --shard 1/2 --report-dir part-1    # on one machine
   conformance run --shard 2/2 --report-dir part-2    # on another one
   conformance report merge part-1 part-2 --out conformance-report`,
@@ -46,13 +46,13 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 			for _, path := range args {
 				r, err := readReport(path)
 				if err != nil {
-					return usage("%w", errors.Join(err, setReportAside(out)))
+					return usage("%w", errors.Join(err, setOldReportAside(out)))
 				}
 				shards = append(shards, report.ShardReport{Path: path, Report: r})
 			}
 			merged, err := mergeReports(shards)
 			if err != nil {
-				return usage("%w", errors.Join(err, setReportAside(out)))
+				return usage("%w", errors.Join(err, setOldReportAside(out)))
 			}
 			if c.RequireComplete {
 				merged = merged.RequiringComplete()

@@ -34,7 +34,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			suite, err := currentSuite()
+			suite, err := currentSuiteInfo()
 			if err != nil {
 				return harnessError("%w", err)
 			}
@@ -45,7 +45,7 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 				}
 			}
 			if against != "" {
-				if v.otherReport, err = verifiedReport(against); err != nil {
+				if v.otherReport, err = readVerifiedReport(against); err != nil {
 					return usage("--against: %w", err)
 				}
 			}
@@ -126,8 +126,8 @@ func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes 
 	return r, findings, notes, nil
 }
 
-func verifiedReport(path string) (*report.Report, error) {
-	suite, err := currentSuite()
+func readVerifiedReport(path string) (*report.Report, error) {
+	suite, err := currentSuiteInfo()
 	if err != nil {
 		return nil, err
 	}
@@ -138,8 +138,8 @@ func verifiedReport(path string) (*report.Report, error) {
 	return r, err
 }
 
-// currentSuite describes this binary and its checks, for verifying bundles.
-func currentSuite() (bundle.Suite, error) {
+// currentSuiteInfo describes this binary and its checks, for verifying bundles.
+func currentSuiteInfo() (bundle.Suite, error) {
 	program, err := executableDigest()
 	return bundle.Suite{
 		Program:   program,

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func expectPrinted(t *testing.T, dir string, code int, want string, args ...string) string {
+func expectExitAndOutput(t *testing.T, dir string, code int, want string, args ...string) string {
 	t.Helper()
 	stdout, stderr, got := runConformance(t, dir, args...)
 	if got != code || !strings.Contains(stdout+stderr, want) {
@@ -21,7 +21,7 @@ func TestRerunsMergeIntoOneResult(t *testing.T) {
 	expectExit(t, dir, 1, "run --report-dir a --seed 1 --fault port-names-repeated --focus api-port-names-unique-1")
 	expectExit(t, dir, 0, "run --report-dir b --seed 2 --focus api-type-values-1")
 	expectExit(t, dir, 1, "report merge b a --out conformance-report")
-	expectPrinted(t, dir, 0, "1 check failed before a retry", "run", "--rerun", "conformance-report")
+	expectExitAndOutput(t, dir, 0, "1 check failed before a retry", "run", "--rerun", "conformance-report")
 	if r := openDefaultReport(t, dir); len(r.Checks) != 2 || r.Selection.MergedRuns != 3 {
 		t.Errorf("got %d checks of %d runs, want 2 of 3", len(r.Checks), r.Selection.MergedRuns)
 	}
@@ -38,9 +38,9 @@ func TestRerunsMergeIntoOneResult(t *testing.T) {
 func TestBehaviorsAreSelectedByName(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	expectPrinted(t, dir, 0, "proxy-affinity-timeout (MUST)", "explain", "affinity", "timeouts")
-	expectPrinted(t, dir, 64, "did you mean conflicts?", "list", "--focus", "conflict")
-	if out := expectPrinted(t, dir, 0, "proxy-affinity-timeout-1", "list", "--focus", "affinity timeouts,band-offsets", "--skip", "band offsets"); strings.Contains(out, "alloc-band-") {
+	expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout (MUST)", "explain", "affinity", "timeouts")
+	expectExitAndOutput(t, dir, 64, "did you mean conflicts?", "list", "--focus", "conflict")
+	if out := expectExitAndOutput(t, dir, 0, "proxy-affinity-timeout-1", "list", "--focus", "affinity timeouts,band-offsets", "--skip", "band offsets"); strings.Contains(out, "alloc-band-") {
 		t.Errorf("a skipped behavior is selected:\n%s", out)
 	}
 }
@@ -49,8 +49,8 @@ func TestOutputSaysWhatToDoNext(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	mustWriteFile(t, filepath.Join(dir, "art.zip"), "PK\x03\x04"+strings.Repeat("{", 40))
-	expectPrinted(t, dir, 64, "unzip it", "report", "badge", "art.zip")
-	out := expectPrinted(t, dir, 2, "not applicable     proxy-affinity-timeout: ", "run", "--focus", "proxy-affinity-timeout-1", "--feature=-SessionAffinity")
+	expectExitAndOutput(t, dir, 64, "unzip it", "report", "badge", "art.zip")
+	out := expectExitAndOutput(t, dir, 2, "not applicable     proxy-affinity-timeout: ", "run", "--focus", "proxy-affinity-timeout-1", "--feature=-SessionAffinity")
 	if strings.Contains(out, "DualStack") || !strings.Contains(out, "built-in reference") || !strings.Contains(out, "--tier cluster") {
 		t.Errorf("want the reference to be named, and no unrelated profile:\n%s", out)
 	}
@@ -69,7 +69,7 @@ func TestMetricsOfAPublishedBundleHaveItsMode(t *testing.T) {
 	}
 	file := filepath.Join(dir, r.Submitter.Project, r.Submitter.Version, "dsr", "bundle.tar.gz")
 	mustWriteFile(t, file, mustReadFile(t, storedBundlePath))
-	expectPrinted(t, dir, 0, "metrics.txt", "report", "render", file, "--format", "metrics", "--to", "out")
+	expectExitAndOutput(t, dir, 0, "metrics.txt", "report", "render", file, "--format", "metrics", "--to", "out")
 	if !strings.Contains(mustReadFile(t, filepath.Join(dir, "out/metrics.txt")), `variant="dsr"`) {
 		t.Error("the labels lack the mode")
 	}

@@ -67,17 +67,17 @@ func (f *runFlags) selectChecksToRerun() (bool, error) {
 	if s.Slow && !f.quick && !f.smoke && !f.flagSet.Changed("slow") {
 		f.setFlag("slow", true)
 	}
-	f.focusOnChecksOf(r.SampledFailures(), s)
+	f.addRequirementChecksToFocus(r.SampledFailures(), s)
 	return len(f.Focus) > 0, nil
 }
 
-// focusOnChecksOf adds the checks of the given requirements to --focus, as far as the other flags allow.
-func (f *runFlags) focusOnChecksOf(ids []spec.ID, earlier *report.Selection) {
+// addRequirementChecksToFocus adds the checks of the given requirements to --focus, as far as the other flags allow.
+func (f *runFlags) addRequirementChecksToFocus(ids []spec.ID, earlier *report.Selection) {
 	if len(ids) == 0 {
 		return
 	}
 	s := runner.Selection{
-		Suites: f.Suites, ClaimedSuites: earlier.ClaimedSuites, Skip: splitFocus(f.Skip), ServiceCIDRs: earlier.ServiceCIDRs, OtherRanges: f.Tier == tierKind,
+		Suites: f.Suites, ClaimedSuites: earlier.ClaimedSuites, Skip: splitCheckPatterns(f.Skip), ServiceCIDRs: earlier.ServiceCIDRs, OtherRanges: f.Tier == tierKind,
 	}
 	for _, id := range ids {
 		s.Focus = append(s.Focus, string(id))

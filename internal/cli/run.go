@@ -43,15 +43,17 @@ Exit codes:
   conformance run --fault lower-band-first --focus 'alloc-*'             # see a failure, without a cluster`,
 	}
 	f := newRunFlags(cmd)
-	cmd.Args = func(cmd *cobra.Command, args []string) error { return f.setResultsAsideOnError(noArguments(cmd, args)) }
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		return f.setResultsAsideOnError(rejectArguments(cmd, args))
+	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		// Parsing has stopped at the error, possibly before the flags that name the report directory.
 		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
 		rest.AddFlag(f.flagSet.Lookup("report-dir"))
 		rest.AddFlag(f.flagSet.Lookup("config"))
-		_, _ = rest.Parse(os.Args[1:]), f.readConfig() // the first error is the one to report
-		return f.setResultsAsideOnError(plainFlagError(cmd, err))
+		_, _ = rest.Parse(os.Args[1:]), f.readConfig() // ignore these errors, and report the original flag error
+		return f.setResultsAsideOnError(simplifyFlagError(cmd, err))
 	})
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		signalHandler.handleClosedPipe()
@@ -67,11 +69,11 @@ Exit codes:
 	return cmd
 }
 
-// setResultsAsideOnError returns err. If err is not nil, it first moves older results away, so that CI does not publish them as this run's.
+// setResultsAsideOnError returns err. If err is not nil, it first moves older results aside, so that CI does not publish them as this run's.
 func (f *runFlags) setResultsAsideOnError(err error) error {
 	buildsOnThem := f.resume || f.rerunReportPath != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
 	if err != nil && !buildsOnThem {
-		_ = f.SetAside() // the usage error is the one to report
+		_ = f.SetAside() // ignore a failure here, because the usage error matters more
 		if f.Metrics != "" {
 			_ = owned.Metrics.SetAside(f.Metrics)
 		}
@@ -151,7 +153,7 @@ func exitErrorFor(ctx context.Context, result *report.Report, err error) error {
 	case ctx.Err() != nil && result != nil && result.ExitCode() != report.ExitConformant:
 		return &exitError{result.ExitCode(), errInterrupted}
 	case ctx.Err() != nil:
-		return interruptionError(ctx, err)
+		return errorIfInterrupted(ctx, err)
 	case errors.As(err, &exit):
 		return err
 	case errors.Is(err, pipeline.ErrAnotherRun):
@@ -167,7 +169,7 @@ func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.Out, f.Terminal = out, isTerminal(out)
 	f.Palette, f.Rerun, f.Part = paletteFor(f.Terminal), f.rerunCommand, f.cluster.reportedTier != ""
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.onVerdict
-	if to := f.cluster.parentOutput; to != "" {
+	if to := f.cluster.parentOutputKind; to != "" {
 		relay := clusterrun.Relay{Out: out}
 		f.Palette, f.OnSchedule, f.OnProgress, f.OnVerdict = paletteFor(to == parentOutputTerminal), relay.Planned, relay.Event, relay.Verdict
 	}

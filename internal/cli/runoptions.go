@@ -38,7 +38,7 @@ type runFlags struct {
 	strict, keep, quick, smoke, resume    bool
 
 	reportWritten        bool
-	previewCertification bool // set by init: warn about what certify could not test on this cluster
+	warnAboutCertifyGaps bool // set by init: warn about what certify could not test on this cluster
 
 	optionTable   options.Table
 	appliedConfig options.Applied
@@ -46,7 +46,7 @@ type runFlags struct {
 }
 
 func newRunFlags(cmd *cobra.Command) *runFlags {
-	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkers, maxClusters: defaultMaxClusters}, flagSet: cmd.Flags()}
+	f := &runFlags{version: programs.DefaultVersion, kind: kindTier{workers: defaultWorkerNodes, maxClusters: defaultMaxClusters}, flagSet: cmd.Flags()}
 	f.Tier, f.ReportDir = tierReference, "conformance-report"
 	f.optionTable = f.buildOptionTable().Excluding(conflictingFlags)
 	f.optionTable.Register(f.flagSet)
@@ -117,13 +117,13 @@ func (f *runFlags) buildOptionTable() options.Table {
 		}.For(local, tierLab, tierReference),
 		options.Table{
 			{Name: "fault", Value: &f.reference.faults, Help: "deliberate bugs to enable"},
-			{Name: "variant", Value: &f.reference.variants, Help: variantHelp},
-			{Name: "lacking", Value: &f.reference.lackingCapabilities, Help: lackingHelp},
+			{Name: "variant", Value: &f.reference.variants, Help: variantFlagHelp},
+			{Name: "lacking", Value: &f.reference.lackingCapabilities, Help: lackingFlagHelp},
 			{Name: "without", Value: &f.reference.disabledFeatures, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
 		}.For(local|uncertified, tierReference),
 		options.Table{
 			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
-			{Name: "parent-output", Value: &f.cluster.parentOutput, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
+			{Name: "parent-output", Value: &f.cluster.parentOutputKind, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
 			{Name: "deleted-after", Value: &f.cluster.deletedAfterRun, Help: "skip cleanup, because the cluster is deleted after the run"},
 			{Name: "set-up", Value: &f.cluster.ranSetUpCommand, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.kindName, Help: "name of the kind cluster"},

@@ -78,7 +78,7 @@ func TestAConfigFileIsRecordedAsItsOptions(t *testing.T) {
 
 func TestMoreWorkersKeepTheDefaultMatrix(t *testing.T) {
 	f := parsedFlags(t, "--workers=3")
-	if clusters, err := f.kind.describedClusters(f); err != nil || len(clusters) != len(kindcluster.Matrix()) {
+	if clusters, err := f.kind.clustersFromFlagsOrFiles(f); err != nil || len(clusters) != len(kindcluster.Matrix()) {
 		t.Errorf("%d clusters, error %v", len(clusters), err)
 	}
 }

@@ -11,7 +11,7 @@ const rareFaultFlags = "--smoke --fault one-pool --parallel 1 --service-cidr 10.
 
 func expectCommandPrints(t *testing.T, dir string, code int, want, command string) string {
 	t.Helper()
-	return expectPrinted(t, dir, code, want, strings.Fields(command)...)
+	return expectExitAndOutput(t, dir, code, want, strings.Fields(command)...)
 }
 
 func TestAPassingSampleClearsNothing(t *testing.T) {

@@ -30,7 +30,7 @@ func TestAnEnvironmentThatRecoversGetsASecondAttempt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			creations := atomic.Int64{}
-			s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", timesOut: func(r *http.Request) bool {
+			s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", shouldTimeOut: func(r *http.Request) bool {
 				return r.Method == http.MethodPost && isFromAPICheck(r) && strings.HasSuffix(r.URL.Path, "/services") && !r.URL.Query().Has("dryRun") && creations.Add(1) <= c.timeouts
 			}})
 			dir := t.TempDir()

@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// splitFocus splits comma-separated patterns, but keeps a check name or title that contains commas in one piece.
-func splitFocus(given []string) (patterns []string) {
+// splitCheckPatterns splits comma-separated patterns, but keeps a check name or title that contains commas in one piece.
+func splitCheckPatterns(given []string) (patterns []string) {
 	for _, g := range given {
 		g = spec.DefaultCheckNames().Resolve(g)
 		if strings.Contains(g, ": ") || isTitleWithCommas(g) {
@@ -54,7 +54,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 		if err != nil {
 			return err
 		}
-		if reflect.ValueOf(*file).IsZero() && f.cluster.parentOutput == "" {
+		if reflect.ValueOf(*file).IsZero() && f.cluster.parentOutputKind == "" {
 			fmt.Fprintf(os.Stderr, "warning: %s is empty, so it claims every feature and declares nothing; see fixtures/implementation.example.yaml\n", f.implementationFile)
 		}
 		if len(c.Features) == 0 {
@@ -97,7 +97,7 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 	if f.quick || f.smoke {
 		c.Quick = quickOrSmokeChecks(f.smoke)
 	}
-	c.Focus, c.Skip = splitFocus(c.Focus), splitFocus(c.Skip)
+	c.Focus, c.Skip = splitCheckPatterns(c.Focus), splitCheckPatterns(c.Skip)
 	return nil
 }
 

@@ -29,21 +29,21 @@ import (
 )
 
 type selftestFlags struct {
-	lacking          []string
-	faults           []string
-	disabledFeatures []string
-	declarations     []string
-	reportDir        string
-	scorecardFile    string
-	list             bool
-	quick            bool
-	complete         bool
-	resume           bool
-	parallel         int
-	catchTableFile   string
-	shard            string
-	sample           int
-	seed             uint64
+	lackingCapabilities []string
+	faults              []string
+	disabledFeatures    []string
+	declarations        []string
+	reportDir           string
+	scorecardFile       string
+	listFaults          bool
+	quick               bool
+	complete            bool
+	resume              bool
+	parallel            int
+	catchTableFile      string
+	shard               string
+	sample              int
+	seed                uint64
 }
 
 func newSelftest() *cobra.Command {
@@ -68,12 +68,12 @@ failure, and lists the faults that each declared value hides.
   conformance selftest --shard 1/8
   conformance selftest --complete --quick --shard 1/8
   conformance selftest --declaration udp-flows`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
 	cmd.Flags().StringSliceVar(&f.faults, "fault", nil, "faults to inject (default all)")
 	cmd.Flags().StringSliceVar(&f.disabledFeatures, "without", nil, "optional features to disable")
-	cmd.Flags().StringSliceVar(&f.lacking, "lacking", nil, lackingHelp)
+	cmd.Flags().StringSliceVar(&f.lackingCapabilities, "lacking", nil, lackingFlagHelp)
 	cmd.Flags().StringSliceVar(&f.declarations, "declaration", nil, "declarations whose values to try")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities; with --complete, only that every check can fail")
 	cmd.Flags().BoolVar(&f.complete, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
@@ -84,7 +84,7 @@ failure, and lists the faults that each declared value hides.
 	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
-	cmd.Flags().BoolVar(&f.list, "list", false, "list the faults with the requirements that they break, and exit")
+	cmd.Flags().BoolVar(&f.listFaults, "list", false, "list the faults with the requirements that they break, and exit")
 	cmd.Flags().IntVar(&f.parallel, "parallel", 4*runtime.NumCPU(), "number of faults to test concurrently; can exceed the CPU count because many checks wait for a timeout")
 	cmd.AddCommand(newSelftestEscapes(), newSelftestBaselines(), newSelftestVariants(), newSelftestDisturbances(), &cobra.Command{
 		Use:    "worker",
@@ -103,7 +103,7 @@ failure, and lists the faults that each declared value hides.
 }
 
 func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
-	if f.list {
+	if f.listFaults {
 		w := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
 		for _, x := range fault.All() {
 			fmt.Fprintf(w, "%s\t%s (breaks %s)\n", x.Name, x.Description, strings.Trim(fmt.Sprint(x.Breaks), "[]"))
@@ -155,7 +155,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	if errors.Is(ended, selftest.ErrUnsound) {
 		return &exitError{report.ExitNonConformant, ended}
 	} else if ended != nil {
-		return cmp.Or(interruptionError(ctx, ended), harnessError("%w", ended))
+		return cmp.Or(errorIfInterrupted(ctx, ended), harnessError("%w", ended))
 	}
 	summary, passed := card.Summary()
 	fmt.Fprintf(out, "report: %s\n%s", path, summary)
@@ -185,44 +185,44 @@ func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) er
 	return err
 }
 
-func shardItems[T any](all []T, s candidate.Shard) (part []T) {
+func itemsOfShard[T any](all []T, s candidate.Shard) (part []T) {
 	for i := s.Index - 1; i < len(all); i += s.Of {
 		part = append(part, all[i])
 	}
 	return part
 }
 
-// selectSetupsAndFaults sets the simulated cluster setups in o, and the faults for laws 2 to 4 of "selftest --help". all is true unless
-// a flag narrowed the test.
-func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, all bool) error {
+// selectSetupsAndFaults sets the simulated cluster setups in o, and the faults for laws 2 to 4 of "selftest --help". fullTest is true unless
+// a flag narrowed the self-test.
+func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool) error {
 	switch {
 	case f.sample < 0:
 		return usage("--sample %d: must not be negative", f.sample)
-	case f.catchTableFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lacking) > 0 || len(o.Faults) == 0):
+	case f.catchTableFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lackingCapabilities) > 0 || len(o.Faults) == 0):
 		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
-	case f.shard != "" && (!all || f.quick && !f.complete || f.scorecardFile != ""):
+	case f.shard != "" && (!fullTest || f.quick && !f.complete || f.scorecardFile != ""):
 		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
 	case f.shard != "":
 		var s candidate.Shard
 		if _, err := fmt.Sscanf(f.shard+"\n", "%d/%d\n", &s.Index, &s.Of); err != nil || s.Index < 1 || s.Index > s.Of {
 			return usage("--shard %q: use the form 1/8", f.shard)
 		}
-		o.CanFail = shardItems(o.CanFail, s)
-		o.Faults, o.Without, o.Declarations = shardItems(o.Faults, s), shardItems(absent.Names(), s), shardItems(slices.Sorted(maps.Keys(spec.Declarables)), s)
-	case all && !f.quick || f.catchTableFile != "":
+		o.CanFail = itemsOfShard(o.CanFail, s)
+		o.Faults, o.Without, o.Declarations = itemsOfShard(o.Faults, s), itemsOfShard(absent.Names(), s), itemsOfShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
+	case fullTest && !f.quick || f.catchTableFile != "":
 		o.Setups = selftest.Setups()
 	}
-	if f.complete && all {
+	if f.complete && fullTest {
 		o.Audited = selftest.Shuffled(o.Faults, f.seed)[:min(f.sample, len(o.Faults))]
 	}
-	if f.complete && f.quick && all {
+	if f.complete && f.quick && fullTest {
 		o.Faults, o.Without, o.Declarations = nil, nil, nil
 	}
 	if f.quick || f.catchTableFile != "" {
 		return nil
 	}
 	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
-	if all && f.shard == "" {
+	if fullTest && f.shard == "" {
 		o.Lenient, o.Strict = o.Lenient[:min(f.sample, len(o.Lenient))], o.Strict[:min(f.sample, len(o.Strict))]
 	}
 	return nil
@@ -230,7 +230,7 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, all bool) err
 
 // options converts the flags to self-test options. Everything is tested unless the flags name faults or features.
 func (f *selftestFlags) options() (*selftest.Options, error) {
-	if err := validateLackingFlag(f.lacking); err != nil {
+	if err := validateLackingFlag(f.lackingCapabilities); err != nil {
 		return nil, err
 	}
 	program, err := os.Executable()
@@ -239,9 +239,9 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	}
 	o := &selftest.Options{
 		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed, Sharded: f.shard != "",
-		Lacks: spec.Lacking(f.lacking), Without: f.disabledFeatures, Complete: f.complete, Search: f.complete || f.catchTableFile != "",
+		Lacks: spec.Lacking(f.lackingCapabilities), Without: f.disabledFeatures, Complete: f.complete, Search: f.complete || f.catchTableFile != "",
 	}
-	all := len(f.faults)+len(f.disabledFeatures)+len(f.lacking)+len(f.declarations) == 0
+	all := len(f.faults)+len(f.disabledFeatures)+len(f.lackingCapabilities)+len(f.declarations) == 0
 	if all {
 		o.Faults = fault.All()
 	}

@@ -31,7 +31,7 @@ Four other measurements each replace that one:
                        a case which passed before.
   --expectations FILE  Every traffic fault, or a sample, under that file. 95% must stay red; the others are listed.`,
 		Example: "  conformance selftest baselines --sample 100 --seed 1",
-		Args:    noArguments,
+		Args:    rejectArguments,
 	}
 	cmd.Flags().IntVar(&sample, "sample", 10, "number of faults")
 	cmd.Flags().Uint64Var(&t.Seed, "seed", 1, "seed of the sample and of the first run")
@@ -99,7 +99,7 @@ Four other measurements each replace that one:
 			ok, err = t.Run(cmd.Context(), o.Faults, sample)
 		}
 		if err != nil {
-			return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
+			return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 		}
 		if !ok {
 			return &exitError{code: report.ExitNonConformant}

@@ -24,7 +24,7 @@ func newSelftestEscapes() *cobra.Command {
 		Long: `Run the faults on the reference with the capabilities, claim and known deviations of each way that users run the checks.
 It prints the faults that break a claimed MUST and still pass, as YAML, and exits 1 if one is not in the built-in list.`,
 		Example: "  conformance selftest escapes --setup certificate-12 --fault lower-band-first",
-		Args:    noArguments,
+		Args:    rejectArguments,
 	}
 	cmd.Flags().StringSliceVar(&setups, "setup", nil, "setups to try: kind, quick, in-use, certificate-16, certificate-12 (default all)")
 	cmd.Flags().StringSliceVar(&faults, "fault", nil, "faults to inject (default all)")
@@ -48,7 +48,7 @@ It prints the faults that break a claimed MUST and still pass, as YAML, and exit
 		}
 		card, err := selftest.FindEscapes(cmd.Context(), *o)
 		if err != nil {
-			return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
+			return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 		}
 		summary, passed := card.Summary()
 		if _, err := cmd.OutOrStdout().Write(card.EscapesYAML()); err != nil || update || passed {

@@ -14,7 +14,7 @@ import (
 
 func newSelftestVariants() *cobra.Command {
 	test := &disturbance.Test{Variants: true}
-	cmd := withSeededRuns(test, "combinations", &cobra.Command{
+	cmd := addSeededRunFlags(test, "combinations", &cobra.Command{
 		Use:   "variants",
 		Short: "check that correct but different implementations pass",
 		Long: `Run all suites on the reference with seeded combinations of legal variants. Every MUST requirement that applies must pass.
@@ -40,7 +40,7 @@ Each combination then gets a fault, which must still fail the run. The exit code
 }
 
 func newSelftestDisturbances() *cobra.Command {
-	return withSeededRuns(&disturbance.Test{Disturb: true}, "disturbed runs", &cobra.Command{
+	return addSeededRunFlags(&disturbance.Test{Disturb: true}, "disturbed runs", &cobra.Command{
 		Use:   "disturbances",
 		Short: "check that other controllers, outages and deleted namespaces change no verdict",
 		Long: `Test the reference API server as an existing cluster, with seeded combinations of an annotating controller, a webhook that adds a
@@ -50,11 +50,11 @@ The exit code is 1 otherwise.`,
 	})
 }
 
-// withSeededRuns adds --runs and --seed to cmd, and makes it run test once for each seed. units is the output's word for those runs.
-func withSeededRuns(test *disturbance.Test, units string, cmd *cobra.Command) *cobra.Command {
-	runs := cmd.Flags().Uint64("runs", 50, "number of "+units)
+// addSeededRunFlags adds --runs and --seed to cmd, and makes it run test once for each seed. runsNoun is what the output calls those runs.
+func addSeededRunFlags(test *disturbance.Test, runsNoun string, cmd *cobra.Command) *cobra.Command {
+	runs := cmd.Flags().Uint64("runs", 50, "number of "+runsNoun)
 	seed := cmd.Flags().Uint64("seed", 1, "seed of the first run; the others count up")
-	cmd.Args = noArguments
+	cmd.Args = rejectArguments
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		dir, err := scratch.New(cmd.Name())
 		if err != nil {
@@ -66,13 +66,13 @@ func withSeededRuns(test *disturbance.Test, units string, cmd *cobra.Command) *c
 		for i := range *runs {
 			right, err := test.Try(cmd.Context(), *seed+i)
 			if err != nil {
-				return cmp.Or(interruptionError(cmd.Context(), err), harnessError("%w", err))
+				return cmp.Or(errorIfInterrupted(cmd.Context(), err), harnessError("%w", err))
 			}
 			if !right {
 				wrong++
 			}
 		}
-		fmt.Fprintf(test.Out, "%d of %d %s had a wrong verdict\n", wrong, *runs, units)
+		fmt.Fprintf(test.Out, "%d of %d %s had a wrong verdict\n", wrong, *runs, runsNoun)
 		if wrong > 0 {
 			return &exitError{code: report.ExitNonConformant}
 		}

@@ -23,7 +23,7 @@ func newServe() *cobra.Command {
 		Short: "serve the reference API server on a loopback port, until interrupted",
 		Example: `  conformance serve --kubeconfig kc &
   kubectl --kubeconfig kc create service clusterip web --tcp=80`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if kubeconfig == "" {
 				return usage("--kubeconfig must not be empty")
@@ -72,6 +72,6 @@ func newServe() *cobra.Command {
 	flags.StringVar(&address, "address", "127.0.0.1:0", "address to listen on")
 	flags.StringVar(&kubeconfig, "kubeconfig", "conformance.kubeconfig", "path of the kubeconfig to write once the server is ready")
 	flags.StringSliceVar(&faults, "fault", nil, "faults (deliberate bugs) to inject; see 'conformance selftest --list'")
-	flags.StringSliceVar(&variants, "variant", nil, variantHelp)
+	flags.StringSliceVar(&variants, "variant", nil, variantFlagHelp)
 	return cmd
 }

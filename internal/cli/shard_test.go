@@ -37,7 +37,7 @@ func TestEveryCheckIsInOneShard(t *testing.T) {
 	}
 }
 
-// plannedRuns returns how many times each check that s selects will run. others lists the requirements that need other Service CIDRs.
+// plannedRuns returns how many times each check that s selects will run. The second result lists the requirements that need other Service CIDRs.
 func plannedRuns(s runner.Selection) (results map[string]int, others []string) {
 	runner.Plan(s)
 	results = map[string]int{}
@@ -79,7 +79,7 @@ func TestShardsOfASelectionAreItsParts(t *testing.T) {
 	}
 }
 
-// The shard of a check must not depend on the Service CIDRs of the process, because each kind cluster has its own.
+// The shard of a check must not depend on the Service CIDRs that a process tests, because each kind cluster has different CIDRs.
 func TestClustersOfARunDivideAlike(t *testing.T) {
 	s := runner.Selection{Focus: []string{"alloc-*"}, Shard: candidate.Shard{Index: 2, Of: 3}}
 	want, _ := plannedRuns(s)
@@ -113,7 +113,7 @@ func TestParseShard(t *testing.T) {
 	}
 }
 
-// runInShards runs the reference in n shards, with one or two workers each, and merges their reports. It returns the directory of the
+// runInShards tests the reference implementation in n shards, with one or two workers each, and merges their reports. It returns the directory of the
 // merged report, and the output and exit code of the merge.
 func runInShards(t *testing.T, n int, args ...string) (reportDir, stdout, stderr string, code int) {
 	t.Helper()
@@ -160,7 +160,7 @@ func normalizedReport(t *testing.T, reportDir string) []byte {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
-		c.Passed.Terms, c.Passed.Masks = "", "" // they depend on which addresses are reused
+		c.Passed.Terms, c.Passed.Masks = "", "" // these fields depend on which addresses are reused
 		for k := range c.Outcomes {
 			o := &c.Outcomes[k]
 			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil
@@ -296,7 +296,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 func TestShardsOfOneClusterMeetInPeace(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
-	cluster, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
+	cluster, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	const n = 3
 	type ended struct {
 		outputText string

@@ -26,7 +26,7 @@ func (s *sonobuoyFlags) onVerdict(c *report.CheckVerdict) {
 	s.progress.Done(c.StableName(), c.Red(), string(c.Verdict))
 }
 
-// runAsSonobuoyPlugin calls run and returns its error. It submits results to Sonobuoy even after an error or a panic, because users
+// runAsSonobuoyPlugin calls the function run and returns its error. It submits results to Sonobuoy even after an error or a panic, because users
 // see only what Sonobuoy collects.
 func (f *runFlags) runAsSonobuoyPlugin(out io.Writer, flags *pflag.FlagSet, run func() error) (err error) {
 	results, err := sonobuoy.OpenResults()
@@ -72,7 +72,7 @@ func submitToSonobuoy(results *sonobuoy.Results, out io.Writer, outcome sonobuoy
 	return err
 }
 
-// sonobuoyOutcome derives the outcome of a run from its error, and from its report in dir if there is one.
+// sonobuoyOutcome derives the outcome of a run from the run's error, and from the report in dir if that exists.
 func sonobuoyOutcome(dir string, err error) sonobuoy.Outcome {
 	code, text := report.ExitConformant, ""
 	if err != nil {

@@ -222,7 +222,7 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 	if err := json.Unmarshal(files[report.JSONFile], &r); err != nil {
 		t.Fatal(err)
 	}
-	// A failure reported during the run may later turn out to be blocked by another one. JUnit has it as skipped.
+	// A failure reported during the run may later turn out to be blocked by another failure. JUnit then lists that check as skipped.
 	reported := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRunTestCase), func(name string) bool {
 		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool {
 			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failed, name)
@@ -243,7 +243,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	a, held := startFakeSonobuoy(t), make(chan struct{})
 	var mu sync.Mutex
 	seen := map[string]bool{} // user agents, which name the check
-	cluster := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables", beforeRequest: func(r *http.Request) {
+	cluster := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables", beforeRequest: func(r *http.Request) {
 		if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") ||
 			!isFromAPICheck(r) {
 			return
@@ -262,7 +262,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	}})
 	args := "run --sonobuoy --tier cluster --focus api-watch-* --expectations none --parallel 1 --seed 11 --kubeconfig " + cluster.kubeconfig
 	cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields(args)...)
-	cmd.Env = append(os.Environ(), asProgramEnvVar+"=1")
+	cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1")
 	var outputText bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &outputText, &outputText
 	if err := cmd.Start(); err != nil {

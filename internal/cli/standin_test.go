@@ -36,25 +36,25 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
-// standIn is a fake cluster served over HTTP, for testing what a run sends. It has the reference API server, three
+// fakeCluster is a fake cluster served over HTTP, for testing what a run sends. It has the reference API server, three
 // nodes, and DNS and kube-proxy as kubeadm sets them up. Its kubelet starts pods at once, and its agents report success
 // for every command.
-type standIn struct {
+type fakeCluster struct {
 	kubeconfig string
-	admin      apiclient.Interface // a client whose requests bypass the hooks in standInOptions
+	admin      apiclient.Interface // a client whose requests bypass the hooks in fakeClusterOptions
 
-	standInOptions
+	fakeClusterOptions
 	server    *apiserver.Server
 	kubeletMu sync.Mutex
-	dnsBackup atomic.Pointer[corev1.ConfigMap] // the run's backup of the DNS Service; held here because the reference stores no ConfigMaps
+	dnsBackup atomic.Pointer[corev1.ConfigMap] // the run's backup of the DNS Service; kept here because the reference API server lacks ConfigMaps
 }
 
 var universalDecoder = sync.OnceValue(func() runtime.Decoder { return serializer.NewCodecFactory(apiclient.Scheme()).UniversalDeserializer() })
 
-// standInNodes match the nodes of the reference's data plane.
-var standInNodes = []string{"node-1", "node-2", "node-3"}
+// fakeClusterNodes are the same node names that the reference implementation's data plane uses.
+var fakeClusterNodes = []string{"node-1", "node-2", "node-3"}
 
-type standInOptions struct {
+type fakeClusterOptions struct {
 	version   string // Kubernetes version; empty for the default
 	cidrs     string // comma-separated Service CIDRs
 	proxyMode string
@@ -64,18 +64,18 @@ type standInOptions struct {
 	proxySettings string
 	// noStreamingLists disables streaming lists, so clients must list and then watch.
 	noStreamingLists bool
-	// Optional hooks. beforeRequest may stall a request, timesOut makes the server respond with 504, and afterRequest gets the status code.
+	// Optional hooks. beforeRequest may stall a request, shouldTimeOut makes the server respond with 504, and afterRequest gets the status code.
 	beforeRequest func(*http.Request)
-	timesOut      func(*http.Request) bool
+	shouldTimeOut func(*http.Request) bool
 	afterRequest  func(*http.Request, int)
-	// intercept returns true if it has responded in place of the cluster. onPodStart may change the status of a pod that has just started.
+	// intercept returns true if it has written a response in place of the cluster. onPodStart may change the status of a pod that has just started.
 	intercept  func(http.ResponseWriter, *http.Request) bool
 	onPodStart func(*corev1.Pod)
-	// portBlocked reports whether a firewall blocks a port between the nodes.
-	portBlocked func(port uint16) bool
+	// isPortBlocked reports whether a firewall blocks a port between the nodes.
+	isPortBlocked func(port uint16) bool
 }
 
-func startStandIn(t *testing.T, o standInOptions) *standIn {
+func startFakeCluster(t *testing.T, o fakeClusterOptions) *fakeCluster {
 	t.Helper()
 	ranges, err := spec.ParseUsableServiceCIDRs(o.cidrs)
 	if err != nil {
@@ -89,11 +89,11 @@ func startStandIn(t *testing.T, o standInOptions) *standIn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = server.Close() })
-	s := &standIn{standInOptions: o, server: server, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
+	s := &fakeCluster{fakeClusterOptions: o, server: server, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
 	if s.admin, err = apiclient.New(&rest.Config{Host: server.URL(), Transport: server, QPS: -1}); err != nil {
 		t.Fatal(err)
 	}
-	for i, name := range standInNodes {
+	for i, name := range fakeClusterNodes {
 		if err := server.StoreNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{
 			Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
 			Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: fmt.Sprintf("127.0.0.%d", i+2)}},
@@ -121,18 +121,18 @@ func writeKubeconfig(t *testing.T, path, url string) {
 }
 
 // clusterOptions returns options that connect to the fake cluster with every capability of the cluster tier.
-func (s *standIn) clusterOptions() cluster.Options {
+func (s *fakeCluster) clusterOptions() cluster.Options {
 	return cluster.Options{
 		Kubeconfig: s.kubeconfig, AgentImage: "agent", ServiceCIDRs: s.server.ServiceCIDRs(), AllowDisruptive: true,
-		Outside: &cluster.Outside{URL: "http://127.0.0.1:1", Token: "none", Gateways: standInNodes},
+		Outside: &cluster.Outside{URL: "http://127.0.0.1:1", Token: "none", Gateways: fakeClusterNodes},
 	}
 }
 
-func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.beforeRequest != nil {
 		s.beforeRequest(r)
 	}
-	if s.timesOut != nil && s.timesOut(r) {
+	if s.shouldTimeOut != nil && s.shouldTimeOut(r) {
 		http.Error(w, "too much to do", http.StatusGatewayTimeout)
 		return
 	}
@@ -148,7 +148,7 @@ func (s *standIn) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
+func (s *fakeCluster) serve(w http.ResponseWriter, r *http.Request) error {
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/") // api v1 namespaces NAMESPACE RESOURCE NAME SUBRESOURCE …
 	if len(parts) < 5 || parts[2] != "namespaces" {
 		s.server.ServeHTTP(w, r)
@@ -171,7 +171,7 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 		})
 	case resource == "pods" && namespace == metav1.NamespaceSystem && r.Method == http.MethodGet:
 		list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
-		for _, node := range standInNodes {
+		for _, node := range fakeClusterNodes {
 			list.Items = append(list.Items, corev1.Pod{
 				ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy-" + node, Namespace: namespace}, Spec: corev1.PodSpec{NodeName: node},
 				Status: corev1.PodStatus{Phase: corev1.PodRunning, Conditions: readyConditions(true)},
@@ -192,7 +192,7 @@ func (s *standIn) serve(w http.ResponseWriter, r *http.Request) error {
 }
 
 // createAndStartPod creates a Pod and acts as its kubelet. It responds once the pod is running.
-func (s *standIn) createAndStartPod(w http.ResponseWriter, r *http.Request, namespace string) error {
+func (s *fakeCluster) createAndStartPod(w http.ResponseWriter, r *http.Request, namespace string) error {
 	s.kubeletMu.Lock()
 	defer s.kubeletMu.Unlock()
 	answer := httptest.NewRecorder()
@@ -233,7 +233,7 @@ func readyConditions(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}
 }
 
-func (s *standIn) serveAgentRequest(w http.ResponseWriter, r *http.Request, namespace, name, path string) error {
+func (s *fakeCluster) serveAgentRequest(w http.ResponseWriter, r *http.Request, namespace, name, path string) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err
@@ -251,7 +251,7 @@ func (s *standIn) serveAgentRequest(w http.ResponseWriter, r *http.Request, name
 		outcomes := make([][]candidate.Outcome, len(probes))
 		for i, p := range probes {
 			outcomes[i] = make([]candidate.Outcome, max(1, p.Count))
-			if strings.Contains(name, "path-") && (s.portBlocked == nil || !s.portBlocked(p.To.Port())) {
+			if strings.Contains(name, "path-") && (s.isPortBlocked == nil || !s.isPortBlocked(p.To.Port())) {
 				outcomes[i][0].Result = candidate.Answered
 			}
 		}
@@ -274,7 +274,7 @@ func (s *standIn) serveAgentRequest(w http.ResponseWriter, r *http.Request, name
 }
 
 // setReady updates a pod as the kubelet does when the result of its readiness probe changes.
-func (s *standIn) setReady(ctx context.Context, namespace, name string, ready bool) error {
+func (s *fakeCluster) setReady(ctx context.Context, namespace, name string, ready bool) error {
 	p, err := s.admin.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return err
@@ -285,7 +285,7 @@ func (s *standIn) setReady(ctx context.Context, namespace, name string, ready bo
 }
 
 // applyReadinessGates updates a pod as the kubelet does when one of its readiness gates changes.
-func (s *standIn) applyReadinessGates(ctx context.Context, namespace, name string) error {
+func (s *fakeCluster) applyReadinessGates(ctx context.Context, namespace, name string) error {
 	p, err := s.admin.CoreV1().Pods(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return err
@@ -317,7 +317,7 @@ func (w *statusRecorder) WriteHeader(code int) {
 
 func (w *statusRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (s *standIn) serveDNSBackup(w http.ResponseWriter, r *http.Request) error {
+func (s *fakeCluster) serveDNSBackup(w http.ResponseWriter, r *http.Request) error {
 	stored := s.dnsBackup.Load()
 	switch r.Method {
 	case http.MethodPost:
@@ -340,7 +340,7 @@ func (s *standIn) serveDNSBackup(w http.ResponseWriter, r *http.Request) error {
 }
 
 // arguments splits command into arguments, and adds the flags that point it at this cluster and turn test pods off.
-func (s *standIn) arguments(command string) []string {
+func (s *fakeCluster) arguments(command string) []string {
 	return append(strings.Fields(command), "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--base-image", "none")
 }
 

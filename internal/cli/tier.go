@@ -17,12 +17,12 @@ type tier interface {
 	provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error)
 }
 
-// apiWorkers is the number of workers for a real API server when no check sends traffic.
-const apiWorkers = 4
+// apiWorkerCount is the number of workers for a real API server when no check sends traffic.
+const apiWorkerCount = 4
 
-// localAPIWorkers returns the number of workers for API servers on this machine: two per core up to 16, but at least workers. The
+// localAPIWorkerCount returns the number of workers for API servers on this machine: two per core up to 16, but at least minWorkers. The
 // limit of 16 is below the size of the largest pool of per-check API servers.
-func localAPIWorkers(workers, cores int) int { return max(workers, min(2*cores, 16)) }
+func localAPIWorkerCount(minWorkers, cores int) int { return max(minWorkers, min(2*cores, 16)) }
 
 func (f *runFlags) selectedTier() tier {
 	return map[string]tier{tierReference: &f.reference, tierLab: &f.lab, tierKind: &f.kind, tierCluster: &f.cluster}[f.Tier]

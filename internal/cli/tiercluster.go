@@ -36,7 +36,7 @@ type clusterTier struct {
 
 	// Hidden flags, for a child process that tests one of several clusters.
 	reportedTier      string
-	parentOutput      string
+	parentOutputKind  string
 	deletedAfterRun   bool
 	maxTrafficWorkers int
 	ranSetUpCommand   bool // --kind-setup installed the implementation
@@ -48,7 +48,7 @@ type clusterTier struct {
 
 	disposable bool
 
-	kubeconfigErr error // validate stores it and open returns it, so that JUnit can list the selected checks as errors
+	kubeconfigErr error // validate stores this error and open returns it later, so that JUnit can list the selected checks as errors
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
@@ -210,7 +210,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	}
 	if t.kindName == "" {
 		findings := preflight.Cluster(ctx, c, p.Traffic)
-		if (p.Certificate || f.previewCertification) && preflight.Err(findings) == nil {
+		if (p.Certificate || f.warnAboutCertifyGaps) && preflight.Err(findings) == nil {
 			findings = preflight.ForCertificate(append(findings, admissionFindings(ctx, c, p)...), p.Gaps(c), p.Certificate)
 		}
 		if err := printWarnings(p.Out, findings); err != nil {
@@ -222,12 +222,12 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		}
 	}
 	stays := !t.deletedAfterRun
-	target := &pipeline.Target{Candidate: c, Workers: apiWorkers, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
+	target := &pipeline.Target{Candidate: c, Workers: apiWorkerCount, Shared: stays, Outlives: stays, KeepOpen: !stays, ProbeAdmission: true, ProbeNetwork: true, Scheduled: true}
 	if what := c.Describe(); p.Traffic && what.Has(spec.DataPlane) {
 		target.Workers = c.TrafficWorkers()
 	}
 	if what := c.Describe(); t.kindName != "" && t.disposable && !what.Has(spec.DataPlane) {
-		target.Workers = localAPIWorkers(target.Workers, t.cores)
+		target.Workers = localAPIWorkerCount(target.Workers, t.cores)
 	}
 	target.SpareNodes = c.SpareNodeCount()
 	if stays {

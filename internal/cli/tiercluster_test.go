@@ -40,7 +40,7 @@ func TestNoEndingLeavesAnOldResult(t *testing.T) {
 
 func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 	t.Parallel()
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16"}), t.TempDir()
 	os.WriteFile(filepath.Join(dir, "first"), []byte(`{"current-context":"down","contexts":[{"name":"down","context":{"cluster":"down"}}],`+
 		`"clusters":[{"name":"down","cluster":{"server":"http://127.0.0.1:1"}}]}`), 0o600)
 	env := []string{"KUBECONFIG=" + strings.Join([]string{"first", "missing", s.kubeconfig}, string(filepath.ListSeparator)), "TMPDIR=" + privateTempDir(t)}
@@ -67,7 +67,7 @@ func TestTheKubeconfigIsFoundAsByKubectl(t *testing.T) {
 
 func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
 	t.Parallel()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", timesOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }})
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", shouldTimeOut: func(r *http.Request) bool { return strings.Contains(r.URL.Path, "/proxy/") }})
 	_, errs, code := runConformance(t, t.TempDir(), "run", "--tier", "cluster", "--kubeconfig", s.kubeconfig, "--agent-image", "agent", "--suite", "proxy")
 	left, err := s.admin.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{LabelSelector: candidate.RunLabel})
 	if err != nil || code != report.ExitUnknown || strings.Count(errs, "TCP port 9599") != 1 || len(left.Items) > 0 {
@@ -77,7 +77,7 @@ func TestAFirewallBeforeThePodsIsReportedOnce(t *testing.T) {
 
 func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
 	t.Parallel()
-	var s *standIn
+	var s *fakeCluster
 	var crash sync.Once
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy", Labels: map[string]string{"k8s-app": "kube-proxy"}},
@@ -89,7 +89,7 @@ func TestARestartInAClusterInUseStopsTheRun(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	s = startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
+	s = startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", beforeRequest: func(r *http.Request) {
 		if strings.Contains(r.UserAgent(), "api-annotation-syntax") && strings.HasSuffix(r.URL.Path, "/services") {
 			crash.Do(func() {
 				setState(corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2}})
@@ -113,7 +113,7 @@ func TestChecksWithheldFromAClusterInUse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	const golden = "testdata/withheld.golden"
-	o := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables"}).clusterOptions()
+	o := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables"}).clusterOptions()
 	o.AllowDisruptive = false
 	var lines []string
 	for _, r := range runRecorderProcess(t, recorderOptions{o, true}).Results {
@@ -141,9 +141,9 @@ func TestAnOddServerVersionFailsNoCorrectServer(t *testing.T) {
 		{`{"gitVersion":"v1.37.1_acme.0"}`, report.ExitConformant, false},
 		{`{"gitVersion":"v0.0.0-master+abc123","major":"1","minor":"37+"}`, report.ExitConformant, false},
 		{`{"gitVersion":"v0.0.0-master+abc123"}`, report.ExitUnknown, true},
-		{`{"gitVersion":"v1.35.1_acme.0"}`, report.ExitNonConformant, false}, // 1.35 must reject the name
+		{`{"gitVersion":"v1.35.1_acme.0"}`, report.ExitNonConformant, false}, // Kubernetes 1.35 must reject a Service name that starts with a digit
 	} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 			if r.URL.Path == "/version" {
 				io.WriteString(w, c.version)
 			}
@@ -159,7 +159,7 @@ func TestAnOddServerVersionFailsNoCorrectServer(t *testing.T) {
 func TestResumeAfterARunThatNeverReachedTheCluster(t *testing.T) {
 	t.Parallel()
 	var valid atomic.Bool
-	s, dir := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, _ *http.Request) bool {
+	s, dir := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, _ *http.Request) bool {
 		if !valid.Load() {
 			w.WriteHeader(http.StatusUnauthorized)
 		}

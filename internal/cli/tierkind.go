@@ -28,20 +28,20 @@ type kindTier struct {
 	capacity preflight.Capacity
 
 	// Set by planClusters, and passed to clusterrun.Kind.
-	units               []schedule.Unit
-	machine             schedule.Machine
-	severalServiceCIDRs bool
+	units                  []schedule.Unit
+	machine                schedule.Machine
+	hasSeveralServiceCIDRs bool
 
 	trafficWorkers int // how many traffic checks fit the inotify limit at once; 0 means the usual number
 }
 
 const (
-	defaultWorkers     = 2
+	defaultWorkerNodes = 2
 	defaultMaxClusters = 2
 )
 
 func (t *kindTier) validate(f *runFlags) error {
-	shaped := t.nodeImage != "" || t.workers != defaultWorkers || t.maxClusters != defaultMaxClusters || len(t.clusterFiles) > 0 || t.kindConfigFile != ""
+	shaped := t.nodeImage != "" || t.workers != defaultWorkerNodes || t.maxClusters != defaultMaxClusters || len(t.clusterFiles) > 0 || t.kindConfigFile != ""
 	switch {
 	case t.maxClusters < 1:
 		return usage("--kind-parallel %d: at least one cluster is needed", t.maxClusters)
@@ -83,7 +83,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 		return nil, err
 	}
 	if t.reusedCluster == "" {
-		p.Placed = schedule.Placed(t.units, t.severalServiceCIDRs)
+		p.Placed = schedule.Placed(t.units, t.hasSeveralServiceCIDRs)
 	}
 	if err := printWarnings(p.Out, t.preflightFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
@@ -95,14 +95,14 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 	}
 	return f.provisionClusters(p, t.childFlags(f), func(o clusterrun.Options) (*clusterrun.Run, error) {
 		if t.reusedCluster != "" {
-			return clusterrun.Existing(ctx, o, t.reusedCluster, strings.Join(f.ServiceCIDRs, "")) // an empty CIDR is discovered
+			return clusterrun.Existing(ctx, o, t.reusedCluster, strings.Join(f.ServiceCIDRs, "")) // without --service-cidr, the CIDR is read from the cluster
 		}
-		return clusterrun.Kind(ctx, o, t.units, t.machine, t.severalServiceCIDRs)
+		return clusterrun.Kind(ctx, o, t.units, t.machine, t.hasSeveralServiceCIDRs)
 	})
 }
 
 // childFlags returns the extra flags for the child process that tests a cluster. Disruptive checks are allowed on a new cluster, but on
-// a reused one only if the user says so. The child skips its cleanup if the run deletes the cluster anyway.
+// a reused cluster only if the user permits them. The child skips its cleanup if the run deletes the cluster anyway.
 func (t *kindTier) childFlags(f *runFlags) (flags []string) {
 	if t.reusedCluster == "" || f.cluster.disposable {
 		flags = []string{"--allow-disruptive", "--disposable"}

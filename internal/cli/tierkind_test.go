@@ -76,7 +76,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 	f.kind.workers, f.kind.nodeImage, f.kind.setUpCommand = 2, "node:1", "install"
 	for _, path := range paths {
 		f.kind.clusterFiles = []string{path}
-		clusters, err := f.kind.describedClusters(f)
+		clusters, err := f.kind.clustersFromFlagsOrFiles(f)
 		if err != nil || len(clusters) != 1 {
 			t.Fatalf("%s: %d clusters, error %v", path, len(clusters), err)
 		}
@@ -104,7 +104,7 @@ func TestClusterFilesOfTheProjectAreValid(t *testing.T) {
 func TestClustersWithoutASelectedCheckAreNotMade(t *testing.T) {
 	for focus, want := range map[string]int{"api-watch-events": 1, "proxy-hairpin": 1, "*that are stated of 10.96.0.0/20*": 1, "proxy-dns-*": 1, "*": len(kindcluster.Matrix())} {
 		f := parsedFlags(t, "--tier=kind", "--focus", focus)
-		all, err := f.kind.describedClusters(f)
+		all, err := f.kind.clustersFromFlagsOrFiles(f)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +172,7 @@ func TestAReusedClusterIsInUseUnlessFlagsSayOtherwise(t *testing.T) {
 
 func TestLocalAPIWorkersGrowWithTheCores(t *testing.T) {
 	for cores, want := range map[int]int{2: 8, 4: 8, 6: 12, 64: 16} {
-		if got := localAPIWorkers(8, cores); got != want {
+		if got := localAPIWorkerCount(8, cores); got != want {
 			t.Errorf("%d cores: %d workers, want %d", cores, got, want)
 		}
 	}

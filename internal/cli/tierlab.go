@@ -100,7 +100,7 @@ func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 }
 
 func (t *labTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (_ *pipeline.Target, err error) {
-	target := &pipeline.Target{Workers: apiWorkers, Shared: t.attachName != "", ProbeAdmission: true, ProbeNetwork: t.surroundings != ""}
+	target := &pipeline.Target{Workers: apiWorkerCount, Shared: t.attachName != "", ProbeAdmission: true, ProbeNetwork: t.surroundings != ""}
 	if t.attachName != "" {
 		target.Candidate, err = attachLab(ctx)
 	} else {

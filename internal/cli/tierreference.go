@@ -41,7 +41,7 @@ func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan)
 	return []preflight.Finding{checkCountFinding(p, nil), newFinding("creates", "only reports", nil)}, nil
 }
 
-const lackingHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"
+const lackingFlagHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"
 
 func validateLackingFlag(names []string) error {
 	for _, name := range names {
@@ -65,7 +65,7 @@ func parseFaults(names []string) (fault.Set, error) {
 	return set, nil
 }
 
-const variantHelp = "conformant alternatives to enable in the reference; see 'conformance selftest variants --list'"
+const variantFlagHelp = "conformant alternatives to enable in the reference; see 'conformance selftest variants --list'"
 
 func parseVariants(names []string) (variant.Set, error) {
 	set, err := variant.Parse(names...)
@@ -75,7 +75,7 @@ func parseVariants(names []string) (variant.Set, error) {
 	return set, nil
 }
 
-// claimedFeatures returns the features that the reference claims after --without, or nil for all.
+// claimedFeatures returns the features that the reference implementation still claims after --without, or nil if it claims all features.
 func (t *referenceTier) claimedFeatures() []string {
 	lacks, err := absent.Parse(t.disabledFeatures...)
 	if err != nil || len(lacks) == 0 {
@@ -84,8 +84,8 @@ func (t *referenceTier) claimedFeatures() []string {
 	return spec.Default().FeaturesWithout(lacks.Features()...)
 }
 
-// checksPerProcess is the minimum number of checks that makes a worker process worth its startup time.
-const checksPerProcess = 100
+// minChecksPerProcess is the minimum number of checks that makes a worker process worth its startup time.
+const minChecksPerProcess = 100
 
 func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	recipe := referenceConfig{Faults: t.faults, Variants: t.variants, Without: t.disabledFeatures, Lacks: t.lackingCapabilities, Seed: uint64(p.Seed), Version: f.version}
@@ -96,7 +96,7 @@ func (t *referenceTier) provision(_ context.Context, f *runFlags, p *pipeline.Pl
 	target := &pipeline.Target{Candidate: c, Replica: recipe, ProbeAdmission: true}
 	// A fault's effects can carry over to the next check on the same server, so runs with faults use one worker to be deterministic.
 	if len(t.faults) == 0 {
-		target.Workers = min(runtime.GOMAXPROCS(0), p.Checks/checksPerProcess)
+		target.Workers = min(runtime.GOMAXPROCS(0), p.Checks/minChecksPerProcess)
 	}
 	return target, nil
 }

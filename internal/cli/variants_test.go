@@ -93,7 +93,7 @@ func TestAClaimedFeatureThatAdmissionRejectsIsNotCertified(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	dir := t.TempDir()
-	s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
+	s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(w http.ResponseWriter, r *http.Request) bool {
 		if !bodyContains(r, `"NodePort"`) {
 			return false
 		}
@@ -132,7 +132,7 @@ func TestOnlyAWriteThatIsAlwaysDroppedFails(t *testing.T) {
 		report.ExitConformant:    func(r *http.Request) bool { return bodyContains(r, `"0abc"`) && tries.Add(1) < 4 },
 		report.ExitUnknown:       func(r *http.Request) bool { return bodyContains(r, `"0abc"`) || bodyContains(r, `"control"`) },
 	} {
-		s := startStandIn(t, standInOptions{cidrs: "10.96.0.0/16", intercept: func(_ http.ResponseWriter, r *http.Request) bool {
+		s := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", intercept: func(_ http.ResponseWriter, r *http.Request) bool {
 			if drops(r) {
 				panic(http.ErrAbortHandler)
 			}
@@ -149,7 +149,7 @@ func TestTheOtherFamilyMustBeRejectedWithoutAClaimOfDualStack(t *testing.T) {
 
 func TestFocusKeepsTheCommaOfATitle(t *testing.T) {
 	for pattern, want := range map[string]int{"*10.96.0.0/27, then the lower*": 1, "api-watch-*, alloc-unique": 2, "*upper band*, *lower band*": 2, "no such, title": 2} {
-		if got := splitFocus([]string{pattern}); len(got) != want {
+		if got := splitCheckPatterns([]string{pattern}); len(got) != want {
 			t.Errorf("%q gives %q", pattern, got)
 		}
 	}

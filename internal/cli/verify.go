@@ -57,7 +57,7 @@ func newVerify() *cobra.Command {
 			}
 			// Adding check names changes the catalogue's digest, so update the index only when this binary was built with all of the names.
 			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(allCheckNames()) == nil {
-				if err := updateIndex(write); err != nil {
+				if err := writeOrCheckCatalogueIndex(write); err != nil {
 					problems = append(problems, err)
 				}
 			}
@@ -108,8 +108,8 @@ func renderGeneratedPage(page string) (string, error) {
 	return "", usage("%s is not a generated page: those are README.md, specification.md, differential.md, public-bugs.md and e2e-parity.md", page)
 }
 
-// updateIndex writes the index of the current catalogue, or checks that it is up to date.
-func updateIndex(write bool) error {
+// writeOrCheckCatalogueIndex writes the index of the current catalogue, or checks that it is up to date.
+func writeOrCheckCatalogueIndex(write bool) error {
 	name, want, err := catalogues.Generate(fixtures.Catalogues, check.Plan(check.All()).Index())
 	if err != nil {
 		return err

@@ -15,13 +15,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// withoutNamespacesEnvVar is the environment variable that makes the test binary run conformance as root, but unable to create network
-// namespaces.
+// withoutNamespacesEnvVar makes the test binary run conformance as a root user that cannot create network namespaces.
 const withoutNamespacesEnvVar = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
 
 func init() {
 	if isolation.Isolated() { // started by isolation.Works
-		os.Setenv(asProgramEnvVar, "1")
+		os.Setenv(runAsProgramEnvVar, "1")
 	}
 	if os.Getenv(withoutNamespacesEnvVar) == "" {
 		return
@@ -53,7 +52,7 @@ func TestTrafficThatCannotBeSentIsNoPass(t *testing.T) {
 	} {
 		t.Run(args, func(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), os.Args[0], strings.Fields(args)...)
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), asProgramEnvVar+"=1", withoutNamespacesEnvVar+"=1", "HOME="+dir)
+			cmd.Dir, cmd.Env = dir, append(os.Environ(), runAsProgramEnvVar+"=1", withoutNamespacesEnvVar+"=1", "HOME="+dir)
 			cmd.SysProcAttr = &syscall.SysProcAttr{
 				Cloneflags:  syscall.CLONE_NEWUSER,
 				UidMappings: []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Geteuid(), Size: 1}},
