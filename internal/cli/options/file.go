@@ -62,7 +62,7 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 	return applied, nil
 }
 
-// overridingFlag returns the command-line flag that overrides the file's option name, or "". tier is "" unless --tier overrides the file's tier.
+// overridingFlag returns the command-line flag that overrides the named file option, or "". tier is "" unless --tier overrides the file's.
 func (t Table) overridingFlag(name string, given map[string]bool, tier string) string {
 	for _, o := range t {
 		switch {

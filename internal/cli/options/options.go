@@ -32,7 +32,7 @@ const (
 	Common
 	// Shell options are shell commands, which may contain secrets.
 	Shell
-	// Single options keep only their last value, although a user may expect repeated flags to accumulate. Repeating one prints a warning.
+	// Single options keep only their last value, although a user may expect repeated flags to accumulate. Repeating the flag prints a warning.
 	Single
 )
 
@@ -49,7 +49,7 @@ type Option struct {
 	Topic string
 	// Tiers lists the values of --tier for which the option has an effect. Empty means all.
 	Tiers []string
-	// Excludes lists the options that cannot be combined with this one. If one of the two comes from a file, the command line wins.
+	// Excludes lists the options that cannot be combined with this one. A command-line flag overrides a conflicting option in a file.
 	Excludes []string
 	// IgnoredOn is a tier outside Tiers on which the option causes a warning instead of an error, because an earlier release accepted it there.
 	IgnoredOn string
@@ -118,12 +118,12 @@ func (t Table) Register(flags *pflag.FlagSet) {
 // singleValue wraps the value of a flag, and remembers the values that a repeat of the flag replaced.
 type singleValue struct {
 	pflag.Value
-	replaced []string
+	replacedValues []string
 }
 
 func (s *singleValue) Set(value string) error {
 	if old := s.String(); old != "" && old != value {
-		s.replaced = append(s.replaced, old)
+		s.replacedValues = append(s.replacedValues, old)
 	}
 	return s.Value.Set(value)
 }
@@ -132,7 +132,7 @@ func (s *singleValue) Set(value string) error {
 func RepeatWarnings(flags *pflag.FlagSet) (warnings []string) {
 	flags.Visit(func(flag *pflag.Flag) {
 		if s, ok := flag.Value.(*singleValue); ok {
-			for _, value := range s.replaced {
+			for _, value := range s.replacedValues {
 				warnings = append(warnings, fmt.Sprintf("--%s %q is ignored, because only the last one counts; merge them", flag.Name, value))
 			}
 		}
@@ -166,10 +166,10 @@ func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, 
 	return warnings, nil
 }
 
-// Arguments returns the options that are set in flags as command-line arguments. It skips options that have any trait in without.
-func (t Table) Arguments(flags *pflag.FlagSet, without Trait) (words []string) {
+// Arguments returns the options that are set in flags as command-line arguments. It skips options that have any of skippedTraits.
+func (t Table) Arguments(flags *pflag.FlagSet, skippedTraits Trait) (words []string) {
 	for _, o := range t {
-		if o.Traits&without == 0 && flags.Changed(o.Name) {
+		if o.Traits&skippedTraits == 0 && flags.Changed(o.Name) {
 			words = append(words, flagArguments(flags.Lookup(o.Name))...)
 		}
 	}
