@@ -36,14 +36,14 @@ type Progress struct {
 	client      *http.Client
 	stopTimeout time.Duration
 
-	mu         sync.Mutex
-	update     Update
-	changed    chan struct{} // signals that an update is pending
-	stop       chan struct{}
-	done       chan struct{}
-	sendCtx    context.Context
-	cancelSend context.CancelFunc // cancels sendCtx
-	lastErr    error              // error of the latest update; only run may use it until done is closed
+	mu            sync.Mutex
+	update        Update
+	updatePending chan struct{} // signals that an update is pending
+	stop          chan struct{}
+	done          chan struct{}
+	sendCtx       context.Context
+	cancelSend    context.CancelFunc // cancels sendCtx
+	lastErr       error              // error of the latest update; only the run method may access it until the done channel is closed
 }
 
 const (
@@ -59,7 +59,7 @@ func StartProgress() *Progress {
 	}
 	p := &Progress{
 		url: "http://localhost:" + port + "/progress", client: &http.Client{Transport: &http.Transport{}}, stopTimeout: defaultStopTimeout,
-		changed: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		updatePending: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
 	p.sendCtx, p.cancelSend = context.WithCancel(context.Background())
 	go p.run()
@@ -97,15 +97,15 @@ func (p *Progress) Stop(message string) error {
 	return p.lastErr
 }
 
-func (p *Progress) modifyUpdate(by func(*Update)) {
+func (p *Progress) modifyUpdate(modify func(*Update)) {
 	if p == nil {
 		return
 	}
 	p.mu.Lock()
-	by(&p.update)
+	modify(&p.update)
 	p.mu.Unlock()
 	select {
-	case p.changed <- struct{}{}:
+	case p.updatePending <- struct{}{}:
 	default: // an update is already pending
 	}
 }
@@ -115,13 +115,13 @@ func (p *Progress) run() {
 	defer close(p.done)
 	for {
 		select {
-		case <-p.changed:
+		case <-p.updatePending:
 			p.send()
 			continue
 		case <-p.stop:
 		}
 		select {
-		case <-p.changed:
+		case <-p.updatePending:
 			p.send()
 		default:
 			return

@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// fakeWorker accepts progress updates like Sonobuoy's worker. If hold is set, it waits for that channel before each response.
+// fakeWorker accepts progress updates like Sonobuoy's worker. If the channel stallUntil is set, it waits on that channel before each response.
 type fakeWorker struct {
-	mu      sync.Mutex
-	updates []Update
-	hold    chan struct{}
-	arrived chan struct{} // signals each request, if a test is listening
+	mu             sync.Mutex
+	updates        []Update
+	stallUntil     chan struct{}
+	requestArrived chan struct{} // signals each request, if a test is listening
 }
 
-func startFakeWorker(t *testing.T, hold chan struct{}) *fakeWorker {
+func startFakeWorker(t *testing.T, stallUntil chan struct{}) *fakeWorker {
 	t.Helper()
-	w := &fakeWorker{hold: hold, arrived: make(chan struct{}, 1)}
+	w := &fakeWorker{stallUntil: stallUntil, requestArrived: make(chan struct{}, 1)}
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var u Update
 		if r.Method != http.MethodPost || r.URL.Path != "/progress" || json.NewDecoder(r.Body).Decode(&u) != nil {
@@ -34,12 +34,12 @@ func startFakeWorker(t *testing.T, hold chan struct{}) *fakeWorker {
 		w.updates = append(w.updates, u)
 		w.mu.Unlock()
 		select {
-		case w.arrived <- struct{}{}:
+		case w.requestArrived <- struct{}{}:
 		default:
 		}
-		if hold != nil {
+		if stallUntil != nil {
 			select {
-			case <-hold:
+			case <-stallUntil:
 			case <-r.Context().Done():
 			}
 		}
@@ -69,17 +69,17 @@ func TestTheLastUpdateTellsEverything(t *testing.T) {
 	}
 }
 
-// Updates are coalesced while the worker stalls one. The test would hang if a caller waited for an update.
+// Updates are coalesced while the worker stalls on a request. The test would hang if a caller waited for an update.
 func TestNobodyWaitsForAnUpdate(t *testing.T) {
-	hold := make(chan struct{})
-	w := startFakeWorker(t, hold)
+	stallUntil := make(chan struct{})
+	w := startFakeWorker(t, stallUntil)
 	p := StartProgress()
 	p.Expect(1000)
-	<-w.arrived
+	<-w.requestArrived
 	for i := range 1000 {
 		p.Done(fmt.Sprint(i), false, "conformant")
 	}
-	close(hold)
+	close(stallUntil)
 	if err := p.Stop("conformant"); err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func TestStopGivesUp(t *testing.T) {
 	p := StartProgress()
 	p.stopTimeout = time.Millisecond
 	p.Expect(1)
-	<-w.arrived
+	<-w.requestArrived
 	if err := p.Stop("conformant"); err == nil || !strings.Contains(err.Error(), "send progress to Sonobuoy") {
 		t.Errorf("got %v", err)
 	}

@@ -25,9 +25,9 @@ const (
 )
 
 const (
-	doneFile    = "done"
-	archiveFile = "conformance.tar.gz" // Sonobuoy unpacks files whose names end in .gz
-	reportDir   = "conformance"
+	doneFile      = "done"
+	archiveFile   = "conformance.tar.gz" // Sonobuoy unpacks files whose names end in .gz
+	reportDirName = "conformance"
 )
 
 // Results is the directory shared with Sonobuoy's worker. The worker waits for the file "done", and sends the file
@@ -68,7 +68,7 @@ func removeOldResults(dir string, layout owned.Layout) error {
 }
 
 // ReportDir is the directory for the reports of the run. It exists and holds no earlier report.
-func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDir) }
+func (r *Results) ReportDir() string { return filepath.Join(r.dir, reportDirName) }
 
 // Submit archives the files that exist, under their base names, and returns the path of the archive. It must be the
 // plugin's last action: it writes "done" atomically once the archive is complete.
