@@ -69,8 +69,8 @@ func (c *userCluster) runAsAdmin(t *testing.T, script string) string {
 	return runShell(t, `docker exec $1-control-plane timeout 300 sh -ec 'k() { kubectl -n kube-system "$@"; }; '"$2"`, c.Name, script)
 }
 
-// onNodes runs a shell script on the host once for each node, with the node's container name in $node and arg in $2.
-func (c *userCluster) onNodes(t *testing.T, script, arg string) {
+// runForEachNode runs a shell script on the host once for each node, with the node's container name in $node and arg in $2.
+func (c *userCluster) runForEachNode(t *testing.T, script, arg string) {
 	t.Helper()
 	runShell(t, `for node in $1-control-plane $1-worker $1-worker2; do `+script+`; done`, c.Name, arg)
 }
@@ -112,7 +112,7 @@ echo '{"apiVersion":"apiserver.config.k8s.io/v1","kind":"AdmissionConfiguration"
   "apiVersion":"pod-security.admission.config.k8s.io/v1","defaults":{"enforce":"baseline"},"exemptions":{"namespaces":["kube-system"]}}}]}' >/etc/kubernetes/pki/admission.json
 sed -i 's#- kube-apiserver$#&\n    - --admission-control-config-file=/etc/kubernetes/pki/admission.json#' /etc/kubernetes/manifests/kube-apiserver.yaml
 until kubectl run probe --image=none --privileged --dry-run=server 2>&1 | grep -q baseline; do sleep 1; done`)
-	c.onNodes(t, `docker exec $node sh -c "$2"`, `echo 'maxPods: 17' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet`)
+	c.runForEachNode(t, `docker exec $node sh -c "$2"`, `echo 'maxPods: 17' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet`)
 	c.runAsAdmin(t, `kubectl wait nodes --all --timeout=2m --for=jsonpath='{.status.allocatable.pods}'=17; kubectl wait nodes --all --for=condition=Ready; k wait pods --all --timeout=2m --for=condition=Ready`)
 
 	const selection = " --context=limited --focus=proxy-node-port-loopback-declared,proxy-dns-unnamed-port,proxy-captures-port --skip=proxy-target-port-number"
@@ -133,7 +133,7 @@ func TestFragileProxy(t *testing.T) {
 		t.Skip("set FRAGILE_KUBE_PROXY to a kube-proxy binary of v1.30.3")
 	}
 	c := newUserCluster(t, "iptables")
-	c.onNodes(t, `docker cp -L "$2" $node:/opt/kube-proxy`, binary)
+	c.runForEachNode(t, `docker cp -L "$2" $node:/opt/kube-proxy`, binary)
 	c.runAsAdmin(t, `k patch daemonset kube-proxy -p '{"spec":{"template":{"spec":{"volumes":[{"name":"old","hostPath":{"path":"/opt/kube-proxy"}}],
   "containers":[{"name":"kube-proxy","volumeMounts":[{"name":"old","mountPath":"/usr/local/bin/kube-proxy"}]}]}}}}'; k rollout status daemonset kube-proxy`)
 

@@ -52,7 +52,7 @@ func runShell(t *testing.T, script string, args ...string) string {
 // environment describes a user's machine to test on. Fields that are zero take the values of a plain IPv4 run.
 type environment struct {
 	binary, image, serviceCIDR string
-	group                      uint32
+	groupID                    uint32
 }
 
 // runChecks runs apiChecks and trafficChecks on a Docker network that drops and counts outgoing packets. It returns the nftables listing.
@@ -84,7 +84,7 @@ func (e environment) runChecks(t *testing.T) string {
 	}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, t.Output(), t.Output()
 	cmd.Env = append(cmd.Environ(), "KIND_EXPERIMENTAL_PROVIDER=docker", "KIND_EXPERIMENTAL_DOCKER_NETWORK="+networkName)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: e.group}}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Gid: e.groupID}}
 	if err := cmd.Run(); err != nil {
 		t.Errorf("run: %v", err)
 	}
@@ -124,7 +124,7 @@ func TestIPv6First(t *testing.T) {
 
 // This imitates Docker Desktop, where the host can reach only the published ports of containers.
 func TestUnreachableNodes(t *testing.T) {
-	if table := (environment{group: blockedGroupID}).runChecks(t); strings.Contains(table, "packets 0 bytes 0 reject") {
+	if table := (environment{groupID: blockedGroupID}).runChecks(t); strings.Contains(table, "packets 0 bytes 0 reject") {
 		t.Errorf("no connection to a node was rejected:\n%s", table)
 	}
 }

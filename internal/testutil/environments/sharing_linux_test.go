@@ -23,8 +23,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/image"
 )
 
-// openSingleNode creates a single-node kind cluster, loads the agent image into it, and connects to it.
-func openSingleNode(t *testing.T) *cluster.Cluster {
+// openSingleNodeCluster creates a single-node kind cluster, loads the agent image into it, and connects to it.
+func openSingleNodeCluster(t *testing.T) *cluster.Cluster {
 	g, ctx, dir, tag := gomega.NewWithT(t), t.Context(), t.TempDir(), image.Reference("test")
 	program := filepath.Join(dir, "agent")
 	runShell(t, `CGO_ENABLED=0 go build -o "$1" ./cmd/conformance-agent`, program)
@@ -96,7 +96,7 @@ func (n *simulatedCheck) reachedPods(ctx context.Context, protocol corev1.Protoc
 
 // Three checks share a client pod. The second runs alongside the first, and the third reuses the first one's backends and cluster IP.
 func TestChecksThatSharePodsShareNoTrafficState(t *testing.T) {
-	g, ctx, c := gomega.NewWithT(t), t.Context(), openSingleNode(t)
+	g, ctx, c := gomega.NewWithT(t), t.Context(), openSingleNodeCluster(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)
 	protocols := []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP}
 	const held = "held"
