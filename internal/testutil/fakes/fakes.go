@@ -1,4 +1,4 @@
-// Package fakes has fake programs for tests of the lab. When the test binary is run under the name etcd, kube-apiserver or go, it imitates that
+// Package fakes provides fake programs for tests of the lab. When the test binary is run under the name etcd, kube-apiserver or go, it imitates that
 // program.
 package fakes
 
@@ -31,7 +31,7 @@ import (
 var Programs = map[string]func(args []string){}
 
 // Main is a package's TestMain. If the test binary is run under the name of a program, it imitates that program, and FAKE_ environment
-// variables choose how it misbehaves. prepare runs before the tests. version is the Kubernetes version that kube-apiserver reports.
+// variables choose how it misbehaves. Main calls prepare before the tests. version is the Kubernetes version that kube-apiserver reports.
 func Main(m *testing.M, version string, prepare func() error) {
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	if program := Programs[name]; program != nil {
@@ -226,7 +226,7 @@ func fakeAPIServer(version string, args []string) {
 	Check(err)
 	token, _, _ := strings.Cut(string(tokens), ",")
 	mux := http.NewServeMux()
-	answer := func(pattern, body string) {
+	respond := func(pattern, body string) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header.Get("Authorization") != "Bearer "+token {
 				w.WriteHeader(http.StatusUnauthorized)
@@ -241,11 +241,11 @@ func fakeAPIServer(version string, args []string) {
 		ipAddresses  = "/apis/networking.k8s.io/v1/ipaddresses"
 	)
 	const kubernetes = `{"metadata":{"name":"kubernetes","namespace":"default"},"spec":{"clusterIPs":["10.96.0.1"]}}`
-	answer("GET /readyz", "ok")
-	answer("GET "+services+"/kubernetes", kubernetes)
-	answer("GET /api/v1/services", `{"items":[`+kubernetes+`]}`)
-	answer("GET "+serviceCIDRs+"/kubernetes", `{"status":{"conditions":[{"type":"Ready","status":"True"}]}}`)
-	answer("GET "+serviceCIDRs, `{"items":[{"metadata":{"name":"kubernetes"}}]}`)
+	respond("GET /readyz", "ok")
+	respond("GET "+services+"/kubernetes", kubernetes)
+	respond("GET /api/v1/services", `{"items":[`+kubernetes+`]}`)
+	respond("GET "+serviceCIDRs+"/kubernetes", `{"status":{"conditions":[{"type":"Ready","status":"True"}]}}`)
+	respond("GET "+serviceCIDRs, `{"items":[{"metadata":{"name":"kubernetes"}}]}`)
 	// Like the real server, the fake reports ready before its IP allocator is, so the first create fails.
 	var trials atomic.Int64
 	mux.HandleFunc("POST "+services, func(w http.ResponseWriter, r *http.Request) {
@@ -255,7 +255,7 @@ func fakeAPIServer(version string, args []string) {
 		}
 		io.Copy(w, r.Body)
 	})
-	answer("GET "+ipAddresses, `{"items":[{"metadata":{"name":"10.96.0.1"}}]}`)
+	respond("GET "+ipAddresses, `{"items":[{"metadata":{"name":"10.96.0.1"}}]}`)
 	Check(http.ListenAndServeTLS(net.JoinHostPort(fs["bind-address"], fs["secure-port"]), fs["tls-cert-file"], fs["tls-private-key-file"], mux))
 }
 
@@ -278,10 +278,10 @@ func Must(t *testing.T, err error) {
 	}
 }
 
-// Until polls until holds returns true. Only the test's own time limit ends the wait.
-func Until(t *testing.T, what string, holds func() bool) {
+// Until polls until condition returns true. Only the test's own time limit ends the wait.
+func Until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for !holds() {
+	for !condition() {
 		select {
 		case <-t.Context().Done():
 			t.Fatalf("%s: %v", what, context.Cause(t.Context()))
