@@ -15,11 +15,11 @@ import (
 const gracePeriod = 10 * time.Second
 
 // Run runs a package's tests from its TestMain, and returns the exit code. Even if all tests pass, it fails if goroutines that they started remain
-// ten seconds later, and prints those to standard error. It first closes the default HTTP client's idle connections. lasting has the fully qualified
+// ten seconds later, and prints those to standard error. It first closes the default HTTP client's idle connections. allowlist holds the full
 // names of functions whose goroutines may keep running.
-func Run(m interface{ Run() int }, lasting ...string) int { return run(m, gracePeriod, lasting) }
+func Run(m interface{ Run() int }, allowlist ...string) int { return run(m, gracePeriod, allowlist) }
 
-func run(m interface{ Run() int }, gracePeriod time.Duration, lasting []string) int {
+func run(m interface{ Run() int }, gracePeriod time.Duration, allowlist []string) int {
 	before := gleak.Goroutines()
 	code := m.Run()
 	if code != 0 {
@@ -27,7 +27,7 @@ func run(m interface{ Run() int }, gracePeriod time.Duration, lasting []string) 
 	}
 	http.DefaultClient.CloseIdleConnections()
 	known := []any{before}
-	for _, function := range lasting {
+	for _, function := range allowlist {
 		known = append(known, gleak.IgnoringTopFunction(function))
 	}
 	g := gomega.NewGomega(func(message string, _ ...int) {
