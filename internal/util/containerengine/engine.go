@@ -57,7 +57,7 @@ func (e Engine) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Run runs a command XXand returns its trimmed standard output.
+// Run runs the engine with args, and returns its trimmed standard output.
 func (e Engine) Run(ctx context.Context, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := e.Command(ctx, args...)
