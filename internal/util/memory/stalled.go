@@ -11,25 +11,25 @@ import (
 )
 
 // Stalled returns the total time since boot during which some process waited for memory (Linux pressure stall information). A
-// machine with enough memory has almost none, however busy it is. ok is false if the system does not report it.
+// machine with enough memory almost never stalls, however busy it is. ok is false if the system does not report it.
 func Stalled() (total time.Duration, ok bool) {
-	pressure, err := os.ReadFile(cmp.Or(os.Getenv(pressureFileVariable), "/proc/pressure/memory"))
+	pressure, err := os.ReadFile(cmp.Or(os.Getenv(pressureFileEnvVar), "/proc/pressure/memory"))
 	if err != nil {
 		return 0, false
 	}
 	return parsePressure(pressure)
 }
 
-const pressureFileVariable = "CONFORMANCE_MEMORY_PRESSURE"
+const pressureFileEnvVar = "CONFORMANCE_MEMORY_PRESSURE"
 
-// MirrorPressure makes Stalled report on another machine, in this process and its children. read returns that machine's /proc/pressure/memory, which
-// is copied to file every second until ctx ends. If the first copy fails, MirrorPressure does nothing.
-func MirrorPressure(ctx context.Context, file string, read func(context.Context) (string, error)) {
+// MirrorPressure makes Stalled report on another machine, in this process and its children. readPressure returns that machine's
+// /proc/pressure/memory, which is copied to mirrorPath every second until ctx ends. If the first copy fails, MirrorPressure does nothing.
+func MirrorPressure(ctx context.Context, mirrorPath string, readPressure func(context.Context) (string, error)) {
 	update := func() bool {
-		text, err := read(ctx)
-		return err == nil && os.WriteFile(file+".new", []byte(text), 0o600) == nil && os.Rename(file+".new", file) == nil
+		text, err := readPressure(ctx)
+		return err == nil && os.WriteFile(mirrorPath+".new", []byte(text), 0o600) == nil && os.Rename(mirrorPath+".new", mirrorPath) == nil
 	}
-	if !update() || os.Setenv(pressureFileVariable, file) != nil {
+	if !update() || os.Setenv(pressureFileEnvVar, mirrorPath) != nil {
 		return
 	}
 	go func() {

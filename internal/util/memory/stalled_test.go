@@ -22,7 +22,7 @@ func TestParsePressure(t *testing.T) {
 }
 
 func TestStalledFollowsAMirroredMachine(t *testing.T) {
-	t.Setenv(pressureFileVariable, "")
+	t.Setenv(pressureFileEnvVar, "")
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		MirrorPressure(t.Context(), filepath.Join(t.TempDir(), "pressure"), func(context.Context) (string, error) {
