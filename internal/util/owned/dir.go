@@ -22,15 +22,16 @@ type Dir struct {
 	checksums map[string]string
 }
 
-// Update calls change with a Dir for root, which need not exist. It then saves the checksums in RecordFile, even if change fails.
-func (l Layout) Update(root string, change func(*Dir) error) error {
+// Update calls callback with a Dir for root, which need not exist. It then saves the checksums in RecordFile, even if callback fails.
+func (l Layout) Update(root string, callback func(*Dir) error) error {
 	before, err := readRecord(root)
 	if err != nil {
 		return err
 	}
 	d := &Dir{filepath.Clean(root), l, maps.Clone(before)}
 	maps.DeleteFunc(d.checksums, func(name, _ string) bool { return !exists(d.path(name)) })
-	if err = change(d); maps.Equal(before, d.checksums) {
+	err = callback(d)
+	if maps.Equal(before, d.checksums) {
 		return err
 	}
 	return errors.Join(err, writeRecord(root, d.checksums))
@@ -51,12 +52,12 @@ func (d *Dir) checkParents(name string) error {
 	return nil
 }
 
-func (d *Dir) unchanged(name string) bool {
+func (d *Dir) isUnchanged(name string) bool {
 	return d.checksums[name] != "" && d.checksums[name] == checksum(d.path(name))
 }
 
-func (d *Dir) owns(name string) bool {
-	return d.checkParents(name) == nil && isRegular(d.path(name)) && (d.unchanged(name) || d.layout.kind(name).matches(d.path(name)))
+func (d *Dir) ownsFile(name string) bool {
+	return d.checkParents(name) == nil && isRegular(d.path(name)) && (d.isUnchanged(name) || d.layout.kind(name).matches(d.path(name)))
 }
 
 // Files lists the files that this program wrote and whose names start with prefix.
@@ -70,7 +71,7 @@ func (d *Dir) Files(prefix string) []string {
 		names = append(names, matches...)
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !strings.HasPrefix(name, prefix) || !d.owns(name) })
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !strings.HasPrefix(name, prefix) || !d.ownsFile(name) })
 }
 
 // Check returns an error if writing one of the named files would replace something that this program did not write.
@@ -79,7 +80,7 @@ func (d *Dir) Check(names ...string) error {
 		if err := d.checkParents(name); err != nil {
 			return err
 		}
-		if exists(d.path(name)) && !d.owns(name) {
+		if exists(d.path(name)) && !d.ownsFile(name) {
 			return &ForeignError{d.path(name), d.layout.kind(name)}
 		}
 	}
@@ -88,9 +89,9 @@ func (d *Dir) Check(names ...string) error {
 
 // forgetFile drops the checksum of a file that this program wrote. If the user has edited the file since, it is renamed to NAME.edited.
 func (d *Dir) forgetFile(name string) (edited bool, err error) {
-	edited = d.checksums[name] != "" && !d.unchanged(name)
+	edited = d.checksums[name] != "" && !d.isUnchanged(name)
 	if edited {
-		if err := os.Rename(d.path(name), d.path(freeName(d.root, name+".edited"))); err != nil {
+		if err := os.Rename(d.path(name), d.path(unusedName(d.root, name+".edited"))); err != nil {
 			return true, err
 		}
 	}
@@ -137,7 +138,7 @@ func (d *Dir) Copy(source, name string) (string, error) {
 		return "", err
 	}
 	defer in.Close()
-	name = freeName(d.root, name)
+	name = unusedName(d.root, name)
 	return name, d.createAndRecord(name, func(to string) error {
 		return wholefile.Stream(to, outputMode, func(w io.Writer) error {
 			_, err := io.Copy(w, in)
@@ -164,14 +165,14 @@ func (d *Dir) Remove(names ...string) error {
 // Move moves those of the named files that this program wrote into subdirectory. If a name is taken there, it appends a number.
 func (d *Dir) Move(subdirectory string, names ...string) error {
 	return d.removeOwned(names, func(name string) error {
-		return d.createAndRecord(freeName(d.root, path.Join(subdirectory, name)), func(to string) error { return os.Rename(d.path(name), to) })
+		return d.createAndRecord(unusedName(d.root, path.Join(subdirectory, name)), func(to string) error { return os.Rename(d.path(name), to) })
 	})
 }
 
 // removeOwned calls remove for each named file that this program wrote and nobody edited, and deletes subdirectories that become empty.
 func (d *Dir) removeOwned(names []string, remove func(name string) error) error {
 	for _, name := range names {
-		if !d.owns(name) {
+		if !d.ownsFile(name) {
 			continue
 		}
 		edited, err := d.forgetFile(name)

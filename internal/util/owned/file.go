@@ -64,19 +64,19 @@ func (k *Kind) Write(path string, data []byte) error {
 	})
 }
 
-// Stream is like Write, but calls content to write the data.
-func (k *Kind) Stream(path string, content func(io.Writer) error) error {
+// Stream is like Write, but calls writeContent to write the data.
+func (k *Kind) Stream(path string, writeContent func(io.Writer) error) error {
 	if err := k.Check(path); err != nil {
 		return err
 	}
 	if !isStream(path) {
-		return wholefile.Stream(resolveSymlinks(path), outputMode, content)
+		return wholefile.Stream(resolveSymlinks(path), outputMode, writeContent)
 	}
 	stream, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	return errors.Join(content(stream), stream.Close())
+	return errors.Join(writeContent(stream), stream.Close())
 }
 
 // SetAside renames an earlier result to PATH.previous, so that it cannot be mistaken for the result of the work that is about to start.
@@ -86,7 +86,7 @@ func (k *Kind) SetAside(path string) error {
 	}
 	previous := path + ".previous"
 	if !isRegular(previous) || !k.matches(previous) {
-		previous = freeName("", previous)
+		previous = unusedName("", previous)
 	}
 	return os.Rename(path, previous)
 }
@@ -101,8 +101,8 @@ func isRegular(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// freeName returns the first of name, name.2, name.3 and so on that does not exist in dir.
-func freeName(dir, name string) string {
+// unusedName returns the first of name, name.2, name.3 and so on that does not exist in dir.
+func unusedName(dir, name string) string {
 	free := name
 	for n := 2; exists(filepath.Join(dir, free)); n++ {
 		free = fmt.Sprintf("%s.%d", name, n)

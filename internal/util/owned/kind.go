@@ -13,9 +13,9 @@ import (
 
 // Kind is a type of output file.
 type Kind struct {
-	name    string
-	archive bool // the pattern applies to the listing of a tar archive
-	pattern *regexp.Regexp
+	name      string
+	isArchive bool // the pattern applies to the listing of a tar archive
+	pattern   *regexp.Regexp
 }
 
 func textKind(name, pattern string) *Kind    { return &Kind{name, false, regexp.MustCompile(pattern)} }
@@ -63,7 +63,7 @@ func (k *Kind) matches(path string) bool {
 		return false
 	}
 	defer file.Close()
-	if k.archive {
+	if k.isArchive {
 		return k.pattern.Match(archiveListing(file))
 	}
 	head, err := io.ReadAll(io.LimitReader(file, maxTextBytes))

@@ -15,7 +15,7 @@ import (
 const RecordFile = ".conformance-files"
 
 type checksumRecord struct {
-	SHA256 map[string]string `json:"sha256"` // by slash-separated name
+	SHA256 map[string]string `json:"sha256"` // keyed by slash-separated file name
 }
 
 func readRecord(dir string) (map[string]string, error) {
@@ -48,7 +48,7 @@ func writeRecord(dir string, sums map[string]string) error {
 	return wholefile.Write(filepath.Join(dir, RecordFile), append(data, '\n'), outputMode)
 }
 
-// Forget removes the RecordFile from a directory that must not contain one, such as a bundle. Its files are then recognized by content.
+// Forget removes the RecordFile from a directory that must not contain it, such as a bundle. The files are then recognized by their content.
 func Forget(dir string) error {
 	path := filepath.Join(dir, RecordFile)
 	if _, err := readRecord(dir); err != nil || !exists(path) {
