@@ -11,9 +11,9 @@ import (
 
 var (
 	// GitHub Actions reads ::command:: at the start of a line, even an indented one.
-	lineCommand = regexp.MustCompile(`^( *)(::.*::)`)
+	lineCommandPattern = regexp.MustCompile(`^( *)(::.*::)`)
 	// CI runners read ##[command], ##vso[command] and ##teamcity[command] anywhere in a line.
-	inlineCommand = regexp.MustCompile(`##(\w*)\[`)
+	inlineCommandPattern = regexp.MustCompile(`##(\w*)\[`)
 )
 
 // Line returns text as one line, with control characters replaced and CI logging commands escaped.
@@ -28,10 +28,10 @@ func Line(text string) string {
 		return r
 	}, text)
 	if strings.Contains(text, "::") {
-		text = lineCommand.ReplaceAllString(text, `$1\$2`)
+		text = lineCommandPattern.ReplaceAllString(text, `$1\$2`)
 	}
 	if strings.Contains(text, "##") {
-		text = inlineCommand.ReplaceAllString(text, `##$1\[`)
+		text = inlineCommandPattern.ReplaceAllString(text, `##$1\[`)
 	}
 	return text
 }
@@ -58,9 +58,9 @@ func List[S ~string](names []S) string {
 }
 
 // Switches formats boolean settings, such as feature gates, as a sorted flag value: A=true,B=false.
-func Switches(on map[string]bool) string {
+func Switches(settings map[string]bool) string {
 	var all []string
-	for name, value := range on {
+	for name, value := range settings {
 		all = append(all, fmt.Sprintf("%s=%t", name, value))
 	}
 	slices.Sort(all)
