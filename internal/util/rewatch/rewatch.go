@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// Open starts one watch request.
+// Open is a function that starts one watch request.
 type Open = func(context.Context, metav1.ListOptions) (watch.Interface, error)
 
 // Watch delivers the events of consecutive watch requests.
