@@ -14,17 +14,17 @@ import (
 
 const dirPrefix = "conformance-"
 
-// ownerFile is the name of the lock file in each directory. The process that created the directory holds the lock.
-const ownerFile = ".owner"
+// lockFileName is the name of the lock file in each directory. The process that created the directory holds the lock.
+const lockFileName = ".owner"
 
 // A Folder is a temporary directory that belongs to this process.
 type Folder struct {
-	Path  string
-	owner *Lock
+	Path      string
+	ownerLock *Lock
 }
 
 // sweepHooks holds the functions that OnSweep registered.
-var sweepHooks sync.Map // of func(path string) error, by kind
+var sweepHooks sync.Map // maps a directory kind to a func(path string) error
 
 // OnSweep registers hook to be called before an orphaned directory of the given kind is removed, so that it can delete the resources that are listed
 // there. If hook fails, the directory stays, and the next process tries again.
@@ -44,7 +44,7 @@ func sweepHookFor(path string) (hook func(string) error) {
 // ownedDirs is the set of *Folder values that this process has created and not yet removed or kept.
 var ownedDirs sync.Map
 
-// Abandon removes this process's directories just before a forced exit. Those with an OnSweep hook stay, so that the next process can delete the
+// Abandon removes this process's directories just before a forced exit. Directories with an OnSweep hook stay, so that the next process can delete the
 // resources that are listed in them.
 func Abandon() {
 	ownedDirs.Range(func(f, _ any) bool {
@@ -66,14 +66,14 @@ func newFolder(parent, kind string) (*Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	owner, err := AttemptLock(filepath.Join(path, ownerFile))
-	if err == nil && owner == nil {
-		err = errors.New("another process holds " + filepath.Join(path, ownerFile))
+	ownerLock, err := AttemptLock(filepath.Join(path, lockFileName))
+	if err == nil && ownerLock == nil {
+		err = errors.New("another process holds " + filepath.Join(path, lockFileName))
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(path))
 	}
-	f := &Folder{path, owner}
+	f := &Folder{path, ownerLock}
 	ownedDirs.Store(f, nil)
 	return f, nil
 }
@@ -81,15 +81,15 @@ func newFolder(parent, kind string) (*Folder, error) {
 // Remove deletes the directory. It ignores errors, and leaves what it cannot delete to a later sweep.
 func (f *Folder) Remove() {
 	ownedDirs.Delete(f)
-	f.owner.Unlock() // some systems do not remove open files
+	f.ownerLock.Unlock() // some systems do not remove open files
 	_ = os.RemoveAll(f.Path)
 }
 
 // Keep leaves the directory to the user. It removes the lock file, so that no later process sweeps the directory.
 func (f *Folder) Keep() error {
 	ownedDirs.Delete(f)
-	f.owner.Remove()
-	if err := os.Remove(filepath.Join(f.Path, ownerFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	f.ownerLock.Remove()
+	if err := os.Remove(filepath.Join(f.Path, lockFileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -98,7 +98,7 @@ func (f *Folder) Keep() error {
 // Sweep removes this user's orphaned directories of every kind, and returns their paths. The error comes from the OnSweep hooks.
 func Sweep() (removed []string, err error) { return sweep(os.TempDir(), "*") }
 
-// sweep removes the directories in parent whose process has exited. One that cannot be removed is left for the next sweep. A directory without a
+// sweep removes the directories in parent whose process has exited. The next sweep retries any that it cannot remove. A directory without a
 // lock file is being created or was kept, so it stays.
 func sweep(parent, kind string) (removed []string, err error) {
 	paths, err := filepath.Glob(filepath.Join(parent, dirPrefix+kind+"-*"))
@@ -107,25 +107,25 @@ func sweep(parent, kind string) (removed []string, err error) {
 	}
 	var errs []error
 	for _, path := range paths {
-		file := filepath.Join(path, ownerFile)
+		file := filepath.Join(path, lockFileName)
 		if info, err := os.Lstat(path); err != nil || !info.IsDir() || !OwnedByUser(info) {
 			continue
 		}
 		if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		owner, err := AttemptLock(file)
-		if err != nil || owner == nil {
+		ownerLock, err := AttemptLock(file)
+		if err != nil || ownerLock == nil {
 			continue
 		}
 		if hook := sweepHookFor(path); hook != nil {
 			if err := hook(path); err != nil {
 				errs = append(errs, err)
-				owner.Unlock()
+				ownerLock.Unlock()
 				continue
 			}
 		}
-		(&Folder{path, owner}).Remove()
+		(&Folder{path, ownerLock}).Remove()
 		removed = append(removed, path)
 	}
 	return removed, errors.Join(errs...)

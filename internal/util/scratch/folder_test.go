@@ -34,11 +34,11 @@ func TestFolderIsRemoved(t *testing.T) {
 	}
 }
 
-// parentVariable is an environment variable that makes the test binary create a Folder in the given directory, and then kill itself.
-const parentVariable = "SCRATCH_TEST_PARENT"
+// parentDirEnvVar is an environment variable that makes the test binary create a Folder in the given directory, and then kill itself.
+const parentDirEnvVar = "SCRATCH_TEST_PARENT"
 
 func TestMain(m *testing.M) {
-	if parent := os.Getenv(parentVariable); parent != "" {
+	if parent := os.Getenv(parentDirEnvVar); parent != "" {
 		if _, err := newFolder(parent, "work"); err != nil {
 			os.Exit(3)
 		}
@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 func TestNextStartRemovesWhatKilledProcessesLeft(t *testing.T) {
 	parent := t.TempDir()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), parentVariable+"="+parent)
+	cmd.Env = append(os.Environ(), parentDirEnvVar+"="+parent)
 	if exit := (*exec.ExitError)(nil); !errors.As(cmd.Run(), &exit) || exit.ExitCode() == 3 {
 		t.Fatal("the process was not killed")
 	}
@@ -88,10 +88,10 @@ func TestNextStartRemovesWhatKilledProcessesLeft(t *testing.T) {
 
 func TestFolderThatIsALinkStays(t *testing.T) {
 	parent, elsewhere := t.TempDir(), t.TempDir()
-	must(t, os.WriteFile(filepath.Join(elsewhere, ownerFile), nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(elsewhere, lockFileName), nil, 0o600))
 	must(t, os.Symlink(elsewhere, filepath.Join(parent, dirPrefix+"work-1")))
 	makeFolder(t, parent, "work")
-	if !exists(t, filepath.Join(elsewhere, ownerFile)) {
+	if !exists(t, filepath.Join(elsewhere, lockFileName)) {
 		t.Error("a sweep followed a link")
 	}
 }
@@ -114,7 +114,7 @@ func TestWhatAFolderTellsOfIsRemovedFirst(t *testing.T) {
 		t.Errorf("a folder that tells the next start of something went: %v", err)
 	}
 	ownedDirs.Delete(f)
-	f.owner.Unlock() // as if the process had ended
+	f.ownerLock.Unlock() // as if the process had ended
 	if removed, err := sweep(parent, "*"); len(removed) > 0 || !errors.Is(err, fails) || len(hooked) != 1 || hooked[0] != f.Path {
 		t.Errorf("removed %v, %v, told %v", removed, err, hooked)
 	}

@@ -14,8 +14,8 @@ import (
 type Lock struct{ file *flock.Flock }
 
 // LockFile blocks until this process holds the lock file, creating the file and its directory. If another process holds the lock, LockFile calls
-// waiting once, unless that is nil. If ctx ends first, the error wraps its cause.
-func LockFile(ctx context.Context, path string, waiting func()) (*Lock, error) {
+// onWait once, unless onWait is nil. If ctx ends first, the error wraps its cause.
+func LockFile(ctx context.Context, path string, onWait func()) (*Lock, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
 	}
@@ -24,9 +24,9 @@ func LockFile(ctx context.Context, path string, waiting func()) (*Lock, error) {
 		if l != nil || err != nil {
 			return l, err
 		}
-		if waiting != nil {
-			waiting()
-			waiting = nil
+		if onWait != nil {
+			onWait()
+			onWait = nil
 		}
 		select {
 		case <-ctx.Done():
