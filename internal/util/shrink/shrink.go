@@ -7,17 +7,17 @@ import (
 	"slices"
 )
 
-// Minimize repeatedly replaces input with its first failing variant, until no variant fails. try may return an even smaller failing input.
-func Minimize[T any](input T, variants func(T) []T, try func(T) (_ T, fails bool)) T {
+// Minimize repeatedly replaces input with its first failing variant, until no variant fails. tryVariant may return an even smaller failing input.
+func Minimize[T any](input T, variants func(T) []T, tryVariant func(T) (_ T, fails bool)) T {
 	for _, variant := range variants(input) {
-		if smaller, fails := try(variant); fails {
-			return Minimize(smaller, variants, try)
+		if smaller, fails := tryVariant(variant); fails {
+			return Minimize(smaller, variants, tryVariant)
 		}
 	}
 	return input
 }
 
-// Shorter returns copies of list with consecutive elements removed, the largest removals first. The last element, the failing one, always stays.
+// Shorter returns copies of list with consecutive elements removed, the largest removals first. The last element, the failing step, always stays.
 func Shorter[E any](list []E) (variants [][]E) {
 	for size := len(list) - 1; size > 0; size /= 2 {
 		for end := len(list) - 1; end >= size; end -= size {
@@ -51,18 +51,18 @@ func KeyOf(index int, element any) any {
 	return index
 }
 
-// Paths returns the path of every value below node, skipping the keys in except. Later list elements come first, so removals do not shift others.
-func Paths(node any, except ...string) (all []Path) {
+// Paths returns the path of every value below node, except under skippedKeys. Later list elements come first, so removals do not shift other paths.
+func Paths(node any, skippedKeys ...string) (all []Path) {
 	add := func(step, child any) {
 		all = append(all, Path{step})
-		for _, path := range Paths(child, except...) {
+		for _, path := range Paths(child, skippedKeys...) {
 			all = append(all, append(Path{step}, path...))
 		}
 	}
 	switch node := node.(type) {
 	case map[string]any:
 		for _, key := range slices.Sorted(maps.Keys(node)) {
-			if !slices.Contains(except, key) {
+			if !slices.Contains(skippedKeys, key) {
 				add(key, node[key])
 			}
 		}
