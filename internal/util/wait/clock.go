@@ -27,9 +27,9 @@ type Stopwatch struct {
 	sleep   func(time.Duration)
 	stopped chan struct{}
 
-	mu       sync.Mutex
-	lastRead time.Time
-	counted  time.Duration
+	mu          sync.Mutex
+	lastRead    time.Time
+	countedTime time.Duration
 }
 
 const (
@@ -74,8 +74,8 @@ func (w *Stopwatch) readAt(now time.Time) time.Duration {
 		passed = stopwatchTick
 	}
 	if passed > 0 { // negative if a concurrent caller with a later time got the lock first
-		w.counted += passed
+		w.countedTime += passed
 		w.lastRead = now
 	}
-	return w.counted
+	return w.countedTime
 }

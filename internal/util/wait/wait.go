@@ -27,7 +27,7 @@ type Wait struct {
 	Interval, MaxPause time.Duration
 
 	// Confirm is called after a correct sample. It takes the given number of further samples, and reports whether all were correct. That number is
-	// large enough to find one wrong replica among Replicas that respond equally often.
+	// large enough to find one wrong replica if all replicas respond equally often. Replicas is their number.
 	Confirm  func(samples int) bool
 	Replicas int
 
@@ -49,9 +49,9 @@ type Result struct {
 	Relapses int
 }
 
-// Until calls sample until it returns true and is confirmed, or the time is up. sample gets decisive == true if a wrong result may fail the wait. It
-// must then take a full sample, without shortcuts.
-func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
+// Until calls takeSample until it returns true and Confirm agrees, or the time is up. The argument decisive is true if a wrong result may fail the
+// wait. takeSample must then take a full sample, without shortcuts.
+func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result) {
 	deadline, pause := w.Limit, w.Interval
 	if w.Known != nil {
 		deadline /= 4
@@ -59,7 +59,7 @@ func (w *Wait) Until(clock Clock, sample func(decisive bool) bool) (r Result) {
 	for {
 		began := clock.Elapsed()
 		r.Limit = w.Limit
-		if sample(began >= deadline) {
+		if takeSample(began >= deadline) {
 			r.Took = clock.Elapsed()
 			r.Met = w.Confirm == nil || w.Confirm(w.confirmationSize(r.Relapses+1))
 			if r.Met {

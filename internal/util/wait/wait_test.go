@@ -15,12 +15,12 @@ const (
 
 func newVirtualClock() *Virtual { return &Virtual{Advance: func(time.Duration) {}} }
 
-// simulate waits for replicas that converge at the given times. Each sample asks a random one, and takes up to 50 ms.
-func simulate(random *rand.Rand, converged ...time.Duration) (Result, time.Duration) {
+// simulateWait waits for replicas that converge at the given times. Each sample queries a random replica, and takes up to 50 ms.
+func simulateWait(random *rand.Rand, convergenceTimes ...time.Duration) (Result, time.Duration) {
 	clock := newVirtualClock()
 	sample := func(bool) bool {
 		defer clock.Sleep(time.Duration(random.Int64N(int64(50 * time.Millisecond))))
-		return clock.Elapsed() >= converged[random.IntN(len(converged))]
+		return clock.Elapsed() >= convergenceTimes[random.IntN(len(convergenceTimes))]
 	}
 	w := Wait{Limit: limit, Interval: interval, Replicas: 3, Confirm: func(samples int) bool {
 		for ; samples > 0 && sample(false); samples-- {
@@ -39,7 +39,7 @@ func TestReplicasThatConvergeInTimeAlwaysPass(t *testing.T) {
 		if i%2 == 0 {
 			last = time.Duration(random.Int64N(int64(limit)))
 		}
-		r, ended := simulate(random, 0, last/2, last)
+		r, ended := simulateWait(random, 0, last/2, last)
 		if !r.Met || ended < last {
 			t.Fatalf("the last replica converged after %s, and the wait ended after %s with %+v", last, ended, r)
 		}
@@ -53,7 +53,7 @@ func TestReplicasThatConvergeInTimeAlwaysPass(t *testing.T) {
 func TestAReplicaThatStaysWrongNeverPasses(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 0))
 	for i := range 100_000 {
-		if r, ended := simulate(random, []time.Duration{never, 0, 0}[:2+i%2]...); r.Met || ended < limit {
+		if r, ended := simulateWait(random, []time.Duration{never, 0, 0}[:2+i%2]...); r.Met || ended < limit {
 			t.Fatalf("wait %d ended after %s with %+v", i, ended, r)
 		}
 	}
@@ -73,7 +73,7 @@ func TestTheRateOfFalsePassesIsAsCalculated(t *testing.T) {
 	const waits = 20_000
 	random, passes, expected := rand.New(rand.NewPCG(3, 0)), 0.0, 0.0
 	for range waits {
-		r, _ := simulate(random, append(make([]time.Duration, 9), never)...)
+		r, _ := simulateWait(random, append(make([]time.Duration, 9), never)...)
 		if r.Met {
 			passes++
 			r.Relapses++
