@@ -17,13 +17,13 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 	})
 }
 
-// Stream is like Write, but calls content to write the data. If content fails, Stream returns its error and leaves path unchanged.
-func Stream(path string, mode fs.FileMode, content func(io.Writer) error) error {
+// Stream is like Write, but calls writeContent to write the data. If that fails, Stream returns its error and leaves path unchanged.
+func Stream(path string, mode fs.FileMode, writeContent func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-") // in the same directory, so that the rename is atomic
 	if err != nil {
 		return err
 	}
-	err = content(file)
+	err = writeContent(file)
 	if err == nil {
 		err = file.Chmod(mode)
 	}
