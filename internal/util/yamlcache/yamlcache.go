@@ -1,5 +1,4 @@
-// Package yamlcache caches the decoding of the embedded YAML files, which takes most of the program's startup time. It speeds up tests that start
-// the program hundreds of times.
+// Package yamlcache caches the decoding of the embedded YAML files, which dominates startup time, for tests that start the program many times.
 package yamlcache
 
 import (
