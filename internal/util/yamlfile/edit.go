@@ -22,15 +22,15 @@ func Encode(n *yaml.Node) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// EditList edits the list under the top-level key name, and preserves all other lines. replaced maps an item's index to its replacements, and added
-// has new items. It returns nil if the file's formatting prevents such an edit. The caller should verify the result.
-func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*yaml.Node) []byte {
+// EditList edits the list under the top-level key keyName, and preserves all other lines. replacements maps an item's index to the items that replace
+// it. newItems are added to the list. It returns nil if the file's formatting prevents the edit. The caller should verify the result.
+func EditList(data []byte, keyName string, replacements map[int][]*yaml.Node, newItems []*yaml.Node) []byte {
 	root, err := Parse("", data)
-	if err != nil || root == nil || !utf8.Valid(data) || unsupportedLineBreak.Match(data) {
+	if err != nil || root == nil || !utf8.Valid(data) || unsupportedLineBreakPattern.Match(data) {
 		return nil
 	}
 	text, hasBOM := strings.CutPrefix(string(data), bom)
-	e := editor{newline: "\n", indent: root.Column - 1}
+	e := lineEditor{newline: "\n", indent: root.Column - 1}
 	if strings.Contains(text, "\r\n") {
 		e.newline = "\r\n"
 	}
@@ -38,24 +38,24 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 		text += e.newline
 	}
 	e.lines = strings.SplitAfter(text, "\n")
-	key, list := Member(root, name)
+	key, list := Member(root, keyName)
 	switch inFlow := root.Style&yaml.FlowStyle != 0; {
 	case inFlow || key != nil && list.Style&yaml.FlowStyle != 0 && len(list.Content) > 0:
-		if key == nil || len(replaced) > 0 {
+		if key == nil || len(replacements) > 0 {
 			return nil
 		}
-		e.prependInFlow(list, added)
+		e.prependInFlow(list, newItems)
 	case key == nil:
-		e.lines[e.endOfNode(root.Line-1, len(e.lines))-1] += strings.Repeat(" ", e.indent) + name + ":" + e.newline + e.renderItems(added)
+		e.lines[e.endOfNode(root.Line-1, len(e.lines))-1] += strings.Repeat(" ", e.indent) + keyName + ":" + e.newline + e.renderItems(newItems)
 	case len(list.Content) == 0:
 		at := min(list.Line, len(e.lines)) - 1
-		e.lines[at] = emptyValue.ReplaceAllString(e.lines[at], "$1") + e.renderItems(added)
+		e.lines[at] = emptyValuePattern.ReplaceAllString(e.lines[at], "$1") + e.renderItems(newItems)
 	default:
 		limit := len(e.lines)
 		if next := slices.Index(root.Content, key) + 2; next < len(root.Content) {
 			limit = root.Content[next].Line - 1
 		}
-		e.editBlock(list, limit, replaced, added)
+		e.editBlock(list, limit, replacements, newItems)
 	}
 	if hasBOM {
 		e.lines[0] = bom + e.lines[0]
@@ -63,21 +63,21 @@ func EditList(data []byte, name string, replaced map[int][]*yaml.Node, added []*
 	return []byte(strings.Join(e.lines, ""))
 }
 
-// SetMember sets the top-level key name to value, and preserves all other lines. A new key is inserted above the key given in before. It returns nil
-// if the file's formatting prevents such an edit. The caller should verify the result.
-func SetMember(data []byte, name string, value *yaml.Node, before string) []byte {
+// SetMember sets the top-level key keyName to value, and preserves all other lines. A new key is inserted above the key nextKey. It returns nil
+// if the file's formatting prevents the edit. The caller should verify the result.
+func SetMember(data []byte, keyName string, value *yaml.Node, nextKey string) []byte {
 	root, err := Parse("", data)
-	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || unsupportedLineBreak.Match(data) {
+	if err != nil || root == nil || root.Style&yaml.FlowStyle != 0 || !utf8.Valid(data) || unsupportedLineBreakPattern.Match(data) {
 		return nil
 	}
-	member, err := Encode(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: name}, value}})
-	key, old := Member(root, name)
-	next, _ := Member(root, before)
+	member, err := Encode(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: keyName}, value}})
+	key, old := Member(root, keyName)
+	next, _ := Member(root, nextKey)
 	if err != nil || key == nil && next == nil {
 		return nil
 	}
 	text, hasBOM := strings.CutPrefix(string(data), bom)
-	e := editor{lines: strings.SplitAfter(text, "\n"), newline: "\n", indent: root.Column - 1}
+	e := lineEditor{lines: strings.SplitAfter(text, "\n"), newline: "\n", indent: root.Column - 1}
 	if strings.Contains(text, "\r\n") {
 		e.newline = "\r\n"
 	}
@@ -105,12 +105,12 @@ func SetMember(data []byte, name string, value *yaml.Node, before string) []byte
 const bom = "\ufeff"
 
 var (
-	unsupportedLineBreak = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
-	emptyValue           = regexp.MustCompile(`^([^#]*?)[ \t]*(\[\s*\]|~|null)`)
-	documentEnd          = regexp.MustCompile(`^(---|\.\.\.)\s`)
+	unsupportedLineBreakPattern = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
+	emptyValuePattern           = regexp.MustCompile(`^([^#]*?)[ \t]*(\[\s*\]|~|null)`)
+	documentEndPattern          = regexp.MustCompile(`^(---|\.\.\.)\s`)
 )
 
-type editor struct {
+type lineEditor struct {
 	lines   []string
 	newline string
 	// indent is the column of the list's dashes.
@@ -118,7 +118,7 @@ type editor struct {
 }
 
 // editBlock edits a block-style list, which ends before the line at index limit.
-func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.Node, added []*yaml.Node) {
+func (e *lineEditor) editBlock(list *yaml.Node, limit int, replacements map[int][]*yaml.Node, added []*yaml.Node) {
 	for i, item := range slices.Backward(list.Content) {
 		start := min(item.Line, len(e.lines)) - 1
 		for start > 0 && !strings.HasPrefix(strings.TrimSpace(e.lines[start]), "-") {
@@ -126,7 +126,7 @@ func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.
 		}
 		e.indent = indentOf(e.lines[start])
 		end := e.endOfNode(start, limit)
-		if successors, ok := replaced[i]; ok {
+		if successors, ok := replacements[i]; ok {
 			text := e.renderItems(successors)
 			text = e.lostComments(item, e.lines[start:end], text) + text
 			clear(e.lines[start:end])
@@ -140,9 +140,9 @@ func (e *editor) editBlock(list *yaml.Node, limit int, replaced map[int][]*yaml.
 }
 
 // endOfNode returns the index after the last line of the node that begins at start, excluding trailing blank lines and comments.
-func (e *editor) endOfNode(start, limit int) int {
+func (e *lineEditor) endOfNode(start, limit int) int {
 	end := start + 1
-	for i := end; i < limit && !documentEnd.MatchString(e.lines[i]); i++ {
+	for i := end; i < limit && !documentEndPattern.MatchString(e.lines[i]); i++ {
 		if text := strings.TrimSpace(e.lines[i]); text != "" && (text[0] != '#' || indentOf(e.lines[i]) > e.indent) {
 			end = i + 1
 		}
@@ -153,7 +153,7 @@ func (e *editor) endOfNode(start, limit int) int {
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
 // lostComments returns the YAML comments in item and its source lines that are missing from replacement, one on each line.
-func (e *editor) lostComments(item *yaml.Node, lines []string, replacement string) string {
+func (e *lineEditor) lostComments(item *yaml.Node, lines []string, replacement string) string {
 	var out strings.Builder
 	for _, comment := range append(slices.Clone(lines), item.LineComment) {
 		comment = strings.TrimSpace(comment)
@@ -167,7 +167,7 @@ func (e *editor) lostComments(item *yaml.Node, lines []string, replacement strin
 	return out.String()
 }
 
-func (e *editor) renderItems(items []*yaml.Node) string {
+func (e *lineEditor) renderItems(items []*yaml.Node) string {
 	if len(items) == 0 {
 		return ""
 	}
@@ -189,7 +189,7 @@ func withoutCommentLines(n *yaml.Node) *yaml.Node {
 }
 
 // prependInFlow adds items to a [flow-style] list, at the start because the parser does not report where it ends. The items are valid JSON.
-func (e *editor) prependInFlow(list *yaml.Node, added []*yaml.Node) {
+func (e *lineEditor) prependInFlow(list *yaml.Node, added []*yaml.Node) {
 	var items []string
 	for _, n := range added {
 		var value any

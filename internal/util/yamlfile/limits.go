@@ -91,7 +91,7 @@ func checkDuplicateKeys(name string, n *yaml.Node) error {
 		for pair := range slices.Chunk(n.Content, 2) {
 			key := pair[0]
 			if first, ok := lines[key.Value]; ok {
-				return fmt.Errorf("%s:%d: %.80s appears twice, first on line %d; remove one", name, key.Line, oneLine(key.Value), first)
+				return fmt.Errorf("%s:%d: %.80s appears twice, first on line %d; remove one", name, key.Line, collapseWhitespace(key.Value), first)
 			}
 			lines[key.Value] = key.Line
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func mappingOf(keys int) string {
+func mappingWithKeys(keys int) string {
 	var text strings.Builder
 	for i := range keys {
 		fmt.Fprintf(&text, "k%d: 1\n", i)
@@ -28,7 +28,7 @@ func TestParseEnforcesEachLimit(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ within, beyond string }{
 		"size":              {strings.Repeat("x", MaxSize), strings.Repeat("x", MaxSize+1)},
-		"keys":              {mappingOf(maxKeys), mappingOf(maxKeys + 1)},
+		"keys":              {mappingWithKeys(maxKeys), mappingWithKeys(maxKeys + 1)},
 		"items":             {strings.Repeat("- x\n", maxItems), strings.Repeat("- x\n", maxItems+1)},
 		"depth":             {strings.Repeat("- ", maxDepth) + "x", strings.Repeat("- ", maxDepth+1) + "x"},
 		"a long value":      {listWithAliases(400_000, 1), listWithAliases(400_000, 2)},

@@ -17,7 +17,7 @@ import (
 // errorLocator finds the line of a decoding error, which the decoder omits, by walking the document along with its target type.
 type errorLocator struct {
 	name string
-	// decodeValues makes visit also decode each leaf value, to find type errors. That is slow.
+	// decodeValues makes the visit method also decode each leaf value, to find type errors. That is slow.
 	decodeValues bool
 	warnings     []string
 	seen         map[[2]any]bool
@@ -32,7 +32,7 @@ func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	}
 	l.seen[[2]any{n, t}] = true
 	switch {
-	case decodesItself(t):
+	case hasCustomUnmarshaler(t):
 	case n.Kind == yaml.ScalarNode && t.Kind() == reflect.String:
 		return nil
 	case n.Kind == yaml.MappingNode && (t.Kind() == reflect.Struct || t.Kind() == reflect.Map):
@@ -51,12 +51,12 @@ func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	data, _ := yaml.Marshal(n) // a parsed node can be encoded
 	var mismatch *json.UnmarshalTypeError
 	switch err := k8syaml.Unmarshal(data, reflect.New(t).Interface()); {
-	case errors.As(err, &mismatch) && !decodesItself(t):
+	case errors.As(err, &mismatch) && !hasCustomUnmarshaler(t):
 		found := cmp.Or(map[yaml.Kind]string{yaml.MappingNode: "a mapping", yaml.SequenceNode: "a list"}[n.Kind], fmt.Sprintf("%.40q", n.Value))
 		if n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {
 			found = "the quoted text " + found
 		}
-		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, oneLine(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
+		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, collapseWhitespace(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
 	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // ignore errors caused by an alias to an anchor outside this node
 		return fmt.Errorf("%s:%d: %s", l.name, n.Line, trimLibraryPrefix(err))
 	}
@@ -70,7 +70,7 @@ var typeNames = map[reflect.Kind]string{
 func (l *errorLocator) visitMapping(n *yaml.Node, t reflect.Type) error {
 	var fields []reflect.StructField
 	if t.Kind() == reflect.Struct {
-		fields = fieldsOf(t)
+		fields = jsonFieldsOf(t)
 	}
 	given := map[int]*yaml.Node{}
 	for pair := range slices.Chunk(n.Content, 2) {
@@ -97,8 +97,8 @@ func (l *errorLocator) visitMapping(n *yaml.Node, t reflect.Type) error {
 	return nil
 }
 
-// fieldsOf returns the JSON-visible fields of a struct, each with Name set to its key in YAML files.
-func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
+// jsonFieldsOf returns the JSON-visible fields of a struct, each with Name set to its key in YAML files.
+func jsonFieldsOf(t reflect.Type) (fields []reflect.StructField) {
 	for _, f := range reflect.VisibleFields(t) {
 		if tag, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.IsExported() && tag != "-" && (tag != "" || !f.Anonymous) {
 			f.Name = cmp.Or(tag, f.Name)
@@ -108,7 +108,7 @@ func fieldsOf(t reflect.Type) (fields []reflect.StructField) {
 	return fields
 }
 
-func decodesItself(t reflect.Type) bool {
+func hasCustomUnmarshaler(t reflect.Type) bool {
 	t = reflect.PointerTo(t)
 	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 }

@@ -13,7 +13,7 @@ import (
 // into "2.1", "8" and "false".
 func restoreStrings(n *yaml.Node, v reflect.Value) {
 	n, v = cmp.Or(n.Alias, n), reflect.Indirect(v)
-	if !v.CanSet() || decodesItself(v.Type()) {
+	if !v.CanSet() || hasCustomUnmarshaler(v.Type()) {
 		return
 	}
 	switch {
@@ -41,7 +41,7 @@ func restoreMemberStrings(name string, n *yaml.Node, v reflect.Value) {
 			v.SetMapIndex(key, value)
 		}
 	case v.Kind() == reflect.Struct:
-		for _, field := range fieldsOf(v.Type()) {
+		for _, field := range jsonFieldsOf(v.Type()) {
 			if value, err := v.FieldByIndexErr(field.Index); err == nil && strings.EqualFold(field.Name, name) {
 				restoreStrings(n, value)
 			}

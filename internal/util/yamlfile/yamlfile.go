@@ -18,7 +18,7 @@ import (
 )
 
 // Parse returns the root of the file's only document, or nil if the file is empty. Empty documents may follow it.
-// An error is one line that starts with name. If it concerns a later document, the first is returned with it.
+// An error is one line that starts with name. If the error is in a later document, Parse also returns the first document.
 func Parse(name string, data []byte) (root *yaml.Node, err error) {
 	if err := checkSize(name, data); err != nil {
 		return nil, err
@@ -84,15 +84,15 @@ func Member(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	return nil, nil
 }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+func collapseWhitespace(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 func trimLibraryPrefix(err error) string {
-	return libraryPrefix.ReplaceAllString(oneLine(err.Error()), "")
+	return libraryPrefixPattern.ReplaceAllString(collapseWhitespace(err.Error()), "")
 }
 
 var (
-	libraryPrefix = regexp.MustCompile(`^.*?(json|yaml): (unmarshal errors: )?`)
-	tabIndent     = regexp.MustCompile(`(?m)^ *\t`)
+	libraryPrefixPattern = regexp.MustCompile(`^.*?(json|yaml): (unmarshal errors: )?`)
+	tabIndentPattern     = regexp.MustCompile(`(?m)^ *\t`)
 )
 
 func syntaxError(name string, data []byte, err error) error {
@@ -107,7 +107,7 @@ func syntaxError(name string, data []byte, err error) error {
 		text += "; replace the non-breaking space after a colon with a plain space"
 	case bytes.HasPrefix(data, []byte("```")):
 		text += "; remove the Markdown code fence"
-	case tabIndent.Match(data):
+	case tabIndentPattern.Match(data):
 		text += "; indent with spaces, not tabs"
 	case strings.Contains(text, "cannot start any token"):
 		text += "; quote a value that starts with @, % or `"
