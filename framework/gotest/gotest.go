@@ -21,13 +21,13 @@ type Options struct {
 	runner.Selection
 	// ReportDir is the directory for junit_01.xml and the other reports; empty writes none.
 	ReportDir string
-	// Expectations is a file of known deviations; empty uses the published list for the candidate.
+	// Expectations is a file of known deviations; if empty, the published list for the implementation under test is used.
 	Expectations string
 	// Seed makes random choices repeatable; 0 picks a seed, which is logged.
 	Seed int64
 	// FailFast stops at the first failed MUST requirement that is not a known deviation.
 	FailFast bool
-	// Probe makes the run first detect how admission control treats Services and how the network treats unused addresses, as the CLI does.
+	// Probe, if true, detects before the run how admission control treats Services and how the network treats unused IPs, as the CLI does.
 	Probe bool
 }
 

@@ -19,8 +19,8 @@ import (
 // recordingTB stands in for the testing.TB of a user's test.
 type recordingTB struct {
 	testing.TB
-	text          strings.Builder
-	failed, ended bool
+	text                strings.Builder
+	failed, calledFatal bool
 }
 
 func (*recordingTB) Helper()        {}
@@ -28,11 +28,11 @@ func (r *recordingTB) Fail()        { r.failed = true }
 func (r *recordingTB) Log(a ...any) { fmt.Fprintln(&r.text, a...) }
 func (r *recordingTB) Fatalf(format string, a ...any) {
 	fmt.Fprintf(&r.text, format+"\n", a...)
-	r.failed, r.ended = true, true
+	r.failed, r.calledFatal = true, true
 	runtime.Goexit()
 }
 
-// runRecorded runs a user's test against a recorder, in its own goroutine because Fatalf exits it.
+// runRecorded runs a user's test with a recordingTB. It uses a separate goroutine, because Fatalf exits the goroutine.
 func runRecorded(t *testing.T, test func(testing.TB)) *recordingTB {
 	r := &recordingTB{TB: t}
 	done := make(chan bool)
@@ -66,8 +66,8 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		{Options{Selection: runner.Selection{Suites: []string{"proxy"}}}, `unknown suite "proxy"`},
 		{Options{Selection: selection, Expectations: filepath.Join(dir, "none.yaml")}, "none.yaml"},
 	} {
-		if r := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.ended || !strings.Contains(r.text.String(), c.want) {
-			t.Errorf("want the end of the test and %q, got %v\n%s", c.want, r.ended, &r.text)
+		if r := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.calledFatal || !strings.Contains(r.text.String(), c.want) {
+			t.Errorf("want the end of the test and %q, got %v\n%s", c.want, r.calledFatal, &r.text)
 		}
 	}
 
@@ -78,8 +78,8 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		}
 	})
 	text := r.text.String()
-	if !r.failed || r.ended {
-		t.Errorf("failed %v, ended %v", r.failed, r.ended)
+	if !r.failed || r.calledFatal {
+		t.Errorf("failed %v, ended %v", r.failed, r.calledFatal)
 	}
 	for _, want := range []string{
 		"FAILED  alloc-upper-band-first (MUST)", "upper band 10.96.0.17-10.96.0.30", "cluster IP 10.96.0.",
@@ -99,7 +99,7 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	}
 
 	again := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, Options{Selection: selection}) })
-	if !again.ended || !strings.Contains(again.text.String(), check.ErrRunTwice.Error()) {
+	if !again.calledFatal || !strings.Contains(again.text.String(), check.ErrRunTwice.Error()) {
 		t.Errorf("a second run says %q", &again.text)
 	}
 	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recordingTB), check.Setup{Candidate: candidate}) }); !second.failed {
