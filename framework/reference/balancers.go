@@ -19,8 +19,8 @@ import (
 
 // balancerController is the state of the simulated cloud controller, which provisions load balancers and writes their status.
 type balancerController struct {
-	byService     map[types.UID]*balancer
-	assignedCount int
+	balancersByService     map[types.UID]*balancer
+	addressAssignmentCount int
 }
 
 type balancer struct {
@@ -30,8 +30,8 @@ type balancer struct {
 	healthCheckPort int // the Service's healthCheckNodePort, or 0 if it has none
 }
 
-// balancerRanges are the CIDRs that load balancer IPs are assigned from. They are reserved for documentation (RFC 5737, RFC 3849).
-var balancerRanges = map[corev1.IPFamily]netip.Prefix{
+// balancerCIDRs are the CIDRs that load balancer IPs are assigned from. They are reserved for documentation (RFC 5737, RFC 3849).
+var balancerCIDRs = map[corev1.IPFamily]netip.Prefix{
 	corev1.IPv4Protocol: netip.MustParsePrefix("198.51.100.0/24"), corev1.IPv6Protocol: netip.MustParsePrefix("2001:db8:1b::/120"),
 }
 
@@ -48,9 +48,9 @@ var (
 			left[svc.UID] = true
 			wrote = w.syncBalancer(svc) || wrote
 		}
-		for uid := range w.balancers.byService {
+		for uid := range w.balancers.balancersByService {
 			if !left[uid] {
-				delete(w.balancers.byService, uid)
+				delete(w.balancers.balancersByService, uid)
 			}
 		}
 		return wrote
@@ -66,11 +66,11 @@ var (
 		return !slices.Contains(svc.Finalizers, candidate.BalancerCleanup)
 	}, spec.ProxyLoadBalancerCleanupFinalizer)
 
-	cleanUpOnDeletion = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
+	needsCleanupAfterDeletion = rulebook.Rule(registry, "load-balancer-of-deleted-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp != nil
 	}, spec.ProxyLoadBalancerCleanupDeletion)
 
-	cleanUpOnTypeChange = rulebook.Rule(registry, "load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
+	needsCleanupAfterTypeChange = rulebook.Rule(registry, "load-balancer-of-other-type-cleaned-up", func(svc *corev1.Service) bool {
 		return svc.DeletionTimestamp == nil
 	}, spec.ProxyLoadBalancerCleanupType)
 
@@ -78,7 +78,7 @@ var (
 
 	// A Service stays pending while another load balancer has the address that the Service needs (see requestedAddress).
 	isRequestedIPFree = rulebook.Rule(registry, "load-balancer-ip-granted", func(w *world, _ *balancer, a netip.Addr) bool {
-		for _, other := range w.balancers.byService {
+		for _, other := range w.balancers.balancersByService {
 			if slices.Contains(other.addresses, a) {
 				return false
 			}
@@ -93,10 +93,10 @@ var (
 
 	// The load balancer is deleted before the finalizer is removed.
 	deleteBalancer = rulebook.Rule(registry, "load-balancer-deleted", func(w *world, of *corev1.Service) {
-		delete(w.balancers.byService, of.UID)
+		delete(w.balancers.balancersByService, of.UID)
 	}, spec.ProxyLoadBalancerCleanupDeletion, spec.ProxyLoadBalancerCleanupType)
 
-	// After a load balancer is deleted, its address leads to no pod. Only a fault makes this rule return one.
+	// After a load balancer is deleted, its address leads to no pod. This rule returns a pod only if a fault (deliberate bug) is enabled.
 	podAtReleasedAddress = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
 
 	// A node without endpoints fails its health check.
@@ -109,7 +109,7 @@ var (
 		return answer != nil && answer.Code == http.StatusOK
 	}, spec.ProxyLoadBalancerLocal)
 
-	listBalancerNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
+	currentBalancerNodes = rulebook.Rule(registry, "load-balancer-nodes-of-now", (*world).nodesForBalancers, spec.ProxyLoadBalancerNodeDeleted)
 
 	// Nodes with the exclusion label get no load balancer traffic (KEP-1143).
 	isEligibleForBalancers = rulebook.Rule(registry, "load-balancer-nodes", func(node *corev1.Node) bool {
@@ -120,7 +120,7 @@ var (
 
 // syncBalancer creates, updates or deletes the load balancer of a Service, and reports whether it wrote to the API.
 func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
-	hasFinalizer, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.byService[svc.UID]
+	hasFinalizer, b := slices.Contains(svc.Finalizers, candidate.BalancerCleanup), w.balancers.balancersByService[svc.UID]
 	switch {
 	case svc.DeletionTimestamp == nil && needsBalancer.In(w.book).Do(w, svc):
 		if needsFinalizer.In(w.book).Do(svc) {
@@ -131,12 +131,12 @@ func (w *world) syncBalancer(svc *corev1.Service) (wrote bool) {
 		}
 		if b == nil {
 			b = &balancer{}
-			w.balancers.byService[svc.UID] = b
+			w.balancers.balancersByService[svc.UID] = b
 		}
 		assignBalancerAddresses.In(w.book).Do(w, b, svc)
-		updateBalancer.In(w.book).Do(b, listBalancerNodes.In(w.book).Do(w), svc)
+		updateBalancer.In(w.book).Do(b, currentBalancerNodes.In(w.book).Do(w), svc)
 		return w.publishIngress(svc, b.addresses) || wrote
-	case hasFinalizer && (cleanUpOnDeletion.In(w.book).Do(svc) || cleanUpOnTypeChange.In(w.book).Do(svc)):
+	case hasFinalizer && (needsCleanupAfterDeletion.In(w.book).Do(svc) || needsCleanupAfterTypeChange.In(w.book).Do(svc)):
 		deleteBalancer.In(w.book).Do(w, svc)
 		if w.patchFinalizers(svc, slices.DeleteFunc(slices.Clone(svc.Finalizers), func(f string) bool { return f == candidate.BalancerCleanup })) {
 			w.publishIngress(svc, nil)
@@ -158,23 +158,23 @@ func (w *world) assignAddresses(b *balancer, svc *corev1.Service) {
 	}
 	b.addresses = b.addresses[:min(len(b.addresses), len(svc.Spec.IPFamilies))]
 	if len(b.addresses) < len(svc.Spec.IPFamilies) {
-		w.balancers.assignedCount++
+		w.balancers.addressAssignmentCount++
 	}
 	for _, family := range svc.Spec.IPFamilies[len(b.addresses):] {
-		a := balancerRanges[family].Addr().AsSlice()
-		a[len(a)-1] = byte(1 + w.balancers.assignedCount%250)
+		a := balancerCIDRs[family].Addr().AsSlice()
+		a[len(a)-1] = byte(1 + w.balancers.addressAssignmentCount%250)
 		address, _ := netip.AddrFromSlice(a)
 		b.addresses = append(b.addresses, address)
 	}
 }
 
-// requestedAddress returns the load balancer IP that svc requests in its primary IP family, or the zero Addr if any will do. The
+// requestedAddress returns the load balancer IP that svc requests in its primary IP family, or the zero Addr if it requests none. The
 // SingleAddressPoolAnnotation requests the first address of the range, which is never assigned dynamically.
 func requestedAddress(svc *corev1.Service) netip.Addr {
 	if len(svc.Spec.IPFamilies) == 0 {
 		return netip.Addr{}
 	}
-	all := balancerRanges[svc.Spec.IPFamilies[0]]
+	all := balancerCIDRs[svc.Spec.IPFamilies[0]]
 	if metav1.HasAnnotation(svc.ObjectMeta, candidate.SingleAddressPoolAnnotation) {
 		return all.Addr()
 	}
@@ -235,14 +235,14 @@ func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]
 	return response.StatusCode == http.StatusOK
 }
 
-// chooseBalancerNode returns the node to which a load balancer forwards the k-th connection of p, and the forwarded destination, which is
+// chooseBalancerNode returns the node to which a load balancer forwards the k-th connection of p, and the new destination, which is
 // the node port if the Service has one. The node is nil if no load balancer accepts the connection. Traffic to an address outside
-// balancerRanges goes to the first node. Nodes that other checks have added are never chosen.
+// balancerCIDRs goes to the first node. Nodes added by other checks are never chosen.
 func (d *dataPlane) chooseBalancerNode(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
-	if a := p.To.Addr(); !balancerRanges[corev1.IPv4Protocol].Contains(a) && !balancerRanges[corev1.IPv6Protocol].Contains(a) {
+	if a := p.To.Addr(); !balancerCIDRs[corev1.IPv4Protocol].Contains(a) && !balancerCIDRs[corev1.IPv6Protocol].Contains(a) {
 		return d.world.shared[0], p.To
 	}
-	for _, b := range d.world.balancers.byService {
+	for _, b := range d.world.balancers.balancersByService {
 		port := slices.IndexFunc(b.ports, func(s corev1.ServicePort) bool { return uint16(s.Port) == p.To.Port() && s.Protocol == p.Protocol })
 		if !slices.Contains(b.addresses, p.To.Addr()) || port < 0 {
 			continue
@@ -283,5 +283,5 @@ func (d *dataPlane) sendViaBalancer(p candidate.Probe, k int) (candidate.Outcome
 		return candidate.Outcome{}, err
 	}
 	p.To = to
-	return d.sendOne(&p, &from), nil
+	return d.sendOneRequest(&p, &from), nil
 }

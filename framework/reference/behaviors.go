@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// alternativeBehaviors maps each declaration about UDP sockets or load balancers, and each non-default value of it, to the rule edit that
-// makes the reference behave that way. Package proxy handles the other declarations.
-var alternativeBehaviors = map[spec.Declarable]map[string]func(*book){
+// editsByDeclaredBehavior holds the non-default ways to handle UDP sockets and load balancers, keyed by declaration and value. Each function
+// edits the reference implementation's rules to behave that way. Package proxy handles the other declarations.
+var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
 	spec.UDPFlows: {"stay": pinUDPSockets},
 	spec.LoadBalancers: {
 		"another-way": func(b *book) { needsFinalizer.In(b).Off() },
@@ -25,7 +25,7 @@ func pinUDPSockets(b *book) {
 	isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
 }
 
-// applyBehaviors adds the variants' declarations to o.Behaviors and validates it. "not-served" hairpin or host access goes into o.Absent.
+// applyBehaviors completes o.Behaviors from o.Variants and validates it. It disables hairpin or host access if declared "not-served".
 func (o *Options) applyBehaviors() error {
 	for _, v := range o.Variants {
 		if declared := maps.Clone(declarationsByVariant[v]); declared != nil {

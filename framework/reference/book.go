@@ -37,9 +37,9 @@ var (
 
 	readinessFromProbe = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
 
-	// A pod's connections survive when it terminates or becomes unready. A fault breaks them by returning a new pod.connectionEpoch.
-	epochOnTerminating = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
-	epochOnUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
+	// A pod's connections survive when it terminates or becomes unready. To break them, a faulty rule returns a different epoch.
+	connectionEpochAfterTermination = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
+	connectionEpochAfterUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
 )
 
 // Rules for packets.
@@ -52,10 +52,10 @@ var (
 	// Replies come from the address that the client sent to.
 	replyComesFromServiceIP = rulebook.Rule(registry, "packet-reply-from-virtual-ip", func(_, _ netip.AddrPort) bool { return true }, spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable)
 
-	// A UDP flow is rerouted when its endpoint is removed, even if it is never idle. The *flow is nil if no backend has replied yet.
+	// A UDP flow is rerouted when its endpoint is removed, even if it is never idle. The flow argument is nil if no backend has replied yet.
 	reroutesUDPFlow = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
-	// By default, connect() does not pin a UDP socket to one endpoint. A proxy that does pin it must abort it when the endpoint is removed.
+	// By default, connect() does not pin a UDP socket to one endpoint. A proxy that pins must abort the socket when the endpoint is removed.
 	isUDPSocketPinned  = rulebook.Rule(registry, "udp-socket-pinned", func(*candidate.Probe) bool { return false }, spec.ProxyUDPFlowFollowsEndpoints)
 	abortsPinnedSocket = rulebook.Rule(registry, "udp-socket-aborted", func() bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 

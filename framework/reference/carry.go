@@ -20,9 +20,9 @@ type payloadTransfer struct {
 	fragmentsReversed bool
 	// viaService is true if a proxy forwards the payload. crossesNodes is true if the backend is not on that proxy's node.
 	viaService, crossesNodes bool
-	// externalToBalancer is true if an external client sent the payload to a load balancer IP.
-	externalToBalancer bool
-	// These are true if the backend or the client, respectively, is behind a link with a reduced MTU.
+	// isExternalClientToBalancer is true if an external client sent the payload to a load balancer IP.
+	isExternalClientToBalancer bool
+	// These fields are true if the backend or the client, respectively, is behind a link with a reduced MTU.
 	backendHasSmallMTU, clientHasSmallMTU bool
 }
 
@@ -40,7 +40,7 @@ func (d *dataPlane) deliver(f *flow, p *candidate.Probe) candidate.Outcome {
 	}
 	c := payloadTransfer{
 		protocol: p.Protocol, payload: p.Payload, kind: f.decision.Kind, ipv6: p.To.Addr().Is6(), fragmentsReversed: p.Reversed,
-		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, externalToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
+		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, isExternalClientToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
 		backendHasSmallMTU: f.backend.Narrow, clientHasSmallMTU: p.From.Gateway != "" && p.From.Address == candidate.NarrowAddress,
 	}
 	if sender := d.pods[p.From.Pod]; sender != nil {

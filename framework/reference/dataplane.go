@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// DataPlane implements candidate.Candidate. Data planes share one simulated cluster unless Options.Apart is set. Each has its own clock.
+// DataPlane implements candidate.Candidate. Each data plane has a separate clock, but all share one cluster unless Options.Apart is set.
 func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 	}
 	d := &dataPlane{
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
-		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, gotHealthResponse: map[flowKey]bool{}, firstNXDOMAINAt: map[string]time.Time{}, firstPTR: map[string]candidate.Resolution{},
+		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, connectionsWithHealthResponse: map[flowKey]bool{}, firstNXDOMAINTimes: map[string]time.Time{}, firstPTRAnswers: map[string]candidate.Resolution{},
 	}
 	d.addresses, d.dnsCacheEntries = d.world.external.Take(), map[dnsCacheKey]dnsCacheEntry{}
 	if d.world.hasSyncLag {
@@ -65,19 +65,19 @@ type dataPlane struct {
 	addresses []netip.Addr
 
 	// The fields below are guarded by world.mu.
-	now               time.Time
-	pods              map[candidate.PodName]*pod
-	borrowedPods      map[candidate.PodName]*pod
-	nodes             map[string]*host // the nodes that this check added
-	flows             map[flowKey]*flow
-	flowsBySourcePort map[flowKey]*flow               // earlier connections whose source port the check specified
-	gotHealthResponse map[flowKey]bool                // open connections that have received a health check response
-	firstNXDOMAINAt   map[string]time.Time            // when each name first returned NXDOMAIN
-	firstPTR          map[string]candidate.Resolution // the first PTR answer for each address
-	lags              []nodeLag
-	dnsCacheEntries   map[dnsCacheKey]dnsCacheEntry
-	ports             uint16 // counter for ephemeral source ports
-	once              sync.Once
+	now                           time.Time
+	pods                          map[candidate.PodName]*pod
+	borrowedPods                  map[candidate.PodName]*pod
+	nodes                         map[string]*host // the nodes that this check added
+	flows                         map[flowKey]*flow
+	flowsBySourcePort             map[flowKey]*flow               // earlier connections whose source port the check specified
+	connectionsWithHealthResponse map[flowKey]bool                // open connections that have received a health check response
+	firstNXDOMAINTimes            map[string]time.Time            // when each name first returned NXDOMAIN
+	firstPTRAnswers               map[string]candidate.Resolution // the first PTR answer for each address
+	nodeLags                      []nodeLag
+	dnsCacheEntries               map[dnsCacheKey]dnsCacheEntry
+	sourcePortCounter             uint16 // counter for ephemeral source ports
+	releaseOnce                   sync.Once
 }
 
 var _ candidate.DataPlane = (*dataPlane)(nil)
@@ -95,7 +95,7 @@ func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
 
 // Release implements candidate.ControlPlane.
 func (d *dataPlane) Release() {
-	d.once.Do(func() {
+	d.releaseOnce.Do(func() {
 		defer d.controlPlane.Release()
 		w := d.world
 		w.mu.Lock()
@@ -145,8 +145,8 @@ func (d *dataPlane) syncProxies() {
 	for _, h := range d.world.shared {
 		h.Advance(d.now, current)
 	}
-	for i := range d.lags {
-		d.lags[i].record(d.now)
+	for i := range d.nodeLags {
+		d.nodeLags[i].record(d.now)
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)
@@ -195,7 +195,7 @@ func (d *dataPlane) StartPod(_ context.Context, as candidate.Pod) (candidate.Pod
 }
 
 // LendPod implements candidate.DataPlane.
-func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+func (d *dataPlane) LendPod(_ context.Context, node string, sourcePortCounter []candidate.PodPort) (candidate.Pod, error) {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	if d.borrowedPods == nil {
@@ -205,7 +205,7 @@ func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.Po
 	if !found {
 		name := candidate.PodName{Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("%s-client-%d", node, number)}
 		var err error
-		p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports})
+		p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: sourcePortCounter})
 		if err != nil {
 			return candidate.Pod{}, err
 		}
@@ -214,7 +214,7 @@ func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.Po
 	return p.Pod, nil
 }
 
-// withPod calls do with the named pod, which this check must have started. It syncs the proxies before and after.
+// withPod calls the callback with the named pod, which this check must have started. It syncs the proxies before and after the call.
 func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
@@ -234,7 +234,7 @@ func (d *dataPlane) withPod(name candidate.PodName, do func(*pod) error) error {
 func (d *dataPlane) SetReady(_ context.Context, name candidate.PodName, ready bool) error {
 	return d.withPod(name, func(p *pod) error {
 		if !ready {
-			p.connectionEpoch = epochOnUnready.In(d.world.book).Do(p.connectionEpoch)
+			p.connectionEpoch = connectionEpochAfterUnready.In(d.world.book).Do(p.connectionEpoch)
 		}
 		return d.world.changePod(p, func(o *corev1.Pod) { o.Status.Conditions = readyConditions(ready) })
 	})
@@ -260,7 +260,7 @@ const gracePeriodSeconds = 3600
 // Terminate implements candidate.DataPlane.
 func (d *dataPlane) Terminate(_ context.Context, name candidate.PodName) error {
 	return d.withPod(name, func(p *pod) error {
-		p.connectionEpoch = epochOnTerminating.In(d.world.book).Do(p.connectionEpoch)
+		p.connectionEpoch = connectionEpochAfterTermination.In(d.world.book).Do(p.connectionEpoch)
 		return d.world.changePod(p, func(o *corev1.Pod) {
 			end := metav1.NewTime(d.now.Add(gracePeriodSeconds * time.Second))
 			grace := int64(gracePeriodSeconds)
@@ -319,7 +319,7 @@ func (d *dataPlane) AddNode(_ context.Context, as candidate.Node, config candida
 	return h.Node.Node, nil
 }
 
-// withNode calls do with the named node, which this check must have added. It syncs the proxies before and after.
+// withNode calls the callback with the named node, which this check must have added. It syncs the proxies before and after the call.
 func (d *dataPlane) withNode(name string, do func(*host)) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()

@@ -38,32 +38,32 @@ func podName(name string) candidate.PodName {
 	return candidate.PodName{Namespace: "default", Name: name}
 }
 
-// Later checks reuse the pod that FindSurroundings starts, and some connect to it to verify that the network works, so it must listen.
+// The pod that FindSurroundings starts must listen on a port, because later checks connect to that pod to verify that the network works.
 func TestThePodThatProbedTheSurroundingsListens(t *testing.T) {
-	b := newFixture(t)
-	_, err := check.FindSurroundings(t.Context(), b.reference)
-	b.Expect(err).NotTo(HaveOccurred())
+	f := newFixture(t)
+	_, err := check.FindSurroundings(t.Context(), f.reference)
+	f.Expect(err).NotTo(HaveOccurred())
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
-	control, err := b.LendPod(t.Context(), b.Nodes()[0].Name, ports)
-	b.Expect(err).NotTo(HaveOccurred())
-	outcomes, err := b.Send(t.Context(), []candidate.Probe{{From: check.Host(control.Node), To: netip.AddrPortFrom(control.Addresses[0], check.BackendPort), Protocol: corev1.ProtocolTCP}})
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(outcomes[0][0].Result).To(Equal(candidate.Answered))
+	control, err := f.LendPod(t.Context(), f.Nodes()[0].Name, ports)
+	f.Expect(err).NotTo(HaveOccurred())
+	outcomes, err := f.Send(t.Context(), []candidate.Probe{{From: check.Host(control.Node), To: netip.AddrPortFrom(control.Addresses[0], check.BackendPort), Protocol: corev1.ProtocolTCP}})
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(outcomes[0][0].Result).To(Equal(candidate.Answered))
 }
 
 // startBackend starts a pod that serves TCP and UDP on 8080.
-func (b *fixture) startBackend(name, node string) {
-	b.t.Helper()
-	_, err := b.StartPod(b.t.Context(), candidate.Pod{
+func (f *fixture) startBackend(name, node string) {
+	f.t.Helper()
+	_, err := f.StartPod(f.t.Context(), candidate.Pod{
 		PodName: podName(name), Node: node, Labels: map[string]string{"app": "web"},
 		Ports: []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: 8080}, {Protocol: corev1.ProtocolUDP, Number: 8080}},
 	})
-	b.Expect(err).NotTo(HaveOccurred())
+	f.Expect(err).NotTo(HaveOccurred())
 }
 
 // createService creates a Service that selects the backends, with TCP and UDP on port 80.
-func (b *fixture) createService(change func(*corev1.Service)) *corev1.Service {
-	b.t.Helper()
+func (f *fixture) createService(change func(*corev1.Service)) *corev1.Service {
+	f.t.Helper()
 	s := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "web"}, Spec: corev1.ServiceSpec{
 		Selector: map[string]string{"app": "web"},
 		Ports: []corev1.ServicePort{
@@ -74,8 +74,8 @@ func (b *fixture) createService(change func(*corev1.Service)) *corev1.Service {
 	if change != nil {
 		change(s)
 	}
-	s, err := clientOf(b.t, b).CoreV1().Services("default").Create(b.t.Context(), s, metav1.CreateOptions{})
-	b.Expect(err).NotTo(HaveOccurred())
+	s, err := newClientset(f.t, f).CoreV1().Services("default").Create(f.t.Context(), s, metav1.CreateOptions{})
+	f.Expect(err).NotTo(HaveOccurred())
 	return s
 }
 
@@ -84,26 +84,26 @@ func addrPort(ip string, port int32) netip.AddrPort {
 }
 
 // send sends one request for each probe.
-func (b *fixture) send(probes ...candidate.Probe) (outcomes []candidate.Outcome) {
-	b.t.Helper()
-	all, err := b.Send(b.t.Context(), probes)
-	b.Expect(err).NotTo(HaveOccurred())
+func (f *fixture) send(probes ...candidate.Probe) (outcomes []candidate.Outcome) {
+	f.t.Helper()
+	all, err := f.Send(f.t.Context(), probes)
+	f.Expect(err).NotTo(HaveOccurred())
 	for _, of := range all {
-		b.Expect(of).To(HaveLen(1))
+		f.Expect(of).To(HaveLen(1))
 		outcomes = append(outcomes, of[0])
 	}
 	return outcomes
 }
 
-func (b *fixture) advanceClock(d time.Duration) {
-	b.t.Helper()
-	b.Expect(b.Pass(b.t.Context(), d)).To(Succeed())
+func (f *fixture) advanceClock(d time.Duration) {
+	f.t.Helper()
+	f.Expect(f.Pass(f.t.Context(), d)).To(Succeed())
 }
 
-func (b *fixture) addDedicatedNode(config candidate.ProxyConfiguration) {
-	b.t.Helper()
-	_, err := b.AddNode(b.t.Context(), candidate.Node{Name: "own", Zone: "zone-a"}, config)
-	b.Expect(err).NotTo(HaveOccurred())
+func (f *fixture) addDedicatedNode(config candidate.ProxyConfiguration) {
+	f.t.Helper()
+	_, err := f.AddNode(f.t.Context(), candidate.Node{Name: "own", Zone: "zone-a"}, config)
+	f.Expect(err).NotTo(HaveOccurred())
 }
 
 // tcpProbeFromNode returns a TCP probe from the host network of a node.
@@ -111,11 +111,11 @@ func tcpProbeFromNode(node string, to netip.AddrPort) candidate.Probe {
 	return candidate.Probe{From: candidate.Client{Node: node}, To: to, Protocol: corev1.ProtocolTCP}
 }
 
-// respondingPods returns the pod that answered each request, and fails the test if one was not answered.
-func (b *fixture) respondingPods(outcomes []candidate.Outcome) (names []string) {
-	b.t.Helper()
+// respondingPods returns the pod that answered each request, and fails the test if any request got no response.
+func (f *fixture) respondingPods(outcomes []candidate.Outcome) (names []string) {
+	f.t.Helper()
 	for _, o := range outcomes {
-		b.Expect(o.Result).To(Equal(candidate.Answered))
+		f.Expect(o.Result).To(Equal(candidate.Answered))
 		names = append(names, o.Pod.Name)
 	}
 	return names
@@ -130,46 +130,46 @@ func TestAffinityLastsForItsTime(t *testing.T) {
 		"ten seconds":            {&corev1.SessionAffinityConfig{ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: new(int32(10))}}, 10 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newFixture(t)
+			f := newFixture(t)
 			for i := range 4 {
-				b.startBackend(fmt.Sprint("web-", i), "node-1")
+				f.startBackend(fmt.Sprint("web-", i), "node-1")
 			}
-			s := b.createService(func(s *corev1.Service) {
+			s := f.createService(func(s *corev1.Service) {
 				s.Spec.Type, s.Spec.SessionAffinity, s.Spec.SessionAffinityConfig = corev1.ServiceTypeNodePort, corev1.ServiceAffinityClientIP, c.config
 			})
 			var probes []candidate.Probe // enough clients that they cannot all return to the same pods by chance
 			for i := range candidate.ClientAddresses {
 				probes = append(probes, candidate.Probe{
 					From: candidate.Client{Gateway: "node-1", Address: i}, Protocol: corev1.ProtocolTCP,
-					To: netip.AddrPortFrom(b.Nodes()[0].Addresses[0], uint16(s.Spec.Ports[0].NodePort)),
+					To: netip.AddrPortFrom(f.Nodes()[0].Addresses[0], uint16(s.Spec.Ports[0].NodePort)),
 				})
 			}
-			first := b.respondingPods(b.send(probes...))
+			first := f.respondingPods(f.send(probes...))
 			for i := range 4 {
-				b.Expect(first).To(ContainElement(fmt.Sprint("web-", i)))
+				f.Expect(first).To(ContainElement(fmt.Sprint("web-", i)))
 			}
 			for _, message := range []string{"within the time", "use begins the time anew"} {
-				b.advanceClock(c.timeout - time.Second)
-				b.Expect(b.respondingPods(b.send(probes...))).To(Equal(first), message)
+				f.advanceClock(c.timeout - time.Second)
+				f.Expect(f.respondingPods(f.send(probes...))).To(Equal(first), message)
 			}
-			b.advanceClock(c.timeout + time.Second)
-			b.Expect(b.respondingPods(b.send(probes...))).NotTo(Equal(first), "the time is over")
+			f.advanceClock(c.timeout + time.Second)
+			f.Expect(f.respondingPods(f.send(probes...))).NotTo(Equal(first), "the time is over")
 		})
 	}
 }
 
 func TestAffinityLeavesAnEndpointThatIsNotReady(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-1")
-	s := b.createService(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
+	f := newFixture(t)
+	f.startBackend("one", "node-1")
+	s := f.createService(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
 	probe := tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))
-	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
-	b.startBackend("two", "node-1")
-	b.Expect(b.SetReady(t.Context(), podName("one"), false)).To(Succeed())
-	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}))
-	b.Expect(b.SetReady(t.Context(), podName("one"), true)).To(Succeed())
+	f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"one"}))
+	f.startBackend("two", "node-1")
+	f.Expect(f.SetReady(t.Context(), podName("one"), false)).To(Succeed())
+	f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"two"}))
+	f.Expect(f.SetReady(t.Context(), podName("one"), true)).To(Succeed())
 	for range 10 {
-		b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}), "it does not come back")
+		f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"two"}), "it does not come back")
 	}
 }
 
@@ -179,151 +179,151 @@ func TestMinSyncPeriodDelaysChanges(t *testing.T) {
 		wait time.Duration
 	}{"at once": {"0s", 0}, "ten seconds": {"10s", 10 * time.Second}, "one second by default": {"default", time.Second}} {
 		t.Run(name, func(t *testing.T) {
-			b := newFixture(t)
-			b.startBackend("one", "node-1")
-			b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: c.text, SyncPeriod: "1h"})
-			s := b.createService(nil)
+			f := newFixture(t)
+			f.startBackend("one", "node-1")
+			f.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: c.text, SyncPeriod: "1h"})
+			s := f.createService(nil)
 			own, shared := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)), tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
-			b.Expect(b.send(shared)[0].Result).To(Equal(candidate.Answered), "the others are always up to date")
+			f.Expect(f.send(shared)[0].Result).To(Equal(candidate.Answered), "the others are always up to date")
 			if c.wait > 0 {
-				b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped))
-				b.advanceClock(c.wait - 200*time.Millisecond)
-				b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped))
-				b.advanceClock(200 * time.Millisecond)
+				f.Expect(f.send(own)[0].Result).To(Equal(candidate.Dropped))
+				f.advanceClock(c.wait - 200*time.Millisecond)
+				f.Expect(f.send(own)[0].Result).To(Equal(candidate.Dropped))
+				f.advanceClock(200 * time.Millisecond)
 			}
-			b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
+			f.Expect(f.send(own)[0].Result).To(Equal(candidate.Answered))
 		})
 	}
 }
 
 func TestFlushedRulesComeBackWithTheSyncPeriod(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-1")
-	s := b.createService(nil)
-	b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s", SyncPeriod: "30s"})
+	f := newFixture(t)
+	f.startBackend("one", "node-1")
+	s := f.createService(nil)
+	f.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s", SyncPeriod: "30s"})
 	own, shared := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)), tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
-	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
-	b.advanceClock(10 * time.Second)
-	b.Expect(b.Interfere(t.Context(), "own", candidate.FlushRules)).To(Succeed())
-	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
-	b.Expect(b.send(shared)[0].Result).To(Equal(candidate.Answered))
-	b.advanceClock(19 * time.Second)
-	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
-	b.advanceClock(time.Second)
-	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
-	b.Expect(b.Interfere(t.Context(), "own", candidate.DropRules)).To(Succeed())
-	b.Expect(b.send(own)[0].Result).NotTo(Equal(candidate.Answered))
-	b.advanceClock(30 * time.Second)
-	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Answered))
-	b.Expect(b.Interfere(t.Context(), "node-1", candidate.FlushRules)).NotTo(Succeed(), "a node that others use")
+	f.Expect(f.send(own)[0].Result).To(Equal(candidate.Answered))
+	f.advanceClock(10 * time.Second)
+	f.Expect(f.Interfere(t.Context(), "own", candidate.FlushRules)).To(Succeed())
+	f.Expect(f.send(own)[0].Result).NotTo(Equal(candidate.Answered))
+	f.Expect(f.send(shared)[0].Result).To(Equal(candidate.Answered))
+	f.advanceClock(19 * time.Second)
+	f.Expect(f.send(own)[0].Result).NotTo(Equal(candidate.Answered))
+	f.advanceClock(time.Second)
+	f.Expect(f.send(own)[0].Result).To(Equal(candidate.Answered))
+	f.Expect(f.Interfere(t.Context(), "own", candidate.DropRules)).To(Succeed())
+	f.Expect(f.send(own)[0].Result).NotTo(Equal(candidate.Answered))
+	f.advanceClock(30 * time.Second)
+	f.Expect(f.send(own)[0].Result).To(Equal(candidate.Answered))
+	f.Expect(f.Interfere(t.Context(), "node-1", candidate.FlushRules)).NotTo(Succeed(), "a node that others use")
 }
 
 func TestRulesStayWhenTheProxyStops(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-1")
-	s := b.createService(nil)
-	b.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s"})
+	f := newFixture(t)
+	f.startBackend("one", "node-1")
+	s := f.createService(nil)
+	f.addDedicatedNode(candidate.ProxyConfiguration{MinSyncPeriod: "0s"})
 	own := tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80))
-	b.Expect(b.StopProxy(t.Context(), "own")).To(Succeed())
-	state, err := b.ProxyState(t.Context(), "own")
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(state.Running).To(BeFalse())
-	b.Expect(b.respondingPods(b.send(own))).To(Equal([]string{"one"}))
-	b.Expect(b.Remove(t.Context(), podName("one"))).To(Succeed())
-	b.startBackend("two", "node-1")
-	b.advanceClock(time.Hour)
-	b.Expect(b.send(own)[0].Result).To(Equal(candidate.Dropped), "it still goes where the first pod was")
-	b.Expect(b.StartProxy(t.Context(), "own", candidate.ProxyConfiguration{MinSyncPeriod: "0s"})).To(Succeed())
-	b.Expect(b.respondingPods(b.send(own))).To(Equal([]string{"two"}))
+	f.Expect(f.StopProxy(t.Context(), "own")).To(Succeed())
+	state, err := f.ProxyState(t.Context(), "own")
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(state.Running).To(BeFalse())
+	f.Expect(f.respondingPods(f.send(own))).To(Equal([]string{"one"}))
+	f.Expect(f.Remove(t.Context(), podName("one"))).To(Succeed())
+	f.startBackend("two", "node-1")
+	f.advanceClock(time.Hour)
+	f.Expect(f.send(own)[0].Result).To(Equal(candidate.Dropped), "it still goes where the first pod was")
+	f.Expect(f.StartProxy(t.Context(), "own", candidate.ProxyConfiguration{MinSyncPeriod: "0s"})).To(Succeed())
+	f.Expect(f.respondingPods(f.send(own))).To(Equal([]string{"two"}))
 }
 
 func TestDatagramsLeaveARemovedEndpoint(t *testing.T) {
 	for name, leave := range map[string]func(*fixture) error{
-		"removed": func(b *fixture) error { return b.Remove(b.t.Context(), podName("one")) },
-		"unready": func(b *fixture) error { return b.SetReady(b.t.Context(), podName("one"), false) },
+		"removed": func(f *fixture) error { return f.Remove(f.t.Context(), podName("one")) },
+		"unready": func(f *fixture) error { return f.SetReady(f.t.Context(), podName("one"), false) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newFixture(t)
-			b.startBackend("one", "node-1")
-			s := b.createService(nil)
+			f := newFixture(t)
+			f.startBackend("one", "node-1")
+			s := f.createService(nil)
 			probe := candidate.Probe{From: candidate.Client{Node: "node-2"}, To: addrPort(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolUDP, SourcePort: 5000}
-			b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
-			b.startBackend("two", "node-1")
+			f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"one"}))
+			f.startBackend("two", "node-1")
 			for range 20 {
-				b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}), "the flow stays where it is")
+				f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"one"}), "the flow stays where it is")
 			}
-			b.Expect(leave(b)).To(Succeed())
-			b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"two"}))
+			f.Expect(leave(f)).To(Succeed())
+			f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"two"}))
 		})
 	}
 }
 
 func TestConnectionSurvivesTerminationAndNotTheEnd(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-1")
-	s := b.createService(nil)
+	f := newFixture(t)
+	f.startBackend("one", "node-1")
+	s := f.createService(nil)
 	established := tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))
 	established.Connection = "a"
-	b.Expect(b.respondingPods(b.send(established))).To(Equal([]string{"one"}))
-	b.startBackend("two", "node-1")
-	b.Expect(b.Terminate(t.Context(), podName("one"))).To(Succeed())
-	b.Expect(b.respondingPods(b.send(established))).To(Equal([]string{"one"}))
+	f.Expect(f.respondingPods(f.send(established))).To(Equal([]string{"one"}))
+	f.startBackend("two", "node-1")
+	f.Expect(f.Terminate(t.Context(), podName("one"))).To(Succeed())
+	f.Expect(f.respondingPods(f.send(established))).To(Equal([]string{"one"}))
 	for range 20 {
-		b.Expect(b.respondingPods(b.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))))).To(Equal([]string{"two"}), "new ones go elsewhere")
+		f.Expect(f.respondingPods(f.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80))))).To(Equal([]string{"two"}), "new ones go elsewhere")
 	}
-	b.Expect(b.Kill(t.Context(), podName("one"))).To(Succeed())
-	b.Expect(b.send(established)[0].Result).To(Equal(candidate.Reset))
-	b.Expect(b.send(established)[0].Result).To(Equal(candidate.Reset), "it stays broken")
+	f.Expect(f.Kill(t.Context(), podName("one"))).To(Succeed())
+	f.Expect(f.send(established)[0].Result).To(Equal(candidate.Reset))
+	f.Expect(f.send(established)[0].Result).To(Equal(candidate.Reset), "it stays broken")
 
-	b.Expect(b.Kill(t.Context(), podName("two"))).To(Succeed())
-	b.Expect(b.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80)))[0].Result).To(Equal(candidate.Refused), "the API did not notice")
+	f.Expect(f.Kill(t.Context(), podName("two"))).To(Succeed())
+	f.Expect(f.send(tcpProbeFromNode("node-2", addrPort(s.Spec.ClusterIP, 80)))[0].Result).To(Equal(candidate.Refused), "the API did not notice")
 }
 
 func TestHealthCheckNodePortFollowsThePods(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-1")
-	s := b.createService(func(s *corev1.Service) {
+	f := newFixture(t)
+	f.startBackend("one", "node-1")
+	s := f.createService(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeLoadBalancer, corev1.ServiceExternalTrafficPolicyLocal
 		s.Spec.Ports = s.Spec.Ports[:1]
 	})
-	b.Expect(s.Spec.HealthCheckNodePort).NotTo(BeZero())
+	f.Expect(s.Spec.HealthCheckNodePort).NotTo(BeZero())
 	codes := func() (codes []int) {
-		for _, n := range b.Nodes()[:2] {
+		for _, n := range f.Nodes()[:2] {
 			probe := candidate.Probe{
 				From: candidate.Client{Gateway: "node-1"}, To: netip.AddrPortFrom(n.Addresses[0], uint16(s.Spec.HealthCheckNodePort)),
 				Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath,
 			}
-			o := b.send(probe)[0]
-			b.Expect(o.HTTP).NotTo(BeNil())
+			o := f.send(probe)[0]
+			f.Expect(o.HTTP).NotTo(BeNil())
 			codes = append(codes, o.HTTP.Code)
 		}
 		return codes
 	}
-	b.Expect(codes()).To(Equal([]int{200, 503}))
-	b.Expect(b.SetReady(t.Context(), podName("one"), false)).To(Succeed())
-	b.Expect(codes()).To(Equal([]int{503, 503}))
-	b.Expect(b.SetReady(t.Context(), podName("one"), true)).To(Succeed())
-	b.Expect(b.Terminate(t.Context(), podName("one"))).To(Succeed())
-	b.Expect(codes()).To(Equal([]int{503, 503}))
+	f.Expect(codes()).To(Equal([]int{200, 503}))
+	f.Expect(f.SetReady(t.Context(), podName("one"), false)).To(Succeed())
+	f.Expect(codes()).To(Equal([]int{503, 503}))
+	f.Expect(f.SetReady(t.Context(), podName("one"), true)).To(Succeed())
+	f.Expect(f.Terminate(t.Context(), podName("one"))).To(Succeed())
+	f.Expect(codes()).To(Equal([]int{503, 503}))
 }
 
 func TestRoundRobinNeedsIPVS(t *testing.T) {
-	b := newFixture(t)
+	f := newFixture(t)
 	for i := range 3 {
-		b.startBackend(fmt.Sprint("web-", i), "node-1")
+		f.startBackend(fmt.Sprint("web-", i), "node-1")
 	}
-	s := b.createService(nil)
-	b.addDedicatedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "rr"})
+	s := f.createService(nil)
+	f.addDedicatedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "rr"})
 	var probes []candidate.Probe
 	for range 30 {
 		probes = append(probes, tcpProbeFromNode("own", addrPort(s.Spec.ClusterIP, 80)))
 	}
-	pods := b.respondingPods(b.send(probes...))
+	pods := f.respondingPods(f.send(probes...))
 	for i := 3; i < len(pods); i++ {
-		b.Expect(pods[i]).To(Equal(pods[i-3]), "%v", pods)
+		f.Expect(pods[i]).To(Equal(pods[i-3]), "%v", pods)
 	}
 	for i := range 3 {
-		b.Expect(pods).To(ContainElement(fmt.Sprint("web-", i)))
+		f.Expect(pods).To(ContainElement(fmt.Sprint("web-", i)))
 	}
 
 	without := newFixture(t)
@@ -334,45 +334,45 @@ func TestRoundRobinNeedsIPVS(t *testing.T) {
 }
 
 func TestReleaseTakesPodsAndNodesAway(t *testing.T) {
-	b := newFixture(t)
-	other, err := b.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
-	b.Expect(err).NotTo(HaveOccurred())
-	b.startBackend("one", "node-1")
-	b.addDedicatedNode(candidate.ProxyConfiguration{})
-	s := b.createService(nil)
+	f := newFixture(t)
+	other, err := f.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
+	f.Expect(err).NotTo(HaveOccurred())
+	f.startBackend("one", "node-1")
+	f.addDedicatedNode(candidate.ProxyConfiguration{})
+	s := f.createService(nil)
 	probe := tcpProbeFromNode("node-1", addrPort(s.Spec.ClusterIP, 80))
 	outcomes, err := other.Send(t.Context(), []candidate.Probe{probe})
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(outcomes[0][0].Pod).To(Equal(podName("one")), "leases share the cluster")
-	b.Expect(other.Kill(t.Context(), podName("one"))).NotTo(Succeed(), "not its pod")
-	b.Release()
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(outcomes[0][0].Pod).To(Equal(podName("one")), "leases share the cluster")
+	f.Expect(other.Kill(t.Context(), podName("one"))).NotTo(Succeed(), "not its pod")
+	f.Release()
 	outcomes, err = other.Send(t.Context(), []candidate.Probe{probe})
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(outcomes[0][0].Result).To(Equal(candidate.Refused))
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(outcomes[0][0].Result).To(Equal(candidate.Refused))
 	_, err = other.(candidate.NodeOwner).AddNode(t.Context(), candidate.Node{Name: "own"}, candidate.ProxyConfiguration{})
-	b.Expect(err).NotTo(HaveOccurred(), "the name is free again")
+	f.Expect(err).NotTo(HaveOccurred(), "the name is free again")
 }
 
 func TestPodsAreLentToOneLeaseAfterTheOther(t *testing.T) {
-	b := newFixture(t)
-	b.startBackend("one", "node-2")
-	s := b.createService(nil)
+	f := newFixture(t)
+	f.startBackend("one", "node-2")
+	s := f.createService(nil)
 	ports := []candidate.PodPort{{Protocol: corev1.ProtocolTCP, Number: 8080}}
-	first, err := b.LendPod(t.Context(), "node-1", ports)
-	b.Expect(err).NotTo(HaveOccurred())
-	other, err := b.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
-	b.Expect(err).NotTo(HaveOccurred())
+	first, err := f.LendPod(t.Context(), "node-1", ports)
+	f.Expect(err).NotTo(HaveOccurred())
+	other, err := f.reference.DataPlane(t.Context(), candidate.DataPlaneRequest{})
+	f.Expect(err).NotTo(HaveOccurred())
 	defer other.Release()
 	second, err := other.LendPod(t.Context(), "node-1", ports)
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(second.PodName).NotTo(Equal(first.PodName), "the first one is in use")
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(second.PodName).NotTo(Equal(first.PodName), "the first one is in use")
 	probe := candidate.Probe{From: candidate.Client{Pod: first.PodName}, To: addrPort(s.Spec.ClusterIP, 80), Protocol: corev1.ProtocolTCP}
-	b.Expect(b.respondingPods(b.send(probe))).To(Equal([]string{"one"}))
+	f.Expect(f.respondingPods(f.send(probe))).To(Equal([]string{"one"}))
 	_, err = other.Send(t.Context(), []candidate.Probe{probe})
-	b.Expect(err).To(HaveOccurred(), "it was not lent to this lease")
-	b.Expect(b.Kill(t.Context(), first.PodName)).NotTo(Succeed(), "others send from it later")
-	b.Release()
+	f.Expect(err).To(HaveOccurred(), "it was not lent to this lease")
+	f.Expect(f.Kill(t.Context(), first.PodName)).NotTo(Succeed(), "others send from it later")
+	f.Release()
 	third, err := other.LendPod(t.Context(), "node-1", ports)
-	b.Expect(err).NotTo(HaveOccurred())
-	b.Expect(third).To(Equal(first), "nobody had it any more")
+	f.Expect(err).NotTo(HaveOccurred())
+	f.Expect(third).To(Equal(first), "nobody had it any more")
 }

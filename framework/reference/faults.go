@@ -23,13 +23,13 @@ type Faults = fault.Set
 // faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
-var allFaults = slices.Concat(balancerFaults, podFaults, packetFaults, wireFaults, pathFaults, searchFaults, dnsReplicaFaults)
+var allFaults = slices.Concat(balancerFaults, podFaults, packetFaults, packetLevelFaults, pathFaults, dnsSearchListFaults, dnsReplicaFaults)
 
 // newConfiguredBook returns the rules for one simulated cluster, with the declared behaviors and enabled faults applied.
 func newConfiguredBook(behaviors map[spec.Declarable]string, faults Faults) *book {
 	b := registry.NewBook()
 	for d, value := range behaviors {
-		if edit := alternativeBehaviors[d][value]; edit != nil {
+		if edit := editsByDeclaredBehavior[d][value]; edit != nil {
 			edit(b)
 		}
 	}
@@ -52,7 +52,7 @@ var balancerFaults = []faultEdit{
 				if svc.Spec.Type != corev1.ServiceTypeLoadBalancer || svc.Spec.LoadBalancerClass == nil {
 					return right(w, svc)
 				}
-				if len(svc.Status.LoadBalancer.Ingress) > 0 && w.balancers.byService[svc.UID] == nil {
+				if len(svc.Status.LoadBalancer.Ingress) > 0 && w.balancers.balancersByService[svc.UID] == nil {
 					foreign[svc.UID] = true
 				}
 				return !foreign[svc.UID]
@@ -62,9 +62,9 @@ var balancerFaults = []faultEdit{
 	{rulebook.Fault("load-balancer-finalizer-missing", "A Service with a load balancer has no cleanup finalizer.",
 		spec.ProxyLoadBalancerCleanupFinalizer), func(b *book) { needsFinalizer.In(b).Off() }},
 	{rulebook.Fault("load-balancer-finalizer-stays", "The load balancer finalizer is never removed from a deleted Service.",
-		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { cleanUpOnDeletion.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupDeletion), func(b *book) { needsCleanupAfterDeletion.In(b).Off() }},
 	{rulebook.Fault("load-balancer-outlives-type", "A Service keeps its load balancer and finalizer after a type change.",
-		spec.ProxyLoadBalancerCleanupType), func(b *book) { cleanUpOnTypeChange.In(b).Off() }},
+		spec.ProxyLoadBalancerCleanupType), func(b *book) { needsCleanupAfterTypeChange.In(b).Off() }},
 	{rulebook.Fault("load-balancer-left-behind", "The cleanup finalizer is removed while the load balancer still exists.",
 		spec.ProxyLoadBalancerCleanupDeletion), keepBalancerIf(func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })},
 	{rulebook.Fault("load-balancer-outlives-service", "The load balancer of a deleted Service keeps forwarding directly to its Pods.",
@@ -145,7 +145,7 @@ var balancerFaults = []faultEdit{
 	}},
 	{rulebook.Fault("load-balancer-keeps-deleted-nodes", "A load balancer keeps using deleted Nodes.", spec.ProxyLoadBalancerNodeDeleted), func(b *book) {
 		used := map[string]bool{}
-		listBalancerNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
+		currentBalancerNodes.In(b).Wrap(func(right func(*world) []string) func(*world) []string {
 			return func(w *world) []string {
 				names := right(w)
 				for _, name := range names {
@@ -170,8 +170,8 @@ var balancerFaults = []faultEdit{
 		gone := map[types.UID]former{}
 		deleteBalancer.In(b).Wrap(func(right func(*world, *corev1.Service)) func(*world, *corev1.Service) {
 			return func(w *world, of *corev1.Service) {
-				if was := w.balancers.byService[of.UID]; was != nil && gone[of.UID].balancer == nil {
-					gone[of.UID] = former{was, listBalancerNodes.In(w.book).Do(w)}
+				if was := w.balancers.balancersByService[of.UID]; was != nil && gone[of.UID].balancer == nil {
+					gone[of.UID] = former{was, currentBalancerNodes.In(w.book).Do(w)}
 				}
 				right(w, of)
 			}
@@ -181,8 +181,8 @@ var balancerFaults = []faultEdit{
 				wrote := right(w, services)
 				for _, svc := range services {
 					was := gone[svc.UID]
-					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, listBalancerNodes.In(w.book).Do(w)) {
-						w.balancers.byService[svc.UID] = was.balancer
+					if svc.DeletionTimestamp != nil && was.balancer != nil && !slices.Equal(was.nodes, currentBalancerNodes.In(w.book).Do(w)) {
+						w.balancers.balancersByService[svc.UID] = was.balancer
 					}
 				}
 				return wrote
@@ -225,11 +225,11 @@ var podFaults = []faultEdit{
 		spec.ProxyUnreadyEndpointAvoided), func(b *book) { readinessFromProbe.In(b).Replace(func(bool) bool { return true }) }},
 	{rulebook.Fault("terminating-connections-cut", "Connections to a Pod are broken as soon as it starts terminating.",
 		spec.ProxyTerminatingConnectionsKept), func(b *book) {
-		epochOnTerminating.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
+		connectionEpochAfterTermination.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
 	}},
 	{rulebook.Fault("unready-connections-cut", "Connections to a Pod are broken as soon as it stops serving.",
 		spec.ProxyBackendChangeLossless), func(b *book) {
-		epochOnUnready.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
+		connectionEpochAfterUnready.In(b).Replace(func(connectionEpoch int) int { return connectionEpoch + 1 })
 	}},
 }
 
@@ -253,7 +253,7 @@ var packetFaults = []faultEdit{
 	{rulebook.Fault("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks),
 		dropTransfersIf(func(c *payloadTransfer) bool {
-			return c.externalToBalancer && c.crossesNodes && c.payload > maxUnfragmentedPayload
+			return c.isExternalClientToBalancer && c.crossesNodes && c.payload > maxUnfragmentedPayload
 		})},
 	{rulebook.Fault("streams-cut", "A stream through a Service stalls after 64 KiB.",
 		spec.ProxyLargeStreams), dropTransfersIf(func(c *payloadTransfer) bool {
@@ -344,7 +344,7 @@ func keepBalancerIf(of func(*corev1.Service) bool) func(*book) {
 	}
 }
 
-// maxUnfragmentedPayload is the largest UDP payload in a 1500-byte IPv4 packet. stalledStreamSize is where a faulty proxy stalls a stream.
+// maxUnfragmentedPayload is the largest UDP payload in a 1500-byte IPv4 packet. A faulty proxy stalls after stalledStreamSize bytes.
 const maxUnfragmentedPayload, stalledStreamSize = 1472, 64 << 10
 
 // dropTransfersIf returns an edit that drops the matching payloads that are sent through a Service.
@@ -354,15 +354,15 @@ func dropTransfersIf(lost func(*payloadTransfer) bool) func(*book) {
 	}
 }
 
-// neverRetryAddressRequest keeps a load balancer pending forever once the address it needs was in use. ofPool selects which requests are
-// affected: those for the single-address pool, or those for a loadBalancerIP.
+// neverRetryAddressRequest returns an edit that keeps a load balancer pending forever once its requested address was found in use.
+// If ofPool is true, it affects requests for the single-address pool. Otherwise it affects requests for a loadBalancerIP.
 func neverRetryAddressRequest(ofPool bool) func(*book) {
 	return func(b *book) {
 		type requestedIPRule = func(*world, *balancer, netip.Addr) bool
 		refused := map[*balancer]bool{}
 		isRequestedIPFree.In(b).Wrap(func(right requestedIPRule) requestedIPRule {
 			return func(w *world, b *balancer, a netip.Addr) bool {
-				inPool := a == balancerRanges[corev1.IPv4Protocol].Addr() || a == balancerRanges[corev1.IPv6Protocol].Addr()
+				inPool := a == balancerCIDRs[corev1.IPv4Protocol].Addr() || a == balancerCIDRs[corev1.IPv6Protocol].Addr()
 				refused[b] = refused[b] && inPool == ofPool || !right(w, b, a)
 				return !refused[b]
 			}

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// wireFaults break packet-level behavior, such as port reuse, half-close and packet sizes near the MTU.
-var wireFaults = []faultEdit{
+// packetLevelFaults break packet-level behavior, such as port reuse, half-close and packet sizes near the MTU.
+var packetLevelFaults = []faultEdit{
 	{rulebook.Fault("time-wait-syn-dropped", "The first SYN from a source port whose last connection was closed in order is dropped.",
 		spec.ProxySourcePortReused), func(b *book) { canReuseSourcePort.In(b).Replace(func(*payloadTransfer) bool { return false }) }},
 	{rulebook.Fault("half-close-ends-node-port", "Through a node port, a client's FIN ends both directions of the connection.",

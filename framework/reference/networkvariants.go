@@ -56,7 +56,7 @@ var wholeSecondAffinityVariant = variant.Register(variant.Variant{
 	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
 })
 
-// declarationsByVariant lists the variants that conform only if they are declared, with the declarations that each one needs.
+// declarationsByVariant maps a variant of the reference implementation to the behaviors that it must declare in order to conform.
 var declarationsByVariant = map[*variant.Variant]map[spec.Declarable]string{
 	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea", ChangesRules: true}): {
 		spec.AffinityTimer: "fixed",
@@ -99,7 +99,7 @@ func hashOf(values ...any) int {
 	return int(binary.BigEndian.Uint32(sum[:]) >> 1)
 }
 
-// chooseRandomLags gives each shared node random sync delays. Each check gets different ones, so that one run covers many combinations.
+// chooseRandomLags gives each shared node random sync delays. Each check gets different delays, so that one run covers many combinations.
 func (d *dataPlane) chooseRandomLags() {
 	w := d.world
 	draw := func(v *variant.Variant) time.Duration {
@@ -110,7 +110,7 @@ func (d *dataPlane) chooseRandomLags() {
 	}
 	for _, h := range w.shared {
 		node := draw(nodesLagVariant)
-		d.lags = append(d.lags, nodeLag{host: h, byFamily: map[bool]time.Duration{false: node + draw(familiesLagVariant), true: node + draw(familiesLagVariant)}})
+		d.nodeLags = append(d.nodeLags, nodeLag{host: h, delayByFamily: map[bool]time.Duration{false: node + draw(familiesLagVariant), true: node + draw(familiesLagVariant)}})
 	}
 	d.syncProxies()
 	d.now = d.now.Add(10 * maxSyncLag) // skip ahead, so that the changes of earlier checks have taken effect on every node
@@ -118,9 +118,9 @@ func (d *dataPlane) chooseRandomLags() {
 
 // nodeLag simulates the delay between a sync of one node's proxy and its effect on traffic.
 type nodeLag struct {
-	host     *host
-	byFamily map[bool]time.Duration // keyed by whether the family is IPv6
-	history  []syncRecord
+	host          *host
+	delayByFamily map[bool]time.Duration // keyed by whether the family is IPv6
+	history       []syncRecord
 }
 
 type syncRecord struct {
@@ -135,11 +135,11 @@ func (l *nodeLag) record(now time.Time) {
 	}
 }
 
-// sendWithLaggingNodes calls send with each lagging node temporarily rolled back to the objects that it had programmed one delay ago.
+// sendWithLaggingNodes simulates sync lag: while the callback runs, each node uses the objects that it had programmed a short time ago.
 func (d *dataPlane) sendWithLaggingNodes(p *candidate.Probe, send func()) {
 	variants := d.world.variants
-	for _, l := range d.lags {
-		then := d.now.Add(-l.byFamily[p.To.Addr().Is6()])
+	for _, l := range d.nodeLags {
+		then := d.now.Add(-l.delayByFamily[p.To.Addr().Is6()])
 		if variants.Has(portsLagVariant) || variants.Has(eventsMergedVariant) {
 			period := maxSyncLag / 5
 			if variants.Has(eventsMergedVariant) {
@@ -162,7 +162,7 @@ func (d *dataPlane) sendWithLaggingNodes(p *candidate.Probe, send func()) {
 
 // translatesAtConnect reports whether the Service address is translated in the client's connect() call, as in socket load balancing.
 func (w *world) translatesAtConnect(from *sender) bool {
-	return from.inCluster && !from.entry.Own && w.variants.Has(connectTime)
+	return from.inCluster && !from.entryNode.Own && w.variants.Has(connectTime)
 }
 
 // sourceAfterTunnel returns the source address that f's backend sees. The tunnel variant masquerades some traffic between nodes.

@@ -7,9 +7,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// respondToGet returns a backend's response to an HTTP GET from the API server, or nil if no backend listens at the address.
+// backendHTTPResponse returns a backend's response to an HTTP GET from the API server, or nil if no backend listens at the address.
 // The response has the same fields as a real test backend's.
-func (w *world) respondToGet(to netip.AddrPort, target string) []byte {
+func (w *world) backendHTTPResponse(to netip.AddrPort, target string) []byte {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p, _ := w.backendAt(to, corev1.ProtocolTCP)

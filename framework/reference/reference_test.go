@@ -30,7 +30,7 @@ func newReference(t *testing.T, o Options) *Reference {
 	return r
 }
 
-func clientOf(t *testing.T, cp candidate.ControlPlane) kubernetes.Interface {
+func newClientset(t *testing.T, cp candidate.ControlPlane) kubernetes.Interface {
 	t.Helper()
 	c, err := kubernetes.NewForConfig(&rest.Config{Host: cp.Access().URL, BearerToken: cp.Access().Token, QPS: -1})
 	if err != nil {
@@ -71,7 +71,7 @@ func TestEveryServiceCIDRIsOffered(t *testing.T) {
 			t.Errorf("%v: %v", cidrs, err)
 			continue
 		}
-		svc, err := clientOf(t, cp).CoreV1().Services("default").Get(t.Context(), "kubernetes", metav1.GetOptions{})
+		svc, err := newClientset(t, cp).CoreV1().Services("default").Get(t.Context(), "kubernetes", metav1.GetOptions{})
 		if err != nil {
 			t.Errorf("%v: %v", cidrs, err)
 			continue
@@ -116,7 +116,7 @@ func TestSharedAndExclusiveLeases(t *testing.T) {
 	g.Expect(dual.Access().URL).NotTo(Equal(one.Access().URL))
 	g.Expect(dual.ServiceCIDRs()).To(HaveLen(2))
 	one.Release()
-	_, err := clientOf(t, two).CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
+	_, err := newClientset(t, two).CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
 	g.Expect(err).NotTo(HaveOccurred(), "another lease still uses it")
 
 	alone := lease(candidate.Request{Exclusive: true})
@@ -137,7 +137,7 @@ func TestRestartKeepsServices(t *testing.T) {
 	cp, err := newReference(t, Options{}).ControlPlane(ctx, candidate.Request{Exclusive: true, ServiceCIDRs: parsePrefixes("10.96.0.0/24")})
 	g.Expect(err).NotTo(HaveOccurred())
 	defer cp.Release()
-	services := clientOf(t, cp).CoreV1().Services("default")
+	services := newClientset(t, cp).CoreV1().Services("default")
 	svc, err := services.Create(ctx, &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Name: "a"}, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}},
 	}, metav1.CreateOptions{})

@@ -19,7 +19,7 @@ func TestResidueIsWhatChecksLeft(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := clientOf(t, d)
+	client := newClientset(t, d)
 	for run, name := range map[string]string{"this": "left", "other": "of-others"} {
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: run}}}
 		if _, err := client.CoreV1().Namespaces().Create(t.Context(), ns, metav1.CreateOptions{}); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// The cluster DNS has two replicas, as in a kubeadm cluster. They differ only in what they have cached.
+// The cluster DNS has two replicas, as in a kubeadm cluster. The replicas differ only in their caches.
 const dnsReplicaCount = 2
 
 // dnsCacheTTL returns how long a DNS replica caches an answer. That is the configured TTL, unless a fault changes it.
@@ -25,7 +25,7 @@ type dnsCacheEntry struct {
 	expires time.Time
 }
 
-// answerFromRandomReplica returns a random DNS replica's cached answer to q. If it has none or it has expired, the result is current.
+// answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns the up-to-date answer that is passed in.
 func (d *dataPlane) answerFromRandomReplica(q candidate.Question, current candidate.Resolution) candidate.Resolution {
 	key := dnsCacheKey{d.world.random.IntN(dnsReplicaCount), q}
 	if cached := d.dnsCacheEntries[key]; d.now.Before(cached.expires) {
@@ -58,17 +58,17 @@ func (d *dataPlane) Resolve(_ context.Context, questions []candidate.Question) (
 		}
 		answers[i] = d.answerFromRandomReplica(q, zone.Resolve(q))
 		if q.Type == candidate.PTR && answers[i].Said == candidate.Found {
-			if before, asked := d.firstPTR[q.Name]; asked {
+			if before, asked := d.firstPTRAnswers[q.Name]; asked {
 				answers[i] = choosePTRAnswer.In(d.world.book).Do(before, answers[i])
 			} else {
-				d.firstPTR[q.Name] = answers[i]
+				d.firstPTRAnswers[q.Name] = answers[i]
 			}
 		}
-		if at, before := d.firstNXDOMAINAt[q.Name]; before && answers[i].Said == candidate.Found && !negativeAnswerExpired.In(d.world.book).Do(d.now.Sub(at)) {
+		if at, before := d.firstNXDOMAINTimes[q.Name]; before && answers[i].Said == candidate.Found && !negativeAnswerExpired.In(d.world.book).Do(d.now.Sub(at)) {
 			answers[i] = candidate.Resolution{Said: candidate.NoName}
 		}
-		if _, before := d.firstNXDOMAINAt[q.Name]; !before && answers[i].Said == candidate.NoName {
-			d.firstNXDOMAINAt[q.Name] = d.now
+		if _, before := d.firstNXDOMAINTimes[q.Name]; !before && answers[i].Said == candidate.NoName {
+			d.firstNXDOMAINTimes[q.Name] = d.now
 		}
 	}
 	return answers, nil

@@ -30,7 +30,7 @@ func (d *dataPlane) resolveWithSearchList(zone *dns.Zone, q candidate.Question) 
 	})
 }
 
-var searchFaults = []faultEdit{
+var dnsSearchListFaults = []faultEdit{
 	{rulebook.Fault("search-list-default-namespace", "The search list of every Pod starts with the namespace \"default\" instead of its own.",
 		spec.ProxyDNSSearchPath, spec.ProxyDNSSearchPathHostNetwork), changeSearchList(func(_ *candidate.Pod, right []string) []string {
 		return append([]string{"default.svc." + clusterDomain}, right[1:]...)

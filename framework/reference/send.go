@@ -28,20 +28,20 @@ type flowKey struct {
 type flow struct {
 	backend         *pod
 	connectionEpoch int
-	at              netip.AddrPort
+	backendAddress  netip.AddrPort
 	decision        proxy.Decision // decision.Answer is proxy.Pass if the client addressed the backend directly
 	node            *host
 	source          netip.AddrPort
 	broken          bool
 	proxyStartCount int  // how many times the node's proxy had started when the flow began
-	busy            bool // background datagrams keep the flow from becoming idle
-	blackholed      bool // the flow is stuck without a backend
+	neverIdle       bool // background datagrams keep the flow from becoming idle
+	isBlackholed    bool // the flow is stuck without a backend
 }
 
 // sender describes a client: its addresses, and where its packets enter the cluster.
 type sender struct {
 	addresses []netip.Addr
-	entry     *host // the node whose proxy first sees the client's packets
+	entryNode *host // the node whose proxy first sees the client's packets
 	pod       *pod  // nil if the client is not a pod
 	inCluster bool
 }
@@ -53,13 +53,13 @@ func (d *dataPlane) sender(c candidate.Client) (sender, error) {
 		if h == nil {
 			return sender{}, fmt.Errorf("node %q not found", c.Node)
 		}
-		return sender{addresses: h.Addresses, entry: h, inCluster: true}, nil
+		return sender{addresses: h.Addresses, entryNode: h, inCluster: true}, nil
 	case c.Gateway != "":
 		h := d.world.nodes[c.Gateway]
 		if h == nil || c.Address < 0 || c.Address >= candidate.ClientAddresses {
 			return sender{}, fmt.Errorf("the external client of node %q has no address %d", c.Gateway, c.Address)
 		}
-		return sender{addresses: hostAddresses(externalSubnetBase+h.index, c.Address+1), entry: h}, nil
+		return sender{addresses: hostIPsInSubnet(externalSubnetBase+h.index, c.Address+1), entryNode: h}, nil
 	}
 	p := d.pods[c.Pod]
 	if p == nil {
@@ -68,7 +68,7 @@ func (d *dataPlane) sender(c candidate.Client) (sender, error) {
 	if p == nil {
 		return sender{}, fmt.Errorf("pod %s not found among those of this check", c.Pod)
 	}
-	return sender{addresses: p.Addresses, entry: p.host, pod: p, inCluster: true}, nil
+	return sender{addresses: p.Addresses, entryNode: p.host, pod: p, inCluster: true}, nil
 }
 
 // Send implements candidate.DataPlane.
@@ -103,7 +103,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 				if p.From.Balanced {
 					o, err = d.sendViaBalancer(*p, k)
 				} else {
-					o = d.sendOne(p, &from)
+					o = d.sendOneRequest(p, &from)
 				}
 			})
 			if err != nil {
@@ -120,8 +120,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 	return outcomes, nil
 }
 
-// sendOne sends one request of a probe.
-func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome {
+func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.Outcome {
 	source := netip.AddrPort{}
 	for _, a := range from.addresses {
 		if a.Is4() == p.To.Addr().Is4() {
@@ -135,8 +134,8 @@ func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome 
 		source = netip.AddrPortFrom(p.To.Addr(), source.Port())
 	}
 	if source.Port() == 0 {
-		d.ports++
-		source = netip.AddrPortFrom(source.Addr(), 32768+d.ports%28000)
+		d.sourcePortCounter++
+		source = netip.AddrPortFrom(source.Addr(), 32768+d.sourcePortCounter%28000)
 	}
 	key, persistent := flowKey{from: p.From, protocol: p.Protocol, name: p.Connection, to: p.To}, p.Connection != ""
 	if p.Protocol == corev1.ProtocolUDP && p.SourcePort != 0 {
@@ -167,16 +166,16 @@ func (d *dataPlane) sendOne(p *candidate.Probe, from *sender) candidate.Outcome 
 		d.flowsBySourcePort[ended] = f
 	}
 	if f == nil && persistent && p.Protocol == corev1.ProtocolUDP && !reroutesUDPFlow.In(d.world.book).Do(nil, p.Rate > 0) {
-		f = &flow{blackholed: true}
+		f = &flow{isBlackholed: true}
 	}
 	if persistent && f != nil {
-		f.busy = p.Rate > 0
+		f.neverIdle = p.Rate > 0
 		d.flows[key] = f
 	}
 	return o
 }
 
-// sourcePortConflicts reports whether connection k fails because an earlier one used its source port. That happens only with a fault.
+// sourcePortConflicts reports whether connection k fails because an earlier connection used the same source port. Only a fault causes that.
 func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
 	if was := d.flowsBySourcePort[k]; was != nil && !forgetsClosedConnections.In(book).Do() {
@@ -193,10 +192,10 @@ func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 // sendOnFlow sends a request on an existing flow. A connection never changes its backend, but the proxy may move a UDP flow. The
 // bool is false if the flow has to be routed again.
 func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, bool) {
-	if f.blackholed {
+	if f.isBlackholed {
 		return candidate.Outcome{Result: candidate.Dropped}, true
 	}
-	f.busy = f.busy || p.Rate > 0
+	f.neverIdle = f.neverIdle || p.Rate > 0
 	alive := f.connectionEpoch == f.backend.connectionEpoch
 	if p.Protocol != corev1.ProtocolUDP {
 		if !alive || f.broken || !keepsConnection.In(d.world.book).Do(f, p.To.Addr().Is6()) {
@@ -206,10 +205,10 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 		return d.deliver(f, p), true
 	}
 	pinned := f.decision.Answer == proxy.Forward && isUDPSocketPinned.In(d.world.book).Do(p)
-	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && reroutesUDPFlow.In(d.world.book).Do(f, f.busy) {
+	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && reroutesUDPFlow.In(d.world.book).Do(f, f.neverIdle) {
 		return candidate.Outcome{}, false
 	}
-	if backend, exists := d.world.backendAt(f.at, p.Protocol); backend != f.backend {
+	if backend, exists := d.world.backendAt(f.backendAddress, p.Protocol); backend != f.backend {
 		if exists || pinned && abortsPinnedSocket.In(d.world.book).Do() {
 			return candidate.Outcome{Result: candidate.Refused}, true
 		}
@@ -221,8 +220,8 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 // openFlow sends the first packet of a flow. It reports whether the packet reached a backend, in which case f describes the flow.
 func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
-	node := from.entry
-	var addressed *host // the node whose node port was addressed, if the client's own node translates it instead
+	node := from.entryNode
+	var addressed *host // set to the node that the client addressed, if the client's node translates the node port instead
 	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inCluster, Host: from.pod == nil && from.inCluster, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
@@ -249,17 +248,17 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 			decision = node.Decide(d.now, &packet, w.random, d.countOpenConnections)
 		}
 	}
-	if decision.Answer != proxy.Pass && d.pathUnsupported(from, decision.To.Addr(), source.Addr()) {
+	if decision.Answer != proxy.Pass && d.needsDisabledFeature(from, decision.To.Addr(), source.Addr()) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	*f = flow{node: node, decision: decision, source: source, at: p.To, proxyStartCount: node.Starts()}
+	*f = flow{node: node, decision: decision, source: source, backendAddress: p.To, proxyStartCount: node.Starts()}
 	switch decision.Answer {
 	case proxy.Refuse:
 		return candidate.Outcome{Result: candidate.Refused}, false
 	case proxy.Drop:
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	case proxy.Forward:
-		f.at = decision.To
+		f.backendAddress = decision.To
 		if from.pod != nil && decision.To.Addr() == source.Addr() && !node.Hairpins(decision) {
 			return candidate.Outcome{Result: candidate.Dropped}, false
 		}
@@ -271,19 +270,19 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 		if o, ok := d.serveNodeHTTP(p, from, node); ok {
 			return o, false
 		}
-		f.at = passThroughDestination.In(w.book).Do(d, p)
+		f.backendAddress = passThroughDestination.In(w.book).Do(d, p)
 	}
-	backend, exists := w.backendAt(f.at, p.Protocol)
+	backend, exists := w.backendAt(f.backendAddress, p.Protocol)
 	switch {
 	case backend != nil:
-	case exists || f.at.Addr().IsLoopback():
+	case exists || f.backendAddress.Addr().IsLoopback():
 		return candidate.Outcome{Result: candidate.Refused}, false
-	case decision.Answer == proxy.Pass && !hasRoute(f.at.Addr()):
+	case decision.Answer == proxy.Pass && !hasRoute(f.backendAddress.Addr()):
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, false
 	default:
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	if decision.Answer == proxy.Forward && !isPathOpen.In(w.book).Do(&trafficPath{from: from, entry: cmp.Or(addressed, node), at: p.To.Addr(), to: backend, kind: decision.Kind, local: decision.ExternalLocal}) {
+	if decision.Answer == proxy.Forward && !isPathOpen.In(w.book).Do(&trafficPath{from: from, entryNode: cmp.Or(addressed, node), serviceIP: p.To.Addr(), to: backend, kind: decision.Kind, hasLocalExternalPolicy: decision.ExternalLocal}) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
 	if decision.Answer == proxy.Forward && backend.Outside && !reachesExternalBackends.In(w.book).Do(from) {
@@ -297,9 +296,9 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 	return d.deliver(f, p), true
 }
 
-// pathUnsupported reports whether the connection needs host access or hairpin traffic, and the reference was started
-// without it. to is the address of the endpoint.
-func (d *dataPlane) pathUnsupported(from *sender, to, source netip.Addr) bool {
+// needsDisabledFeature reports whether the connection needs host access or hairpin traffic although that feature is disabled.
+// The parameter "to" is the address of the endpoint.
+func (d *dataPlane) needsDisabledFeature(from *sender, to, source netip.Addr) bool {
 	without := d.world.absent
 	return without.Has(absent.HostAccess) && from.inCluster && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && to == source
 }
@@ -317,8 +316,8 @@ func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *hos
 	program, _ := d.world.backendAt(p.To, p.Protocol)
 	answer := node.HealthCheck(p.To, p.Path, program != nil)
 	if key := (flowKey{from: p.From, name: p.Connection, to: p.To}); p.Connection != "" {
-		d.gotHealthResponse[key] = d.gotHealthResponse[key] || answer != nil
-		if answer == nil && !reevaluatesHealthCheck.In(d.world.book).Do(d.gotHealthResponse[key]) {
+		d.connectionsWithHealthResponse[key] = d.connectionsWithHealthResponse[key] || answer != nil
+		if answer == nil && !reevaluatesHealthCheck.In(d.world.book).Do(d.connectionsWithHealthResponse[key]) {
 			answer = &candidate.HTTPAnswer{Code: http.StatusOK}
 		}
 	}
@@ -334,7 +333,7 @@ func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *hos
 // successOutcome returns the outcome of a request that reached f's backend and got a response.
 func (d *dataPlane) successOutcome(f *flow, p *candidate.Probe) candidate.Outcome {
 	source := f.source
-	o := candidate.Outcome{Result: candidate.Answered, Pod: f.backend.PodName, PodPort: int(f.at.Port()), Source: source, Payload: p.Payload}
+	o := candidate.Outcome{Result: candidate.Answered, Pod: f.backend.PodName, PodPort: int(f.backendAddress.Port()), Source: source, Payload: p.Payload}
 	if p.Path != "" {
 		body, _ := json.Marshal(map[string]any{"pod": o.Pod, "port": o.PodPort, "source": source}) // plain values cannot fail to marshal
 		o.HTTP = &candidate.HTTPAnswer{Code: http.StatusOK, Body: string(body)}
@@ -342,11 +341,11 @@ func (d *dataPlane) successOutcome(f *flow, p *candidate.Probe) candidate.Outcom
 	return o
 }
 
-// countOpenConnections counts this check's open connections to an endpoint. It returns -1 if there are none and no running pod has the address.
+// countOpenConnections counts this check's open connections to an endpoint. It returns -1 instead of 0 if no running pod has the address.
 func (d *dataPlane) countOpenConnections(to netip.AddrPort) int {
 	n := 0
 	for _, f := range d.flows {
-		if f.at == to && !f.broken && f.backend != nil && f.connectionEpoch == f.backend.connectionEpoch {
+		if f.backendAddress == to && !f.broken && f.backend != nil && f.connectionEpoch == f.backend.connectionEpoch {
 			n++
 		}
 	}

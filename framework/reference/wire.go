@@ -18,7 +18,7 @@ var (
 		spec.ProxyLateSegment, spec.ProxyIptablesInvalidSegment)
 )
 
-// packetTestFailure simulates the packet-level test that wire selects. It returns a failure message, or "" if the test passes.
+// packetTestFailure simulates the given kind of packet-level test. It returns a failure message, or "" if the test passes.
 func (d *dataPlane) packetTestFailure(c payloadTransfer, wire candidate.Wire) string {
 	book := d.world.book
 	var payloads []int

@@ -62,7 +62,7 @@ type world struct {
 type host struct {
 	*proxy.Node
 	index         int
-	lastPodNumber uint16 // number of the last pod address assigned
+	lastPodNumber uint16 // the host part of the most recently assigned pod IP
 }
 
 // pod is a simulated running pod.
@@ -81,9 +81,9 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
 		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
 		pods: map[candidate.PodName]*pod{}, podsByAddress: map[netip.Addr]*pod{}, usedNodeIndexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
-		balancers: balancerController{byService: map[types.UID]*balancer{}},
+		balancers: balancerController{balancersByService: map[types.UID]*balancer{}},
 	}
-	server.ConnectPods(w.respondToGet)
+	server.ConnectPods(w.backendHTTPResponse)
 	for i, zone := range sharedNodeZones {
 		h, err := w.addNode(candidate.Node{Name: fmt.Sprintf("node-%d", i+1), Zone: zone}, false)
 		if err != nil {
@@ -101,10 +101,10 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 const (
 	nodeSubnet         = 1
 	secondarySubnet    = 2
-	externalSubnetBase = 3 // add the index of the node that is the external host's gateway
+	externalSubnetBase = 3 // an external host's subnet is this base plus the index of its gateway node
 )
 
-func hostAddresses(third, last int) []netip.Addr {
+func hostIPsInSubnet(third, last int) []netip.Addr {
 	v6 := netip.MustParseAddr("fd00:172:30::").As16()
 	v6[14], v6[15] = byte(third), byte(last)
 	return []netip.Addr{netip.AddrFrom4([4]byte{172, 30, byte(third), byte(last)}), netip.AddrFrom16(v6)}
@@ -120,15 +120,15 @@ func podAddresses(node int, number uint16) []netip.Addr {
 // maxNodes is limited because a node's index is used as one byte of its IP addresses.
 const maxNodes = 250
 
-// routedRanges cover the addresses of all hosts and pods.
-var routedRanges = []netip.Prefix{
+// routedCIDRs cover the addresses of all hosts and pods.
+var routedCIDRs = []netip.Prefix{
 	netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/48"), netip.MustParsePrefix("10.244.0.0/14"), netip.MustParsePrefix("10.248.0.0/13"), netip.MustParsePrefix("fd00:10:244::/48"),
 }
 
 // hasRoute reports whether the network has a route to an address. Packets to a routed but unused address are dropped
 // silently. Without a route, the sender gets an error.
 func hasRoute(a netip.Addr) bool {
-	return slices.ContainsFunc(routedRanges, func(p netip.Prefix) bool { return p.Contains(a) })
+	return slices.ContainsFunc(routedCIDRs, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // addNode creates a node and its Node object, without starting its proxy.
@@ -143,7 +143,7 @@ func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 	if index > maxNodes {
 		return nil, fmt.Errorf("the limit of %d nodes has been reached", maxNodes)
 	}
-	as.Addresses, as.SecondaryAddresses = hostAddresses(nodeSubnet, index), hostAddresses(secondarySubnet, index)
+	as.Addresses, as.SecondaryAddresses = hostIPsInSubnet(nodeSubnet, index), hostIPsInSubnet(secondarySubnet, index)
 	h := &host{Node: w.proxy.NewNode(as, own), index: index}
 	capacity := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi")}
 	object := &corev1.Node{
@@ -194,7 +194,7 @@ func (w *world) startPod(as candidate.Pod) (*pod, error) {
 	workload.Pods.Add(1)
 	if as.Outside {
 		p := &pod{Pod: as, host: h}
-		p.Addresses, p.Ports = hostAddresses(externalSubnetBase+h.index, candidate.OutsideBackend+1), slices.Clone(as.Ports)
+		p.Addresses, p.Ports = hostIPsInSubnet(externalSubnetBase+h.index, candidate.OutsideBackend+1), slices.Clone(as.Ports)
 		for i := range p.Ports {
 			if p.Ports[i].Number == 0 {
 				w.outsidePortCounter++
@@ -261,7 +261,7 @@ func readyConditions(ready bool) []corev1.PodCondition {
 	return []corev1.PodCondition{{Type: corev1.ContainersReady, Status: status}, {Type: corev1.PodReady, Status: status}}
 }
 
-// changePod applies change to a copy of the stored Pod object, and stores the result.
+// changePod applies the callback to a copy of the stored Pod object, and stores the result.
 func (w *world) changePod(p *pod, change func(*corev1.Pod)) error {
 	stored := w.server.Pod(p.Namespace, p.Name)
 	if stored == nil {
@@ -284,7 +284,7 @@ func (w *world) removePod(p *pod) error {
 	return w.server.RemovePod(p.Namespace, p.Name)
 }
 
-// backendAt returns the pod that listens on an address and port, or nil. exists reports whether a pod or node has the address.
+// backendAt returns the pod that listens on an address and port, or nil. The bool reports whether any pod or node has the address.
 func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend *pod, exists bool) {
 	answers := func(p *pod) bool {
 		if p.killed {
@@ -320,7 +320,7 @@ func (w *world) backendAt(to netip.AddrPort, protocol corev1.Protocol) (backend 
 	return nil, true
 }
 
-// nodeWithAddress returns the node that has a as a primary or secondary address, or nil.
+// nodeWithAddress returns the node that has the given primary or secondary address, or nil.
 func (w *world) nodeWithAddress(a netip.Addr) *host {
 	for _, h := range w.nodes {
 		if slices.Contains(h.Addresses, a) {
