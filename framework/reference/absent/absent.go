@@ -1,4 +1,4 @@
-// Package absent lists the features that the reference can be started without. Start at Parse. An implementation that lacks a feature must
+// Package absent lists the features that can be disabled in the reference implementation (see Parse). An implementation without a feature must
 // still meet every other requirement, so the self-test removes each feature in turn to find the checks that depend on it by accident.
 package absent
 
@@ -20,7 +20,7 @@ const (
 	Proxy
 )
 
-// Hairpin traffic and access to Services from a node's host network can be absent too. They are declarations, not catalogue features.
+// Hairpin traffic and access to Services from a node's host network can be disabled too, although they are declared behaviors, not features.
 const (
 	Hairpin    = string(spec.Hairpin)
 	HostAccess = string(spec.HostAccess)
@@ -51,8 +51,8 @@ var componentsByFeature = map[string]Part{
 	HostAccess:                      Proxy,
 }
 
-// Claimable reports whether the self-test can make the reference falsely claim the feature while lacking it. That is impossible for
-// features that are capabilities of the environment, and needless for declarations, because faults already test false ones.
+// Claimable reports whether the self-test can make the reference implementation claim the feature while lacking it. That is impossible for
+// capabilities of the environment. It is needless for declared behaviors, because faults already test false declarations.
 func Claimable(feature string) bool {
 	switch feature {
 	case spec.FeatureDualStack, spec.FeatureServiceCIDR, spec.FeatureServiceDNS, spec.FeatureServiceEnvironment, Hairpin, HostAccess:
@@ -103,5 +103,5 @@ func (s Set) In(p Part, feature string) bool { return s[feature]&p != 0 }
 // Has reports whether any component lacks the feature.
 func (s Set) Has(feature string) bool { return s[feature] != 0 }
 
-// Features returns the sorted names of the features that any part lacks.
+// Features returns the sorted names of the features that any component lacks.
 func (s Set) Features() []string { return slices.Sorted(maps.Keys(s)) }

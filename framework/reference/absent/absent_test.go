@@ -27,7 +27,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// Everything that can be absent must be a feature in the catalogue or a declarable behavior.
+// Everything that can be absent must be a feature in the catalog or a declarable behavior.
 func TestFeatures(t *testing.T) {
 	all := spec.Default().FeaturesWithout()
 	for name := range componentsByFeature {
