@@ -10,7 +10,7 @@ import (
 // Function types of rules. A "number" is the offset of an IP address or node port within its range. A range is split into a lower
 // band, preferred for requested numbers, and an upper band, preferred for dynamic allocation.
 type (
-	// lowerBandSizeRule returns the size of the lower band. size is the size of the whole range, and usable is how much of it can be allocated.
+	// lowerBandSizeRule returns the size of the lower band. Its arguments are the total size and the allocatable size of the range.
 	lowerBandSizeRule = func(size, usable uint64) (offset uint64)
 	// canRequestRule reports whether a client may request the address or port at offset n.
 	canRequestRule = func(b *bands, n uint64) bool
@@ -25,19 +25,19 @@ type (
 // bandRules are the rules for a range that is split into a lower and an upper band.
 type bandRules struct {
 	pure   rule.Pure
-	offset rule.Rule[lowerBandSizeRule]
-	admits rule.Rule[canRequestRule]
-	gives  rule.Rule[allocateRule]
-	next   rule.Rule[nextBandRule]
-	draw   rule.Rule[takeFromBandRule]
+	offset rule.Rule[lowerBandSizeRule] // returns the size of the lower band
+	admits rule.Rule[canRequestRule]    // reports whether a client may request a given address or port
+	gives  rule.Rule[allocateRule]      // allocates any free address or port
+	next   rule.Rule[nextBandRule]      // chooses the band to allocate from
+	draw   rule.Rule[takeFromBandRule]  // allocates a free entry of the chosen band
 }
 
 // addressBook holds the rules for a Service CIDR. It is read-only once in use.
 type addressBook struct {
 	bandRules
 	usable  rule.Rule[func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64)]
-	atStart rule.Rule[func(b *bands)]
-	inRange rule.Rule[func(a *addresses, n uint64) netip.Addr]
+	atStart rule.Rule[func(b *bands)]                          // runs once, when the allocator is created
+	inRange rule.Rule[func(a *addresses, n uint64) netip.Addr] // converts an offset in the CIDR to an address
 }
 
 // portBook holds the rules for a node port range. It is read-only once in use.
@@ -45,15 +45,15 @@ type portBook struct{ bandRules }
 
 func newAddressBook() *addressBook {
 	return &addressBook{
-		bandRules: bandRules{pure: pureRuleTypes, offset: addressOffset, admits: canRequestAddress, gives: allocateFreeAddress, next: addressUpperBandFirst, draw: pickRandomAddress},
+		bandRules: bandRules{pure: pureRuleTypes, offset: addressOffset, admits: canRequestAddress, gives: allocateFreeAddress, next: chooseAddressBand, draw: pickRandomAddress},
 		usable:    usableAddressRange,
-		atStart:   allFreeAtStart,
+		atStart:   reserveNothingAtStart,
 		inRange:   addressAtOffset,
 	}
 }
 
 func newPortBook() *portBook {
-	return &portBook{bandRules{pure: pureRuleTypes, offset: portOffset, admits: canRequestPort, gives: allocateFreePort, next: portUpperBandFirst, draw: pickRandomPort}}
+	return &portBook{bandRules{pure: pureRuleTypes, offset: portOffset, admits: canRequestPort, gives: allocateFreePort, next: choosePortBand, draw: pickRandomPort}}
 }
 
 // Book returns the rules of both allocators with the requirements that they implement, sorted by name.
@@ -71,7 +71,7 @@ var (
 	}, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132, spec.AllocRangeIPv6124)
 
 	// No address is reserved, not even the conventional address of the DNS Service.
-	allFreeAtStart = rule.New("allocator-all-free-at-start", func(*bands) {}, spec.AllocDNSAddressNotReserved)
+	reserveNothingAtStart = rule.New("allocator-all-free-at-start", func(*bands) {}, spec.AllocDNSAddressNotReserved)
 
 	addressAtOffset = rule.New("allocator-dynamic-in-range", (*addresses).address, spec.AllocDynamicInRange)
 
@@ -85,7 +85,7 @@ var (
 
 	allocateFreeAddress = rule.New("allocator-dynamic-free", freeNumber, spec.AllocDynamicFree, spec.AllocDynamicSkipsStatic, spec.AllocExhaustedRefused)
 
-	addressUpperBandFirst = rule.New("allocator-upper-band-first", upperBandFirst,
+	chooseAddressBand = rule.New("allocator-upper-band-first", upperBandFirst,
 		spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUpperBandAgain)
 
 	pickRandomAddress = rule.New("allocator-dynamic-random", randomNumber, spec.AllocDynamicRandom)
@@ -101,7 +101,7 @@ var (
 
 	allocateFreePort = rule.New("allocator-node-port-dynamic-free", freeNumber, spec.AllocNodePortConcurrentDynamic, spec.AllocNodePortExhaustedRefused)
 
-	portUpperBandFirst = rule.New("allocator-node-port-upper-band-first", upperBandFirst,
+	choosePortBand = rule.New("allocator-node-port-upper-band-first", upperBandFirst,
 		spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper)
 
 	pickRandomPort = rule.New("allocator-node-port-random", randomNumber, spec.AllocNodePortRandom)

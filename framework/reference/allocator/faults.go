@@ -25,7 +25,7 @@ type (
 	portEdit    fault.Edit[portBook]
 )
 
-// addressFault and portFault define a fault that applies edit to the rules for Service CIDRs or for the node port range, respectively.
+// addressFault and portFault define a fault that edits the band rules for Service CIDRs or for the node port range, respectively.
 func addressFault(f *fault.Fault, edit func(*bandRules)) addressEdit {
 	return addressEdit{f, func(b *addressBook) { edit(&b.bandRules) }}
 }
@@ -82,7 +82,7 @@ var addressFaults = []addressEdit{
 	addressFault(rulebook.Fault("lower-band-unused", "Dynamic allocation reports a full Service CIDR as soon as the upper band is full.",
 		spec.AllocLowerBandAfterUpper, spec.AllocDNSAddressDynamic, spec.AllocExample24Size), neverUseLowerBand),
 	addressFault(rulebook.Fault("lower-band-recycled", "Dynamic allocation prefers a requested address of the lower band that has been released.",
-		spec.AllocUpperBandFirst), reuseReleasedLowerBandNumber),
+		spec.AllocUpperBandFirst), reuseReleasedLowerBandEntry),
 	addressFault(rulebook.Fault("lower-band-kept", "Dynamic allocation never returns to the upper band after falling back to the lower band.",
 		spec.AllocUpperBandAgain, spec.AllocUpperBandFirst), func(r *bandRules) {
 		inLower := false // the previous address came from the lower band
@@ -126,7 +126,7 @@ var addressFaults = []addressEdit{
 		})
 	}),
 	addressFault(rulebook.Fault("dynamic-repeated", "Every eighth dynamically allocated cluster IP repeats the previous one.",
-		spec.AllocConcurrentDynamic, spec.AllocDynamicFree, spec.AllocUnique), repeatEveryEighth),
+		spec.AllocConcurrentDynamic, spec.AllocDynamicFree, spec.AllocUnique), repeatEveryEighthAllocation),
 	{rulebook.Fault("dynamic-out-of-range", "Dynamically allocated cluster IPs come from the CIDR that follows the configured one.",
 		spec.AllocDynamicInRange), func(b *addressBook) {
 		b.inRange.Replace(func(a *addresses, n uint64) netip.Addr { return a.address(n + a.usable + 2) })
@@ -205,12 +205,12 @@ var portFaults = []portEdit{
 	portFault(rulebook.Fault("node-port-lower-band-unused", "The node port range is reported as full as soon as the upper band is full.",
 		spec.AllocNodePortLowerBandAfterUpper), neverUseLowerBand),
 	portFault(rulebook.Fault("node-port-lower-band-recycled", "Dynamic allocation prefers a requested node port of the lower band that has been released.",
-		spec.AllocNodePortUpperBandFirst), reuseReleasedLowerBandNumber),
+		spec.AllocNodePortUpperBandFirst), reuseReleasedLowerBandEntry),
 	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), allocateInAscendingOrder),
 	portFault(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
 		spec.AllocNodePortExhaustedRefused), reuseWhenFull),
 	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
-		spec.AllocNodePortConcurrentDynamic), repeatEveryEighth),
+		spec.AllocNodePortConcurrentDynamic), repeatEveryEighthAllocation),
 	portFault(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
 		spec.AllocNodePortStaticAnyBand, spec.APINodePortChosen), func(r *bandRules) {
 		r.admits.Replace(func(b *bands, n uint64) bool { return n >= b.offset })
@@ -260,7 +260,7 @@ func allocateInAscendingOrder(r *bandRules) {
 	})
 }
 
-// allocateIgnoringUsage returns an edit that picks a random entry of the upper band, even one in use. Allocation fails if suits returns false.
+// allocateIgnoringUsage returns an edit that picks a random entry of the upper band, even one in use. Allocation fails if the callback returns false.
 func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	return func(r *bandRules) {
 		r.gives.Wrap(func(right allocateRule) allocateRule {
@@ -268,7 +268,7 @@ func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules)
 				if b.upper.size == 0 {
 					return right(b)
 				}
-				n := b.randomUpperBandNumber()
+				n := b.randomUpperBandOffset()
 				return n, suits(b, n)
 			}
 		})
@@ -280,18 +280,18 @@ func reuseWhenFull(r *bandRules) {
 		return func(b *bands) (uint64, bool) {
 			n, ok := right(b)
 			if !ok && b.upper.size > 0 {
-				return b.randomUpperBandNumber(), true
+				return b.randomUpperBandOffset(), true
 			}
 			return n, ok
 		}
 	})
 }
 
-// randomUpperBandNumber returns the offset of a random address or port in the upper band, whether or not it is free.
-func (b *bands) randomUpperBandNumber() uint64 { return b.offset + b.random.Uint64N(b.upper.size) }
+// randomUpperBandOffset returns the offset of a random address or port in the upper band, whether or not it is free.
+func (b *bands) randomUpperBandOffset() uint64 { return b.offset + b.random.Uint64N(b.upper.size) }
 
-// repeatEveryEighth makes every eighth allocation return the same address or port as the one before.
-func repeatEveryEighth(r *bandRules) {
+// repeatEveryEighthAllocation makes every eighth allocation return the same address or port as the previous allocation.
+func repeatEveryEighthAllocation(r *bandRules) {
 	count, last := 0, uint64(0)
 	r.gives.Wrap(func(right allocateRule) allocateRule {
 		return func(b *bands) (uint64, bool) {
@@ -327,8 +327,8 @@ func withoutLastAddress(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr,
 	return first, n - min(n, 1)
 }
 
-// reuseReleasedLowerBandNumber makes dynamic allocation return the lower-band address or port that was last requested, as soon as it is free.
-func reuseReleasedLowerBandNumber(r *bandRules) {
+// reuseReleasedLowerBandEntry makes dynamic allocation prefer the most recently requested lower-band address or port once it is free.
+func reuseReleasedLowerBandEntry(r *bandRules) {
 	var requested atomic.Pointer[uint64] // atomic, because r.admits is called without the allocator's lock
 	r.admits.Wrap(func(right canRequestRule) canRequestRule {
 		return func(b *bands, n uint64) bool {
