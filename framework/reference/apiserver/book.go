@@ -40,7 +40,7 @@ type (
 	createStep = func(s *Server, res *resource, obj object) error
 	// admitRule validates a new object and allocates what it needs.
 	admitRule = func(s *Server, res *resource, obj object, dryRun bool) (transaction, error)
-	// updateStep sets fields of obj, the updated version of old, or returns an error to reject the update.
+	// updateStep sets fields of the updated object, given the stored object, or returns an error to reject the update.
 	updateStep = func(rq *request, obj, old object) error
 	// createConflictRule returns the response to a create that the store rejected.
 	createConflictRule = func(s *Server, res *resource, obj object, err error) (object, error)

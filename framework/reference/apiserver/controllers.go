@@ -84,7 +84,7 @@ func (s *Server) removeObject(res *resource, namespace, name string) error {
 	}
 }
 
-// control runs the endpoint controllers after a write. was is the old object (nil on create), and is the new one (nil on delete).
+// control runs the endpoint controllers after a write. The old object is nil on create, and the new object is nil on delete.
 func (s *Server) control(res *resource, was, is object) {
 	if !s.options.Controllers || s.controllersDown.Load() {
 		return
@@ -128,11 +128,11 @@ func (s *Server) control(res *resource, was, is object) {
 	}
 }
 
-// RunControllers starts the endpoint controllers, or stops them as a crash would. On start, they reconcile every Service.
+// RunControllers starts the endpoint controllers if run is true, and otherwise stops them abruptly. On start, they reconcile every Service.
 func (s *Server) RunControllers(run bool) {
 	wasDown := s.controllersDown.Swap(!run)
 	if wasDown && run {
-		reconcileAllOnStart.In(s.cluster).Do(s)
+		reconcileAllServicesOnStart.In(s.cluster).Do(s)
 	}
 }
 
@@ -142,7 +142,7 @@ var reconcileChangedService = rulebook.Rule(clusterRules, "service-queued", func
 }, spec.ProxySliceCreationLatency)
 
 // On start, the controllers catch up with the changes made while they were down.
-var reconcileAllOnStart = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
+var reconcileAllServicesOnStart = rulebook.Rule(clusterRules, "controllers-catch-up", func(s *Server) {
 	s.reconcileServices("", func(*corev1.Service) bool { return true })
 }, spec.ProxyEndpointsSettle)
 
@@ -166,7 +166,7 @@ func (s *Server) reconcileService(namespace, name string) {
 		return
 	}
 	svc := found.stored.(*corev1.Service)
-	state := controller.State{Service: svc, Existing: s.slicesOf(svc), Node: s.node, Nodes: s.nodes}
+	state := controller.State{Service: svc, Existing: s.endpointSlicesOf(svc), Node: s.node, Nodes: s.nodes}
 	if e := s.store.get(endpoints, namespace, name); e != nil {
 		state.Endpoints = e.stored.(*corev1.Endpoints)
 	}
@@ -204,8 +204,8 @@ var selectableNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(name
 // A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
 var shouldRestoreSlice = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)
 
-// slicesOf returns the EndpointSlices that are labeled with the Service's name or owned by it.
-func (s *Server) slicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {
+// endpointSlicesOf returns the EndpointSlices that are labeled with the Service's name or owned by it.
+func (s *Server) endpointSlicesOf(svc *corev1.Service) (slices []*discoveryv1.EndpointSlice) {
 	all, _ := s.store.list(endpointSlices, svc.Namespace)
 	for _, e := range all {
 		if slice := e.stored.(*discoveryv1.EndpointSlice); slice.Labels[discoveryv1.LabelServiceName] == svc.Name || metav1.IsControlledBy(slice, svc) {
@@ -226,7 +226,7 @@ func (s *Server) deleteServiceDependents(svc *corev1.Service) {
 // Rules for what is deleted with a Service.
 var (
 	deleteSlicesOfService = rulebook.Rule(clusterRules, "slices-collected", func(s *Server, svc *corev1.Service) {
-		for _, slice := range s.slicesOf(svc) {
+		for _, slice := range s.endpointSlicesOf(svc) {
 			if controller.Generated(slice) || metav1.IsControlledBy(slice, svc) {
 				s.removeIfExists(endpointSlices, slice)
 			}
@@ -265,7 +265,6 @@ func (s *Server) removeIfExists(res *resource, obj object) {
 	}
 }
 
-// node returns the named Node, or nil.
 func (s *Server) node(name string) *corev1.Node {
 	if e := s.store.get(nodes, "", name); e != nil {
 		return e.stored.(*corev1.Node)

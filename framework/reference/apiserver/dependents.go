@@ -11,7 +11,7 @@ import (
 // garbageCollectorFinalizers block the removal of a deleted object until its dependents have been orphaned or deleted.
 var garbageCollectorFinalizers = []string{metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 
-// holdForDependents adds the finalizer for the deletion's propagation policy. Without a policy, the finalizers stay unchanged.
+// holdForDependents adds the finalizer for the deletion's propagation policy. Without a policy, it changes nothing.
 func holdForDependents(res *resource, obj object, options *metav1.DeleteOptions) {
 	if res.noCollector {
 		return

@@ -11,8 +11,8 @@ import (
 	"sync"
 )
 
-// errStopped stands in for the refused or broken connection that a client of a stopped server would get.
-var errStopped = errors.New("the reference API server was stopped")
+// errServerStopped stands in for the refused or broken connection that a client of a stopped server would get.
+var errServerStopped = errors.New("the reference API server was stopped")
 
 // RoundTrip implements http.RoundTripper. It serves an in-process client without a network connection, which is several times faster.
 // A request fails if the server is not running or stops during the request, as it would over TCP. It is safe for concurrent use.
@@ -24,7 +24,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 	running := s.running.Load()
 	if running == nil || (*running).Err() != nil {
 		body.Close()
-		return nil, errStopped
+		return nil, errServerStopped
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	unhook := context.AfterFunc(*running, cancel)
@@ -35,7 +35,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		request.Host = r.URL.Host
 	}
 	a := &directResponse{header: http.Header{}, headersReady: make(chan struct{}), cancel: cancel}
-	a.changed.L = &a.mu
+	a.stateChanged.L = &a.mu
 	answer := func() {
 		aborted := s.serveOrAbort(a, request)
 		body.Close()
@@ -45,7 +45,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		a.abort() // no-op after a complete response
 		unhook()
 	}
-	if mayWatch(r.URL) {
+	if mayBeWatch(r.URL) {
 		unwatch := context.AfterFunc(ctx, a.abort)
 		go func() {
 			defer unwatch()
@@ -53,7 +53,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		}()
 		<-a.headersReady
 	} else {
-		answer() // no goroutine here: one per request would account for a sixth of a run's work
+		answer() // served synchronously, because a goroutine per request would account for a sixth of a test run's work
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -65,11 +65,11 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		if (*running).Err() == nil {
 			return nil, io.EOF
 		}
-		return nil, errStopped
+		return nil, errServerStopped
 	}
 	length := int64(-1)
 	if a.ended {
-		length = int64(a.pending.Len())
+		length = int64(a.unreadBody.Len())
 	}
 	return &http.Response{
 		Status: http.StatusText(a.code), StatusCode: a.code, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
@@ -84,23 +84,23 @@ func (s *Server) serveOrAbort(w http.ResponseWriter, r *http.Request) (aborted b
 	return false
 }
 
-// mayWatch reports whether the request may be a watch, the only kind whose response is read while it is being written.
-func mayWatch(u *url.URL) bool {
+// mayBeWatch reports whether the request may be a watch, the only kind of request whose response is streamed.
+func mayBeWatch(u *url.URL) bool {
 	return strings.Contains(u.RawQuery, "watch") || strings.Contains(u.Path, "/watch/")
 }
 
 // directResponse is an in-memory response that the server writes and the client reads. Data reaches the client when it is
 // flushed or the response is complete.
 type directResponse struct {
-	header       http.Header   // the handler may modify it until code is set
+	header       http.Header   // the handler may modify the headers until it writes the status code
 	headersReady chan struct{} // closed when RoundTrip may return the response
 	cancel       context.CancelFunc
 
 	mu                 sync.Mutex
-	changed            sync.Cond
+	stateChanged       sync.Cond
 	code               int // 0 until the header is written
 	sentHeader         http.Header
-	pending            bytes.Buffer
+	unreadBody         bytes.Buffer
 	headersReadyClosed bool
 	ended              bool // nothing more will be written
 	aborted            bool // the server or the client gave up before the end
@@ -133,10 +133,10 @@ func (a *directResponse) Write(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.aborted {
-		return 0, errStopped
+		return 0, errServerStopped
 	}
 	a.writeHeaderLocked(http.StatusOK)
-	return a.pending.Write(p)
+	return a.unreadBody.Write(p)
 }
 
 // Flush implements http.Flusher.
@@ -152,7 +152,7 @@ func (a *directResponse) wakeReader() {
 		a.headersReadyClosed = true
 		close(a.headersReady)
 	}
-	a.changed.Broadcast()
+	a.stateChanged.Broadcast()
 }
 
 func (a *directResponse) end() {
@@ -177,16 +177,16 @@ func (a *directResponse) abort() {
 func (a *directResponse) Read(p []byte) (int, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for a.pending.Len() == 0 && !a.ended && !a.aborted {
-		a.changed.Wait()
+	for a.unreadBody.Len() == 0 && !a.ended && !a.aborted {
+		a.stateChanged.Wait()
 	}
 	switch {
 	case a.aborted && !a.ended:
 		return 0, io.ErrUnexpectedEOF
-	case a.pending.Len() == 0:
+	case a.unreadBody.Len() == 0:
 		return 0, io.EOF
 	}
-	return a.pending.Read(p)
+	return a.unreadBody.Read(p)
 }
 
 // Close implements io.Closer. It cancels the request.

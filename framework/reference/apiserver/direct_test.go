@@ -98,7 +98,7 @@ func testDirectWatch(t *testing.T, path string) {
 	if err == nil {
 		again.Body.Close()
 	}
-	if !errors.Is(err, errStopped) {
+	if !errors.Is(err, errServerStopped) {
 		t.Errorf("a stopped server answered: %v", err)
 	}
 }

@@ -92,7 +92,7 @@ func TestTableHasTheColumnsThatPeopleKnow(t *testing.T) {
 		g.Expect(json.Unmarshal([]byte(body), &t)).To(Succeed(), body)
 		return t
 	}
-	services := table(svcPath)
+	services := table(servicesPath)
 	names := []string{}
 	for _, c := range services.ColumnDefinitions {
 		names = append(names, c.Name)
@@ -107,6 +107,6 @@ func TestTableHasTheColumnsThatPeopleKnow(t *testing.T) {
 			g.Expect(row.Object.Raw).To(ContainSubstring("PartialObjectMetadata"))
 		}
 	}
-	g.Expect(table(svcPath + "?includeObject=None").Rows[0].Object.Raw).To(BeEmpty())
-	g.Expect(table(svcPath + "/kubernetes?includeObject=Object").Rows[0].Object.Raw).To(ContainSubstring("clusterIP"))
+	g.Expect(table(servicesPath + "?includeObject=None").Rows[0].Object.Raw).To(BeEmpty())
+	g.Expect(table(servicesPath + "/kubernetes?includeObject=Object").Rows[0].Object.Raw).To(ContainSubstring("clusterIP"))
 }

@@ -17,9 +17,9 @@ type (
 )
 
 var (
-	allRequestFaults = slices.Concat(responseFaults, bodyFaults, parameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, applyFaults,
+	allRequestFaults = slices.Concat(responseFaults, requestBodyFaults, queryParameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, applyFaults,
 		deleteFaults, listFaults, watchFaults)
-	allClusterFaults = slices.Concat(startFaults, cidrFaults, ipAddressFaults, schemaFaults, sliceAndQuotaFaults)
+	allClusterFaults = slices.Concat(startupFaults, serviceCIDRAndControllerFaults, ipAddressFaults, openAPISchemaFaults, sliceAndQuotaFaults)
 )
 
 func (s *Server) loadBooks() {
@@ -27,8 +27,8 @@ func (s *Server) loadBooks() {
 	s.cluster = fault.Apply(clusterRules.NewBook(), allClusterFaults, s.options.Faults)
 }
 
-// faultsOfRules returns the faults to enable in package service. If the server lacks the HealthCheckNodePort feature, they include
-// the fault that never assigns a health check node port, which simulates that.
+// faultsOfRules returns the faults (deliberate bugs) to enable in package service. If the HealthCheckNodePort feature is disabled,
+// it simulates the missing feature by adding the fault that never assigns a health check node port.
 func (s *Server) faultsOfRules() Faults {
 	if !s.lacks(spec.FeatureHealthCheckNodePort) {
 		return s.options.Faults
@@ -36,7 +36,7 @@ func (s *Server) faultsOfRules() Faults {
 	return s.options.Faults.With(fault.HealthCheckNever)
 }
 
-// removeKeys recursively deletes the map entries of a JSON document for which chosen returns true.
+// removeKeys recursively deletes the map entries of a JSON document for which the predicate returns true.
 func removeKeys(document any, chosen func(key string, value any) bool) {
 	switch d := document.(type) {
 	case map[string]any:

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// startFaults affect server startup and which pods the controllers select.
-var startFaults = []clusterEdit{
+// startupFaults affect server startup and which pods the controllers select.
+var startupFaults = []clusterEdit{
 	{rulebook.Fault("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
 		func(b *clusterBook) { recordRestored.In(b).Off() }},
@@ -91,7 +91,7 @@ var startFaults = []clusterEdit{
 		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
-// rulesWithPrivateAllocations returns Service rules with a private copy of the current allocations. It misses other servers' later ones.
+// rulesWithPrivateAllocations returns Service rules with a private copy of the allocations, which misses later changes by other servers.
 func (s *Server) rulesWithPrivateAllocations() (*service.Rules, error) {
 	rules, err := service.New(s.rulesConfig())
 	if err != nil {
@@ -110,8 +110,7 @@ func (s *Server) releaseRecentAllocations(rules *service.Rules) {
 	}
 }
 
-// cidrFaults affect ServiceCIDRs and the endpoint controllers.
-var cidrFaults = []clusterEdit{
+var serviceCIDRAndControllerFaults = []clusterEdit{
 	{rulebook.Fault("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
 		newCIDRs.In(b).Wrap(func(right parseCIDRsRule) parseCIDRsRule {
 			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(clearHostBits(texts)) }
@@ -131,11 +130,11 @@ var cidrFaults = []clusterEdit{
 	{rulebook.Fault("service-cidr-not-restored", "The default ServiceCIDR is not recreated after deletion.",
 		spec.AllocServiceCIDRDefaultRestored), func(b *clusterBook) { defaultRestored.In(b).Off() }},
 	{rulebook.Fault("controllers-forget-gap", "After a restart, controllers do not reconcile an object until it changes.",
-		spec.ProxyEndpointsSettle), func(b *clusterBook) { reconcileAllOnStart.In(b).Off() }},
+		spec.ProxyEndpointsSettle), func(b *clusterBook) { reconcileAllServicesOnStart.In(b).Off() }},
 	{rulebook.Fault("controllers-only-add-after-gap", "After a restart, controllers reconcile only Services that have no EndpointSlices.",
 		spec.ProxyEndpointsSettle), func(b *clusterBook) {
-		reconcileAllOnStart.In(b).Replace(func(s *Server) {
-			s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.slicesOf(svc)) == 0 })
+		reconcileAllServicesOnStart.In(b).Replace(func(s *Server) {
+			s.reconcileServices("", func(svc *corev1.Service) bool { return len(s.endpointSlicesOf(svc)) == 0 })
 		})
 	}},
 	{rulebook.Fault("slices-outlive-service", "The EndpointSlices of a deleted Service are never deleted.",
@@ -198,7 +197,7 @@ var ipAddressFaults = []clusterEdit{
 		spec.AllocRepairUnused), func(b *clusterBook) { unusedRemoved.In(b).Off() }},
 }
 
-var schemaFaults = []clusterEdit{
+var openAPISchemaFaults = []clusterEdit{
 	omitFromOpenAPI(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
 		spec.APIOpenapiPublished), "x-kubernetes-group-version-kind"),
 	omitFromOpenAPI(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),

@@ -138,7 +138,7 @@ var patchFaults = []requestEdit{
 func asInternalError(err error) error { return apierrors.NewInternalError(err) }
 
 func changePatchResult(change func(obj, old object)) func(*requestBook) {
-	return changeBeforeUpdate(func(rq *request, obj, old object) {
+	return changeObjectBeforeUpdate(func(rq *request, obj, old object) {
 		if rq.r.Method == http.MethodPatch {
 			change(obj, old)
 		}
@@ -197,7 +197,7 @@ var applyFaults = []requestEdit{
 		spec.APIApplyPortDuplicate), func(b *requestBook) {
 		configurationTyped.In(b).Wrap(func(right func(*unstructured.Unstructured) error) func(*unstructured.Unstructured) error {
 			return func(configuration *unstructured.Unstructured) error {
-				keepLastPorts(configuration.Object)
+				removeEarlierDuplicatePorts(configuration.Object)
 				return right(configuration)
 			}
 		})
@@ -243,8 +243,8 @@ func changeApply(change func(*application)) func(*requestBook) {
 	}
 }
 
-// keepLastPorts removes all but the last of the ports that have the same number and protocol.
-func keepLastPorts(configuration map[string]any) {
+// removeEarlierDuplicatePorts removes all but the last of the ports that have the same number and protocol.
+func removeEarlierDuplicatePorts(configuration map[string]any) {
 	spec, _ := configuration["spec"].(map[string]any)
 	ports, _ := spec["ports"].([]any)
 	if len(ports) == 0 {

@@ -136,8 +136,7 @@ func changeDiscovery(change func([]metav1.APIResource) []metav1.APIResource) fun
 	}
 }
 
-// bodyFaults affect how request bodies are decoded.
-var bodyFaults = []requestEdit{
+var requestBodyFaults = []requestEdit{
 	{rulebook.Fault("any-media-is-read", "The Content-Type of a request is ignored.", spec.APIContentUnsupported), func(b *requestBook) {
 		mediaRead.In(b).Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
 			return func(media string, accepted []string) (string, error) {
@@ -207,8 +206,8 @@ func annotateUnknownFields(obj object, data []byte) {
 	}
 }
 
-// parameterFaults affect the dryRun and fieldValidation query parameters.
-var parameterFaults = []requestEdit{
+// queryParameterFaults affect the dryRun and fieldValidation query parameters.
+var queryParameterFaults = []requestEdit{
 	{rulebook.Fault("dry-run-any-value", "Any dryRun value is treated as All.", spec.APIDryRunValue), func(b *requestBook) { dryRunValue.In(b).Off() }},
 	{rulebook.Fault("field-validation-any-value", "An unknown fieldValidation value is ignored.", spec.APIFieldValidationValue), func(b *requestBook) {
 		validationDefault.In(b).Wrap(func(right func(string) string) func(string) string {

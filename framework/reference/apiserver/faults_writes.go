@@ -49,14 +49,14 @@ var createFaults = []requestEdit{
 			}
 		})
 	}},
-	{rulebook.Fault("owners-dropped", "Owner references are not stored.", spec.APIMetadataPreserved), changeOnCreate(func(obj object) { obj.SetOwnerReferences(nil) })},
-	{rulebook.Fault("name-optional", "A Service without a name is given one.", spec.APINameRequired), changeOnCreate(func(obj object) {
+	{rulebook.Fault("owners-dropped", "Owner references are not stored.", spec.APIMetadataPreserved), changeObjectOnCreate(func(obj object) { obj.SetOwnerReferences(nil) })},
+	{rulebook.Fault("name-optional", "A Service without a name is given one.", spec.APINameRequired), changeObjectOnCreate(func(obj object) {
 		if obj.GetName() == "" && obj.GetGenerateName() == "" {
 			obj.SetGenerateName("service-")
 		}
 	})},
 	{rulebook.Fault("publish-not-ready-lost", "publishNotReadyAddresses is not stored on create.",
-		spec.APISpecPreserved, spec.APIPublishNotReadyAddresses), changeOnCreate(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
+		spec.APISpecPreserved, spec.APIPublishNotReadyAddresses), changeObjectOnCreate(func(obj object) { obj.(*corev1.Service).Spec.PublishNotReadyAddresses = false })},
 	{rulebook.Fault("generate-name-constant", "A generateName prefix always produces the same name.",
 		spec.APIGenerateName), changeGeneratedName(func(obj object, suffix string) {
 		obj.SetName(strings.TrimSuffix(obj.GetName(), suffix) + "00000")
@@ -116,8 +116,7 @@ var createFaults = []requestEdit{
 	}},
 }
 
-// changeOnCreate returns an edit that modifies each new object.
-func changeOnCreate(change func(object)) func(*requestBook) {
+func changeObjectOnCreate(change func(object)) func(*requestBook) {
 	return func(b *requestBook) {
 		createSteps.Append(b, func(_ *Server, _ *resource, obj object) error {
 			change(obj)
@@ -126,7 +125,7 @@ func changeOnCreate(change func(object)) func(*requestBook) {
 	}
 }
 
-// changeGeneratedName returns an edit that modifies a name generated from generateName. change receives the random suffix.
+// changeGeneratedName returns an edit that modifies a name generated from generateName. The callback receives the random suffix.
 func changeGeneratedName(change func(obj object, suffix string)) func(*requestBook) {
 	return func(b *requestBook) {
 		nameGenerated.In(b).Wrap(func(right func(object)) func(object) {
@@ -170,7 +169,7 @@ var updateFaults = []requestEdit{
 					return right(rq, old, tx, store)
 				}
 				result, err := store()
-				if err != nil || deletable(result) { // the removal releases only what the updated Service lists, so the rollback leaks what the update dropped
+				if err != nil || deletable(result) { // deletion frees only the updated Service's IPs and ports, so a rollback leaks those that the update removed
 					tx.Rollback()
 				} else {
 					tx.Commit()
@@ -196,7 +195,7 @@ var updateFaults = []requestEdit{
 			svc.Spec.Type == was.Type && len(svc.Spec.Ports) == len(was.Ports)
 	})},
 	{rulebook.Fault("uid-ignored", "An update can specify any uid.",
-		spec.APIUidImmutable), changeBeforeUpdate(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
+		spec.APIUidImmutable), changeObjectBeforeUpdate(func(_ *request, obj, old object) { obj.SetUID(old.GetUID()) })},
 	{rulebook.Fault("stale-write-wins", "The resourceVersion in an update or patch is not checked.",
 		spec.APIStaleUpdate, spec.APIStalePatch), func(b *requestBook) {
 		updateSteps.Find(b, versionCurrent).Replace(func(rq *request, obj, _ object) error {
@@ -274,8 +273,8 @@ var updateFaults = []requestEdit{
 	}},
 }
 
-// changeBeforeUpdate returns an edit that modifies the updated object before its uid is checked.
-func changeBeforeUpdate(change func(rq *request, obj, old object)) func(*requestBook) {
+// changeObjectBeforeUpdate returns an edit that modifies the updated object before its uid is checked.
+func changeObjectBeforeUpdate(change func(rq *request, obj, old object)) func(*requestBook) {
 	return func(b *requestBook) {
 		updateSteps.InsertBefore(b, uidOfUpdate, func(rq *request, obj, old object) error {
 			change(rq, obj, old)

@@ -41,16 +41,16 @@ func checkErrorResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecor
 // FuzzRequest sends arbitrary methods, paths and bodies.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range []struct{ method, target, contentType, body string }{
-		{"POST", svcPath, mediaJSON, serviceAJSON},
-		{"POST", svcPath + "?dryRun=All&fieldValidation=Strict", mediaYAML, "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 1}]}"},
-		{"POST", svcPath, mediaProtobuf, "k8s\x00\n\r\n\x02v1\x12\aService\x12\x05\n\x03\n\x01a\x1a\x00\"\x00"},
-		{"PUT", svcPath + "/a", mediaJSON, serviceAJSON},
-		{"PUT", svcPath + "/a/status", mediaJSON, serviceAJSON},
-		{"GET", svcPath + "?limit=1&labelSelector=a%3Db&fieldSelector=spec.type%3DClusterIP", "", ""},
-		{"GET", svcPath + "?limit=1&continue=eyJydiI6MSwic3RhcnQiOiJhIn0", "", ""},
+		{"POST", servicesPath, mediaJSON, serviceAJSON},
+		{"POST", servicesPath + "?dryRun=All&fieldValidation=Strict", mediaYAML, "apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 1}]}"},
+		{"POST", servicesPath, mediaProtobuf, "k8s\x00\n\r\n\x02v1\x12\aService\x12\x05\n\x03\n\x01a\x1a\x00\"\x00"},
+		{"PUT", servicesPath + "/a", mediaJSON, serviceAJSON},
+		{"PUT", servicesPath + "/a/status", mediaJSON, serviceAJSON},
+		{"GET", servicesPath + "?limit=1&labelSelector=a%3Db&fieldSelector=spec.type%3DClusterIP", "", ""},
+		{"GET", servicesPath + "?limit=1&continue=eyJydiI6MSwic3RhcnQiOiJhIn0", "", ""},
 		{"GET", "/api/v1/services?resourceVersion=1&resourceVersionMatch=Exact&pretty=1", "", ""},
-		{"DELETE", svcPath + "/a", mediaJSON, `{"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,"preconditions":{"uid":"x"}}`},
-		{"DELETE", svcPath + "?labelSelector=a", "", ""},
+		{"DELETE", servicesPath + "/a", mediaJSON, `{"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,"preconditions":{"uid":"x"}}`},
+		{"DELETE", servicesPath + "?labelSelector=a", "", ""},
 		{"POST", "/api/v1/namespaces", mediaJSON, `{"metadata":{"generateName":"x-"}}`},
 		{"PUT", "/api/v1/namespaces/x/finalize", mediaJSON, `{"metadata":{"name":"x"},"spec":{"finalizers":["a/b"]}}`},
 		{"DELETE", "/api/v1/namespaces/x", "", ""},
@@ -61,7 +61,7 @@ func FuzzRequest(f *testing.F) {
 		{"POST", "/apis/networking.k8s.io/v1/servicecidrs", mediaJSON, `{"metadata":{"name":"c"},"spec":{"cidrs":["10.97.0.0/28","fd00:1::/112"]}}`},
 		{"DELETE", "/apis/networking.k8s.io/v1/servicecidrs/kubernetes", "", ""},
 		{"POST", "/apis/networking.k8s.io/v1/ipaddresses", mediaJSON, `{"metadata":{"name":"10.96.0.9"},"spec":{"parentRef":{"resource":"a","name":"b"}}}`},
-		{"GET", svcPath + "/a/proxy/x?y=z", "", ""},
+		{"GET", servicesPath + "/a/proxy/x?y=z", "", ""},
 		{"GET", "/apis", "", ""},
 		{"GET", "/version", "", ""},
 		{"GET", "/openapi/v3", "", ""},
@@ -72,7 +72,7 @@ func FuzzRequest(f *testing.F) {
 	s := newFuzzServer(f)
 	f.Fuzz(func(t *testing.T, method, target, contentType string, body []byte) {
 		u, err := url.ParseRequestURI(target)
-		if err != nil || !strings.HasPrefix(target, "/") || mayWatch(u) {
+		if err != nil || !strings.HasPrefix(target, "/") || mayBeWatch(u) {
 			t.Skip("no request, or one that does not end")
 		}
 		r, err := http.NewRequestWithContext(t.Context(), method, target, bytes.NewReader(body))
@@ -112,8 +112,8 @@ func FuzzPatch(f *testing.F) {
 			s.ServeHTTP(w, r)
 			checkErrorResponse(t, r, w)
 		}
-		do(http.MethodPost, svcPath, mediaJSON, []byte(serviceAJSON)) // make sure that the Service exists, whatever the last patch did
-		path := svcPath + "/a"
+		do(http.MethodPost, servicesPath, mediaJSON, []byte(serviceAJSON)) // make sure that the Service exists, whatever the last patch did
+		path := servicesPath + "/a"
 		if status {
 			path += "/status"
 		}

@@ -10,7 +10,7 @@ import (
 
 // Optional methods through which API types describe their OpenAPI schema.
 type (
-	modelNamed     interface{ OpenAPIModelName() string }
+	modelNamer     interface{ OpenAPIModelName() string }
 	schemaTyped    interface{ OpenAPISchemaType() []string }
 	schemaFormated interface{ OpenAPISchemaFormat() string }
 	documented     interface{ SwaggerDoc() map[string]string }
@@ -18,13 +18,13 @@ type (
 
 // modelName returns the name of a struct type in OpenAPI and apply schemas.
 func modelName(t reflect.Type) string {
-	if named, ok := reflect.TypeAssert[modelNamed](reflect.Zero(t)); ok {
+	if named, ok := reflect.TypeAssert[modelNamer](reflect.Zero(t)); ok {
 		return named.OpenAPIModelName()
 	}
 	return strings.ReplaceAll(t.PkgPath()+"."+t.Name(), "/", ".")
 }
 
-// jsonField parses f's json tag. name is empty for an inlined field, and encoded is false if JSON omits the field entirely.
+// jsonField parses f's json tag. The name is empty for an inlined field. The bool is false if the field is never encoded.
 func jsonField(f reflect.StructField) (name, options string, encoded bool) {
 	name, options, _ = strings.Cut(f.Tag.Get("json"), ",")
 	return name, options, name != "-" && f.IsExported()

@@ -16,10 +16,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// podNetwork sends a GET for target (a path and query) to a pod. It returns the response body, or nil if the connection is refused.
+// podNetwork sends a GET with the given path and query to a pod. It returns the response body, or nil if the connection is refused.
 type podNetwork = func(to netip.AddrPort, target string) []byte
 
-// ConnectPods sets the function through which the proxy subresource reaches pods. get sends a GET for target (a path and query)
+// ConnectPods sets the function through which the proxy subresource reaches pods. The function sends a GET with a path and query
 // to the given address, and returns the JSON response body, or nil if the connection is refused.
 func (s *Server) ConnectPods(get func(to netip.AddrPort, target string) []byte) {
 	s.podNetwork.Store(&get)
@@ -77,7 +77,7 @@ func (rq *request) proxy() error {
 
 // readyPodEndpoint returns the address of a ready, Pod-backed endpoint for the named port of svc, or the zero AddrPort if there is none.
 func (s *Server) readyPodEndpoint(svc *corev1.Service, portName string) netip.AddrPort {
-	for _, slice := range s.slicesOf(svc) {
+	for _, slice := range s.endpointSlicesOf(svc) {
 		for _, p := range slice.Ports {
 			if p.Port == nil || ptr.Deref(p.Name, "") != portName {
 				continue

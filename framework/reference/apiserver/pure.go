@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureRequestRuleTypes lists the types of the request rules that depend only on their arguments. Faults must preserve that (see rule.Pure).
+// pureRequestRuleTypes lists the types of the request rules that depend only on their arguments. Faulty versions must also be pure.
 var pureRequestRuleTypes = rule.Pure{
 	Answers: []reflect.Type{
 		reflect.TypeFor[negotiateRule](), reflect.TypeFor[warningRule](), reflect.TypeFor[viewRule](), reflect.TypeFor[decodeRule](),

@@ -59,7 +59,7 @@ var (
 	onQuotaExceeded = rulebook.Rule(clusterRules, "quota-exceeded", transaction.Rollback, spec.APIQuota)
 )
 
-// withinQuota returns tx, or rolls it back and returns an error if the write would exceed a ResourceQuota. old is nil on create.
+// withinQuota returns tx if the write fits every ResourceQuota. Otherwise it rolls tx back and returns an error. old is nil on create.
 func (s *Server) withinQuota(tx transaction, svc, old *corev1.Service) (transaction, error) {
 	quotas, _ := s.store.list(resourceQuotas, svc.Namespace)
 	for _, q := range quotas {

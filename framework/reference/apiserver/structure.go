@@ -25,8 +25,8 @@ func structure() []schema.TypeDef {
 	for _, t := range applySchemaRoots() {
 		b.add(t)
 	}
-	b.types[untypedAtomic] = untypedSchema(untypedAtomic, schema.Atomic)
-	b.types[untypedDeduced] = untypedSchema(untypedDeduced, schema.Separable)
+	b.types[untypedAtomicTypeName] = untypedSchema(untypedAtomicTypeName, schema.Atomic)
+	b.types[untypedDeducedTypeName] = untypedSchema(untypedDeducedTypeName, schema.Separable)
 	definitions := make([]schema.TypeDef, 0, len(b.types))
 	for name, atom := range b.types {
 		definitions = append(definitions, schema.TypeDef{Name: name, Atom: atom})
@@ -34,15 +34,15 @@ func structure() []schema.TypeDef {
 	return definitions
 }
 
-// The names that structured-merge-diff uses for untyped values. An atomic value is owned as a whole, a deduced one field by field.
+// The names that structured-merge-diff uses for untyped values. Ownership is per value if atomic, and per field if deduced.
 const (
-	untypedAtomic  = "__untyped_atomic_"
-	untypedDeduced = "__untyped_deduced_"
+	untypedAtomicTypeName  = "__untyped_atomic_"
+	untypedDeducedTypeName = "__untyped_deduced_"
 )
 
 // untypedSchema describes an untyped value: a scalar, an atomic list, or a map with the given element type and relationship.
 func untypedSchema(elements string, relationship schema.ElementRelationship) schema.Atom {
-	atomic := untypedAtomic
+	atomic := untypedAtomicTypeName
 	return schema.Atom{
 		Scalar: new(schema.Untyped),
 		List:   &schema.List{ElementType: schema.TypeRef{NamedType: &atomic}, ElementRelationship: schema.Atomic},
@@ -66,7 +66,7 @@ func (b applySchemaBuilder) add(t reflect.Type) string {
 	case isScalar(t):
 		b.types[name] = schema.Atom{Scalar: new(schema.Untyped)}
 	case isFreeForm(t):
-		b.types[name] = schema.Atom{Map: &schema.Map{ElementType: schema.TypeRef{Inlined: untypedSchema(untypedDeduced, schema.Separable)}}}
+		b.types[name] = schema.Atom{Map: &schema.Map{ElementType: schema.TypeRef{Inlined: untypedSchema(untypedDeducedTypeName, schema.Separable)}}}
 	default:
 		m := &schema.Map{}
 		b.types[name] = schema.Atom{Map: m} // register the type before adding its fields, because types may be recursive
@@ -110,12 +110,12 @@ func (b applySchemaBuilder) field(parent reflect.Type, f reflect.StructField, na
 // mergeRuleFromPatchTags derives a list's merge rule from its tags: apply merges the lists that a strategic merge patch merges.
 func mergeRuleFromPatchTags(f reflect.StructField) mergeRule {
 	if !slices.Contains(strings.Split(f.Tag.Get("patchStrategy"), ","), "merge") {
-		return mergeAtomically
+		return atomicMergeRule
 	}
 	if key := f.Tag.Get("patchMergeKey"); key != "" {
-		return mergeByKeys(key)
+		return keyedMergeRule(key)
 	}
-	return mergeAsSet
+	return setMergeRule
 }
 
 // reference returns the schema type for t, the Go type of a field or of the elements of a list or map.

@@ -86,7 +86,7 @@ func describeSchema(types []schema.TypeDef) schemaDescriptions {
 			continue
 		}
 		for _, field := range definition.Map.Fields {
-			fact := describeReference(field.Type)
+			fact := describeTypeRef(field.Type)
 			if value := reflect.ValueOf(field.Default); value.IsValid() {
 				fact += fmt.Sprintf(", default %s %v", value.Kind(), value)
 			}
@@ -96,7 +96,7 @@ func describeSchema(types []schema.TypeDef) schemaDescriptions {
 	return all
 }
 
-func describeReference(r schema.TypeRef) (text string) {
+func describeTypeRef(r schema.TypeRef) (text string) {
 	if r.NamedType != nil {
 		text = *r.NamedType
 	}
@@ -111,10 +111,10 @@ func describeAtom(a schema.Atom) (text string) {
 		text += string(*a.Scalar)
 	}
 	if a.List != nil {
-		text += fmt.Sprintf("(%s list by %s of %s)", a.List.ElementRelationship, a.List.Keys, describeReference(a.List.ElementType))
+		text += fmt.Sprintf("(%s list by %s of %s)", a.List.ElementRelationship, a.List.Keys, describeTypeRef(a.List.ElementType))
 	}
 	if a.Map != nil {
-		text += fmt.Sprintf("(%s map of %s)", a.Map.ElementRelationship, describeReference(a.Map.ElementType))
+		text += fmt.Sprintf("(%s map of %s)", a.Map.ElementRelationship, describeTypeRef(a.Map.ElementType))
 	}
 	return text
 }

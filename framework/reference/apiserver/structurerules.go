@@ -19,12 +19,12 @@ type mergeRule struct {
 }
 
 var (
-	mergeAtomically = mergeRule{relationship: schema.Atomic}      // one field manager owns the whole list or map
-	mergeAsSet      = mergeRule{relationship: schema.Associative} // each list element is owned separately
+	atomicMergeRule = mergeRule{relationship: schema.Atomic}      // one field manager owns the whole list or map
+	setMergeRule    = mergeRule{relationship: schema.Associative} // each list element is owned separately
 )
 
-// mergeByKeys returns the rule for a list whose elements are identified by the given fields and owned separately.
-func mergeByKeys(keys ...string) mergeRule {
+// keyedMergeRule returns the rule for a list whose elements are identified by the given fields and owned separately.
+func keyedMergeRule(keys ...string) mergeRule {
 	return mergeRule{relationship: schema.Associative, keys: keys}
 }
 
@@ -32,29 +32,29 @@ func mergeByKeys(keys ...string) mergeRule {
 // tag, and is atomic if it has none. In a map without an entry, each key is owned separately.
 var mergeRules = map[reflect.Type]map[string]mergeRule{
 	// Apply may use two keys for a list where a strategic merge patch uses one.
-	reflect.TypeFor[corev1.Container]():                {"ports": mergeByKeys("containerPort", "protocol")},
-	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": mergeByKeys("containerPort", "protocol")},
+	reflect.TypeFor[corev1.Container]():                {"ports": keyedMergeRule("containerPort", "protocol")},
+	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": keyedMergeRule("containerPort", "protocol")},
 	reflect.TypeFor[corev1.ServiceSpec](): {
-		"ports":    mergeByKeys("port", "protocol"),
-		"selector": mergeAtomically,
+		"ports":    keyedMergeRule("port", "protocol"),
+		"selector": atomicMergeRule,
 	},
 	reflect.TypeFor[corev1.PodSpec](): {
-		"nodeSelector":              mergeAtomically,
-		"topologySpreadConstraints": mergeByKeys("topologyKey", "whenUnsatisfiable"),
+		"nodeSelector":              atomicMergeRule,
+		"topologySpreadConstraints": keyedMergeRule("topologyKey", "whenUnsatisfiable"),
 	},
-	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": mergeByKeys("status", "reason")},
-	// A strategic merge patch merges hostIPs, but apply replaces it. The remaining lists are the opposite: only apply merges them.
+	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": keyedMergeRule("status", "reason")},
+	// A strategic merge patch merges hostIPs, but apply replaces it. The other lists below are merged by apply, but replaced by such a patch.
 	reflect.TypeFor[corev1.PodStatus](): {
-		"hostIPs":      mergeAtomically,
-		"volumeHealth": mergeByKeys("name"),
+		"hostIPs":      atomicMergeRule,
+		"volumeHealth": keyedMergeRule("name"),
 	},
-	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": mergeAsSet},
-	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": mergeAsSet},
-	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": mergeAsSet},
-	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": mergeByKeys("name")},
-	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": mergeByKeys("resourceID")},
-	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": mergeAsSet},
-	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": mergeAsSet},
+	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": setMergeRule},
+	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": setMergeRule},
+	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": setMergeRule},
+	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": keyedMergeRule("name")},
+	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": keyedMergeRule("resourceID")},
+	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": setMergeRule},
+	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": setMergeRule},
 }
 
 // atomicStructs are the structs that one field manager owns as a whole, such as references and selectors.

@@ -31,7 +31,7 @@ var (
 	})
 )
 
-// EffectiveMinor returns the minor version whose behavior the server follows: that of version, or an older one if it emulates one.
+// EffectiveMinor returns the Kubernetes minor version that the server behaves like. It is older than the given version under emulation.
 func EffectiveMinor(version string, variants variant.Set) (int, error) {
 	minor, err := MinorVersion(version)
 	if err == nil && variants.Has(emulatedVersionVariant) {
@@ -48,7 +48,7 @@ func (s *Server) eventsPerWatch() int {
 	return 1 + int((s.options.Seed+s.store.current())%3)
 }
 
-// admissionWarnings returns a simulated admission policy warning, if that variant is on. It includes obj's name, so that each is unique.
+// admissionWarnings returns a simulated admission policy warning if admissionWarningsVariant is enabled. obj's name makes the text unique.
 func (s *Server) admissionWarnings(obj object) []string {
 	if !s.options.Variants.Has(admissionWarningsVariant) {
 		return nil

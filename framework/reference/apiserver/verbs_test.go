@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// forEachEncoding runs test as a subtest with JSON and with protobuf, the two encodings that client-go uses.
+// forEachEncoding runs the function in two subtests, with JSON and with protobuf, the two encodings that client-go uses.
 func forEachEncoding(t *testing.T, test func(*testing.T, string)) {
 	for _, contentType := range []string{mediaJSON, mediaProtobuf} {
 		t.Run(contentType, func(t *testing.T) { test(t, contentType) })
@@ -98,7 +98,7 @@ func TestDryRunChangesNothing(t *testing.T) {
 	_, err = services.Patch(ctx, "a", types.MergePatchType, []byte(`{"metadata":{"labels":{"x":"y"}}}`), metav1.PatchOptions{DryRun: dry})
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(services.Delete(ctx, "a", metav1.DeleteOptions{DryRun: dry})).To(Succeed())
-	resp, body := send(t, s, http.MethodDelete, svcPath+"?dryRun=All", "", "")
+	resp, body := send(t, s, http.MethodDelete, servicesPath+"?dryRun=All", "", "")
 	g.Expect(resp.StatusCode).To(Equal(http.StatusOK), body)
 	g.Expect(c.CoreV1().Namespaces().Delete(ctx, "kube-node-lease", metav1.DeleteOptions{DryRun: dry})).To(Succeed())
 	_, err = c.NetworkingV1().ServiceCIDRs().Patch(ctx, "kubernetes", types.MergePatchType,
@@ -262,7 +262,7 @@ func TestSelectorsAndPages(t *testing.T) {
 	_, err = services.List(ctx, metav1.ListOptions{Limit: 1, Continue: old})
 	g.Expect(apierrors.IsResourceExpired(err)).To(BeTrue(), "%v", err)
 
-	resp, body := send(t, s, http.MethodDelete, svcPath+"?labelSelector=parity%3Dodd", "", "")
+	resp, body := send(t, s, http.MethodDelete, servicesPath+"?labelSelector=parity%3Dodd", "", "")
 	g.Expect(resp.StatusCode).To(Equal(http.StatusOK), body)
 	g.Expect(names(metav1.ListOptions{LabelSelector: "parity=odd"})).To(BeEmpty())
 	g.Expect(names(metav1.ListOptions{LabelSelector: "parity=even"})).To(HaveLen(12))
@@ -368,7 +368,7 @@ func TestOtherResources(t *testing.T) {
 func TestYAMLBothWaysWithWarnings(t *testing.T) {
 	g := NewWithT(t)
 	s := startServer(t, Options{})
-	resp, body, err := trySend(t.Context(), s, http.MethodPost, svcPath, map[string]string{"Content-Type": "application/yaml; charset=utf-8", "Accept": mediaYAML},
+	resp, body, err := trySend(t.Context(), s, http.MethodPost, servicesPath, map[string]string{"Content-Type": "application/yaml; charset=utf-8", "Accept": mediaYAML},
 		"apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec: {ports: [{port: 1}], bogus: 1}\n")
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(resp.StatusCode).To(Equal(http.StatusCreated), body)
@@ -381,12 +381,12 @@ func TestYAMLBothWaysWithWarnings(t *testing.T) {
 func TestWarningsOfTheStatus(t *testing.T) {
 	g := NewWithT(t)
 	s := startServer(t, Options{})
-	resp, body, err := trySend(t.Context(), s, http.MethodPost, svcPath, map[string]string{"Content-Type": "application/json"},
+	resp, body, err := trySend(t.Context(), s, http.MethodPost, servicesPath, map[string]string{"Content-Type": "application/json"},
 		`{"apiVersion":"v1","kind":"Service","metadata":{"name":"a"},"spec":{"type":"LoadBalancer","ports":[{"port":80}],"loadBalancerIP":"FD00::2"}}`)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(resp.StatusCode).To(Equal(http.StatusCreated), body)
 	g.Expect(resp.Header.Values("Warning")).To(ConsistOf(ContainSubstring("spec.loadBalancerIP")))
-	resp, body, err = trySend(t.Context(), s, http.MethodPatch, svcPath+"/a/status", map[string]string{"Content-Type": "application/merge-patch+json"},
+	resp, body, err = trySend(t.Context(), s, http.MethodPatch, servicesPath+"/a/status", map[string]string{"Content-Type": "application/merge-patch+json"},
 		`{"status":{"loadBalancer":{"ingress":[{"ip":"FD00::1"}]}}}`)
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(resp.StatusCode).To(Equal(http.StatusOK), body)

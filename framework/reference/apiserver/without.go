@@ -20,7 +20,7 @@ func (rq *request) lacksDryRun() error {
 	return nil
 }
 
-// refuseAbsent rejects a Service that uses a feature which the server lacks, unless old already uses it. old is nil on
+// refuseAbsent rejects a Service that uses a disabled feature, unless the stored Service already used that feature. old is nil on
 // create. Without the NodePort feature, it also turns off node port allocation for a LoadBalancer Service.
 func (s *Server) refuseAbsent(svc, old *corev1.Service) error {
 	if len(s.options.Absent) == 0 {
