@@ -11,10 +11,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// endpoint is an address of a headless Service.
+// endpoint is one ready backend address of a Service.
 type endpoint struct {
 	address netip.Addr
-	// hostname is the first label of the endpoint's DNS name. If the endpoint sets none, it is derived from address and hasHostname is false.
+	// hostname is the first label of the endpoint's DNS name. If hasHostname is false, the label is derived from the IP address.
 	hostname    string
 	hasHostname bool
 	ports       []discoveryv1.EndpointPort
@@ -22,10 +22,10 @@ type endpoint struct {
 
 // readyEndpoints returns the ready endpoints from all EndpointSlices of svc (DNS specification, section 2.1).
 func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
-	for _, slice := range slicesOfService.In(z.book).Do(z, svc) {
+	for _, slice := range endpointSlicesOfService.In(z.book).Do(z, svc) {
 		for i := range slice.Endpoints {
 			e := &slice.Endpoints[i]
-			if !endpointReady.In(z.book).Do(&e.Conditions) {
+			if !isEndpointReady.In(z.book).Do(&e.Conditions) {
 				continue
 			}
 			for _, text := range e.Addresses {
@@ -44,12 +44,12 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 	return found
 }
 
-var slicesOfService = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+var endpointSlicesOfService = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
 	return z.endpoints[svc.Name+"."+svc.Namespace]
 }, spec.ProxyDNSHeadlessSlices)
 
 // An unset ready condition counts as ready: "a nil value should be interpreted as true".
-var endpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {
+var isEndpointReady = rulebook.Rule(registry, "dns-endpoint-ready", func(c *discoveryv1.EndpointConditions) bool {
 	return c.Ready == nil || *c.Ready
 }, spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady)
 

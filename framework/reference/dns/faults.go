@@ -68,12 +68,12 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dns-alias-within-cluster-hidden", "An ExternalName Service that points to an in-cluster name has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		externalNameRecords.In(b).Wrap(hideNamesIf(func(q *query) bool {
+		externalNameRecords.In(b).Wrap(returnNXDOMAINIf(func(q *query) bool {
 			return strings.HasSuffix(strings.TrimSuffix(q.svc.Spec.ExternalName, ".")+".", "."+Domain)
 		}))
 	}},
 	{rulebook.Fault("dns-alias-not-followed", "The DNS response for an ExternalName Service contains only the CNAME record, even for an in-cluster target.",
-		spec.ProxyDNSExternalNameFollowed), func(b *book) { aliasFollowed.In(b).Replace(func() bool { return false }) }},
+		spec.ProxyDNSExternalNameFollowed), func(b *book) { followsCNAME.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-dangling-alias-hidden", "An address query for an ExternalName Service returns nothing if its in-cluster target has no records.",
 		spec.ProxyDNSExternalNameDangling), func(b *book) { returnsDanglingCNAME.In(b).Replace(func() bool { return false }) }},
 	{rulebook.Fault("dns-alias-of-names-below", "Subdomains of an ExternalName Service's DNS name also get CNAME records.",
@@ -96,13 +96,13 @@ var allFaults = []faultEdit{
 	}},
 	{rulebook.Fault("dns-alias-with-selector-hidden", "An ExternalName Service with a selector has no CNAME record.",
 		spec.ProxyDNSExternalName), func(b *book) {
-		externalNameRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
+		externalNameRecords.In(b).Wrap(returnNXDOMAINIf(func(q *query) bool { return len(q.svc.Spec.Selector) > 0 }))
 	}},
 	{rulebook.Fault("dns-selectorless-srv-hidden", "A headless Service without a selector has no SRV records.", spec.ProxyDNSSrvPort), func(b *book) {
-		headlessSRVRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
+		headlessSRVRecords.In(b).Wrap(returnNXDOMAINIf(func(q *query) bool { return len(q.svc.Spec.Selector) == 0 }))
 	}},
 	{rulebook.Fault("dns-needs-endpoints-object", "A headless Service without a selector has no records unless it has an Endpoints object.", spec.ProxyDNSHeadlessSlices), func(b *book) {
-		slicesOfService.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
+		endpointSlicesOfService.In(b).Replace(func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
 			if len(svc.Spec.Selector) == 0 && z.HasEndpointsObject != nil && !z.HasEndpointsObject(svc) {
 				return nil
 			}
@@ -110,10 +110,10 @@ var allFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
-		spec.ProxyDNSHeadless), func(b *book) { headlessAddressRecords.In(b).Wrap(hideNamesIf(func(*query) bool { return true })) }},
+		spec.ProxyDNSHeadless), func(b *book) { headlessAddressRecords.In(b).Wrap(returnNXDOMAINIf(func(*query) bool { return true })) }},
 	{rulebook.Fault("dns-headless-without-ports-unknown", "The name of a headless Service that has no ports does not exist.",
 		spec.ProxyDNSHeadless), func(b *book) {
-		headlessAddressRecords.In(b).Wrap(hideNamesIf(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
+		headlessAddressRecords.In(b).Wrap(returnNXDOMAINIf(func(q *query) bool { return len(q.svc.Spec.Ports) == 0 }))
 	}},
 	{rulebook.Fault("dns-external-name-unknown", "Services of type ExternalName have no records.",
 		spec.ProxyDNSExternalName, spec.ProxyDNSExternalNameTrailingDot), func(b *book) { externalNameRecords.In(b).Off() }},
@@ -133,7 +133,7 @@ var allFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("dns-srv-protocol-ignored", "SRV queries ignore the protocol.", spec.ProxyDNSSrvPort), func(b *book) {
-		portMatches.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
+		portMatchesQuery.In(b).Wrap(func(right func(*query, string, corev1.Protocol) bool) func(*query, string, corev1.Protocol) bool {
 			return func(q *query, port string, _ corev1.Protocol) bool {
 				_, protocol := q.portAndProtocol()
 				return right(q, port, corev1.Protocol(protocol))
@@ -182,7 +182,7 @@ var allFaults = []faultEdit{
 
 	{rulebook.Fault("dns-reverse-unknown", "Cluster IPs have no PTR records.", spec.ProxyDNSReverse), func(b *book) { clusterIPPTRTargets.In(b).Off() }},
 	{rulebook.Fault("dns-reverse-first-family", "Only the primary cluster IP of a dual-stack Service has a PTR record.", spec.ProxyDNSReverse), func(b *book) {
-		clusterIPPTRTargets.In(b).Wrap(func(right reverseNamesRule) reverseNamesRule {
+		clusterIPPTRTargets.In(b).Wrap(func(right ptrTargetsRule) ptrTargetsRule {
 			return func(z *Zone, reverse string) []string {
 				return slices.DeleteFunc(right(z, reverse), func(name string) bool {
 					svc := z.services[strings.TrimSuffix(name, ".svc")]
@@ -224,22 +224,22 @@ var allFaults = []faultEdit{
 
 	{rulebook.Fault("dns-headless-unsaid-readiness-hidden", "DNS treats endpoints with an unset ready condition as unready.",
 		spec.ProxyDNSHeadless), func(b *book) {
-		endpointReady.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready != nil && *c.Ready })
+		isEndpointReady.In(b).Replace(func(c *discoveryv1.EndpointConditions) bool { return c.Ready != nil && *c.Ready })
 	}},
 	{rulebook.Fault("dns-headless-unready-listed", "The DNS name of a headless Service also resolves to unready endpoints.",
 		spec.ProxyDNSHeadless), func(b *book) {
-		endpointReady.In(b).Replace(func(*discoveryv1.EndpointConditions) bool { return true })
+		isEndpointReady.In(b).Replace(func(*discoveryv1.EndpointConditions) bool { return true })
 	}},
 	{rulebook.Fault("dns-not-ready-unpublished", "Unready Pods get no DNS records, even if the EndpointSlice publishes them as ready.",
 		spec.ProxyDNSPublishNotReady), func(b *book) {
-		endpointReady.In(b).Wrap(func(right func(*discoveryv1.EndpointConditions) bool) func(*discoveryv1.EndpointConditions) bool {
+		isEndpointReady.In(b).Wrap(func(right func(*discoveryv1.EndpointConditions) bool) func(*discoveryv1.EndpointConditions) bool {
 			return func(c *discoveryv1.EndpointConditions) bool { return (c.Serving == nil || *c.Serving) && right(c) }
 		})
 	}},
 }
 
-// hideNamesIf returns a rule wrapper that reports NXDOMAIN for the queries for which matches returns true.
-func hideNamesIf(matches func(*query) bool) func(recordsRule) recordsRule {
+// returnNXDOMAINIf returns a rule wrapper that reports NXDOMAIN for the queries that match the predicate.
+func returnNXDOMAINIf(matches func(*query) bool) func(recordsRule) recordsRule {
 	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {
 			if matches(q) {
@@ -250,10 +250,9 @@ func hideNamesIf(matches func(*query) bool) func(recordsRule) recordsRule {
 	}
 }
 
-// atMostFirst truncates a list to at most one element.
 func atMostFirst[T any](list []T) []T { return list[:min(len(list), 1)] }
 
-// withChangedEndpoints returns a rule wrapper that passes the query's endpoints through change before it calls the rule.
+// withChangedEndpoints returns a rule wrapper that lets the callback modify the query's endpoints before the rule runs.
 func withChangedEndpoints(change func([]endpoint) []endpoint) func(recordsRule) recordsRule {
 	return func(right recordsRule) recordsRule {
 		return func(z *Zone, q *query) ([]candidate.Record, bool) {

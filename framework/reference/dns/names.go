@@ -19,7 +19,7 @@ var (
 	}, spec.ProxyDNSExternalName)
 
 	// An address query for an ExternalName Service returns the CNAME record, followed by any records that the target has.
-	aliasFollowed        = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
+	followsCNAME         = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
 	returnsDanglingCNAME = rulebook.Rule(registry, "dns-dangling-alias-told", func() bool { return true }, spec.ProxyDNSExternalNameDangling)
 
 	// An externalName is fully qualified, with or without a trailing dot.

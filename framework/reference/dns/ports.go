@@ -15,7 +15,7 @@ import (
 var (
 	serviceSRVRecords = rulebook.Rule(registry, "dns-ports-of-service", func(z *Zone, q *query) (records []candidate.Record, exists bool) {
 		for i := range q.svc.Spec.Ports {
-			if p := &q.svc.Spec.Ports[i]; portMatches.In(z.book).Do(q, p.Name, p.Protocol) {
+			if p := &q.svc.Spec.Ports[i]; portMatchesQuery.In(z.book).Do(q, p.Name, p.Protocol) {
 				records = appendSRVRecord(records, q, serviceDNSName(q.svc), servicePortNumber.In(z.book).Do(p))
 			}
 		}
@@ -28,7 +28,7 @@ var (
 		for i := range q.endpoints {
 			e := &q.endpoints[i]
 			for _, p := range e.ports {
-				if p.Name != nil && p.Port != nil && p.Protocol != nil && portMatches.In(z.book).Do(q, *p.Name, *p.Protocol) {
+				if p.Name != nil && p.Port != nil && p.Protocol != nil && portMatchesQuery.In(z.book).Do(q, *p.Name, *p.Protocol) {
 					records = appendSRVRecord(records, q, srvTarget.In(z.book).Do(e, serviceDNSName(q.svc)), *p.Port)
 				}
 			}
@@ -41,7 +41,7 @@ var (
 		return e.hostname + "." + service
 	}, spec.ProxyDNSHeadlessHostnames)
 
-	portMatches = rulebook.Rule(registry, "dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
+	portMatchesQuery = rulebook.Rule(registry, "dns-port-asked", func(q *query, port string, protocol corev1.Protocol) bool {
 		askedPort, askedProtocol := q.portAndProtocol()
 		return port != "" && strings.EqualFold(port, askedPort) && strings.EqualFold(string(protocol), askedProtocol)
 	}, spec.ProxyDNSSrvPort, spec.ProxyDNSUnnamedPort, spec.ProxyDNSCaseInsensitive)
@@ -55,7 +55,7 @@ func (q *query) portAndProtocol() (port, protocol string) {
 // serviceDNSName returns the name of a Service, relative to the cluster domain.
 func serviceDNSName(svc *corev1.Service) string { return svc.Name + "." + svc.Namespace + ".svc" }
 
-// appendSRVRecord adds an SRV record unless it is already present, which happens when a hostname has several addresses.
+// appendSRVRecord adds an SRV record unless it is a duplicate. Duplicates occur when a hostname has several addresses.
 func appendSRVRecord(records []candidate.Record, q *query, target string, number int32) []candidate.Record {
 	r := candidate.Record{Name: q.name, Type: candidate.SRV, Target: target, Port: int(number)}
 	if slices.Contains(records, r) {

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// reverseNamesRule returns the PTR targets for an in-addr.arpa or ip6.arpa name.
-type reverseNamesRule = func(z *Zone, reverse string) (names []string)
+// ptrTargetsRule returns the PTR targets for an in-addr.arpa or ip6.arpa name.
+type ptrTargetsRule = func(z *Zone, reverse string) (names []string)
 
 // Rules for PTR records (DNS specification, sections 2.3.3 and 2.4.3).
 var (

@@ -29,7 +29,7 @@ type Rules struct{ *book }
 // Zone is a snapshot of the cluster domain. It is immutable and safe for concurrent use.
 type Zone struct {
 	*book
-	services  map[string]*corev1.Service // by name.namespace
+	services  map[string]*corev1.Service // keyed by "<name>.<namespace>"
 	endpoints map[string][]*discoveryv1.EndpointSlice
 	// HasEndpointsObject, if set before the first query, reports whether a Service has an Endpoints object. Only faults use it.
 	HasEndpointsObject func(*corev1.Service) bool
@@ -65,7 +65,7 @@ func (z *Zone) Resolve(q candidate.Question) candidate.Resolution {
 	for name := normalizeName.In(z.book).Do(q.Name); ; {
 		records, exists := z.lookUp(name, q.Type)
 		switch {
-		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxCNAMEChainLength && aliasFollowed.In(z.book).Do():
+		case len(records) == 1 && records[0].Type == candidate.CNAME && q.Type != candidate.CNAME && len(chain) < maxCNAMEChainLength && followsCNAME.In(z.book).Do():
 			chain, name = append(chain, records[0]), records[0].Target
 			continue
 		case len(chain) > 0 && len(records) == 0 && !strings.HasSuffix(name, ".") && !returnsDanglingCNAME.In(z.book).Do():
