@@ -30,11 +30,11 @@ type Rules struct{ *book }
 // State is the input of Reconcile, which does not modify it.
 type State struct {
 	Service *corev1.Service
-	// Pods are all pods in the Service's namespace, selected or not, in a stable order.
+	// Pods lists all pods in the Service's namespace, selected or not, in a stable order.
 	Pods []*corev1.Pod
 	// Endpoints is the Endpoints object with the name of the Service; nil if there is none.
 	Endpoints *corev1.Endpoints
-	// Existing are the EndpointSlices that are labeled with the Service's name or owned by it, whoever manages them.
+	// Existing lists the EndpointSlices that are labeled with the Service's name or owned by it, whoever manages them.
 	Existing []*discoveryv1.EndpointSlice
 	// Node returns the named Node, or nil. Nodes returns all Nodes.
 	Node  func(name string) *corev1.Node
@@ -73,9 +73,9 @@ func (r *Rules) Reconcile(state *State) *Changes {
 	case isExternalName.In(t.book).Do(t.Service):
 		c.Delete = slices.Concat(t.generatedSlices, t.mirroredSlices)
 	case hasSelector.In(t.book).Do(t.Service):
-		reconcileSelected.In(t.book).Do(t, c)
+		reconcileWithSelector.In(t.book).Do(t, c)
 	default:
-		reconcileSelectorless.In(t.book).Do(t, c)
+		reconcileWithoutSelector.In(t.book).Do(t, c)
 	}
 	return c
 }
@@ -87,15 +87,15 @@ var (
 	}, spec.ProxyExternalNameNoEndpoints)
 
 	// A Service with a selector has EndpointSlices and an Endpoints object of the pods that it selects.
-	reconcileSelected = rulebook.Rule(registry, "endpoints-of-selected-pods", func(t *reconciler, c *Changes) {
-		c.planSlices(t.generatedSlices, t.groupPodEndpoints(), t.metadataFor(Manager))
+	reconcileWithSelector = rulebook.Rule(registry, "endpoints-of-selected-pods", func(t *reconciler, c *Changes) {
+		c.planSlices(t.generatedSlices, t.groupPodEndpoints(), t.sliceMetadataFor(Manager))
 		c.Delete = append(c.Delete, t.mirroredSlices...)
 		c.Endpoints = t.desiredEndpointsObject()
 	}, spec.ProxySelectorAllLabels, spec.ProxySliceLabels, spec.ProxySelectorAdded, spec.ProxyOddPodHarmless, spec.ProxyManyPorts, spec.ProxyEndpointsSettle, spec.ProxySlicesRestored)
 
-	// Without a selector, only mirrored slices are updated. Slices generated from an earlier selector stay, as that may be intended.
-	reconcileSelectorless = rulebook.Rule(registry, "endpoints-without-selector", func(t *reconciler, c *Changes) {
-		c.planSlices(t.mirroredSlices, t.groupMirroredEndpoints(), t.metadataFor(MirrorManager))
+	// Without a selector, only mirrored slices are updated. Slices generated from a removed selector are kept, as the user may want them.
+	reconcileWithoutSelector = rulebook.Rule(registry, "endpoints-without-selector", func(t *reconciler, c *Changes) {
+		c.planSlices(t.mirroredSlices, t.groupMirroredEndpoints(), t.sliceMetadataFor(MirrorManager))
 	}, spec.ProxySelectorlessUntouched, spec.ProxySelectorlessEndpointsMirrored)
 
 	// The managed-by label determines which controller manages a slice.

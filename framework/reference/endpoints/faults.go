@@ -19,7 +19,7 @@ func New(faults fault.Set) *Rules { return &Rules{fault.Apply(registry.NewBook()
 // faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
-var allFaults = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, changeFaults)
+var allFaults = slices.Concat(selectorFaults, mirrorFaults, sliceFaults, conditionFaults, hintFaults, objectChangeFaults)
 
 var selectorFaults = []faultEdit{
 	{rulebook.Fault("selector-keys-only", "Selectors match label keys and ignore their values.", spec.ProxySelectorAllLabels), func(b *book) {
@@ -40,7 +40,7 @@ var selectorFaults = []faultEdit{
 	}},
 	{rulebook.Fault("selector-sticky", "A Pod remains an endpoint after its labels stop matching the selector.",
 		spec.ProxySelectorAllLabels, spec.ProxySelectorAdded), func(b *book) {
-		isPodSelected.In(b).Wrap(func(right selectRule) selectRule {
+		isPodSelected.In(b).Wrap(func(right podSelectionRule) podSelectionRule {
 			return func(t *reconciler, pod *corev1.Pod) bool { return right(t, pod) || t.hasEndpointFor(pod) }
 		})
 	}},
@@ -49,7 +49,7 @@ var selectorFaults = []faultEdit{
 	}},
 	{rulebook.Fault("selectorless-emptied", "Manually managed EndpointSlices of a Service without a selector are deleted.",
 		spec.ProxySelectorlessUntouched), func(b *book) {
-		reconcileSelectorless.In(b).Wrap(func(right reconcileRule) reconcileRule {
+		reconcileWithoutSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
 			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				for _, slice := range t.Existing {
@@ -64,7 +64,6 @@ var selectorFaults = []faultEdit{
 		spec.ProxyExternalNameNoEndpoints), func(b *book) { isExternalName.In(b).Off() }},
 }
 
-// hasEndpointFor reports whether the pod is an endpoint in an existing slice.
 func (t *reconciler) hasEndpointFor(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(t.Existing, func(slice *discoveryv1.EndpointSlice) bool {
 		return slices.ContainsFunc(slice.Endpoints, func(e discoveryv1.Endpoint) bool { return e.TargetRef != nil && e.TargetRef.UID == pod.UID })
@@ -77,7 +76,7 @@ var mirrorFaults = []faultEdit{
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) { hasSkipMirrorLabel.In(b).Off() }},
 	{rulebook.Fault("mirror-after-selector-missing", "Manually managed Endpoints are not mirrored if the Service previously had a selector.",
 		spec.ProxySelectorlessEndpointsMirrored, spec.ProxySelectorlessUntouched), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
 			return func(t *reconciler) []*endpointGroup {
 				if len(t.generatedSlices) > 0 {
 					return nil
@@ -88,7 +87,7 @@ var mirrorFaults = []faultEdit{
 	}},
 	{rulebook.Fault("mirror-stale", "A mirrored EndpointSlice is not updated when its Endpoints object changes.",
 		spec.ProxySelectorlessEndpointsMirrored), func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
 			return func(t *reconciler) (groups []*endpointGroup) {
 				for _, slice := range t.mirroredSlices {
 					groups = append(groups, &endpointGroup{addressType: slice.AddressType, ports: slice.Ports, endpoints: slice.Endpoints, capacity: maxMirroredEndpoints})
@@ -115,7 +114,7 @@ var sliceFaults = []faultEdit{
 		commonSliceMetadataRules.Find(b, setManagedByLabel).Replace(func(_ *reconciler, _ string, f *sliceMetadata) { delete(f.labels, discoveryv1.LabelManagedBy) })
 		isManagedSlice.In(b).Wrap(func(right func(*corev1.Service, *discoveryv1.EndpointSlice) bool) func(*corev1.Service, *discoveryv1.EndpointSlice) bool {
 			return func(svc *corev1.Service, slice *discoveryv1.EndpointSlice) bool {
-				return right(svc, slice) || ownedBy(slice, svc)
+				return right(svc, slice) || isOwnedBy(slice, svc)
 			}
 		})
 	}},
@@ -126,11 +125,11 @@ var sliceFaults = []faultEdit{
 	{rulebook.Fault("slice-oversized", "All endpoints of a Service are placed in one EndpointSlice, with no size limit.",
 		spec.ProxySliceSize), func(b *book) { sliceCapacity.In(b).Replace(func() int { return maxMirroredEndpoints }) }},
 	{rulebook.Fault("slice-primary-family", "A dual-stack Service gets EndpointSlices of its primary family only.",
-		spec.ProxySliceFamilies), primaryFamilyOnly},
+		spec.ProxySliceFamilies), usePrimaryFamilyOnly},
 	{rulebook.Fault("slice-families-mixed", "The first EndpointSlice of a dual-stack Service lists the addresses of both families.",
 		spec.ProxySliceFamilies), func(b *book) {
-		primaryFamilyOnly(b)
-		addressInFamily.In(b).Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
+		usePrimaryFamilyOnly(b)
+		isAddressInFamily.In(b).Wrap(func(right func(*corev1.Service, corev1.IPFamily, netip.Addr) bool) func(*corev1.Service, corev1.IPFamily, netip.Addr) bool {
 			return func(svc *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 				return len(svc.Spec.IPFamilies) > 1 || right(svc, family, a)
 			}
@@ -183,7 +182,7 @@ var sliceFaults = []faultEdit{
 	}},
 }
 
-func ownedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
+func isOwnedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
 	for _, o := range slice.OwnerReferences {
 		if o.UID == svc.UID {
 			return true
@@ -192,8 +191,8 @@ func ownedBy(slice *discoveryv1.EndpointSlice, svc *corev1.Service) bool {
 	return false
 }
 
-func primaryFamilyOnly(b *book) {
-	sliceFamilies.In(b).Wrap(func(right func(*corev1.Service) []corev1.IPFamily) func(*corev1.Service) []corev1.IPFamily {
+func usePrimaryFamilyOnly(b *book) {
+	serviceIPFamilies.In(b).Wrap(func(right func(*corev1.Service) []corev1.IPFamily) func(*corev1.Service) []corev1.IPFamily {
 		return func(svc *corev1.Service) []corev1.IPFamily { return right(svc)[:1] }
 	})
 }
@@ -226,7 +225,7 @@ var conditionFaults = []faultEdit{
 
 func omitPodsIf(matches func(*corev1.Pod) bool) func(*book) {
 	return func(b *book) {
-		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+		canPodBeEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
 			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !matches(pod) }
 		})
 	}
@@ -246,18 +245,18 @@ var hintFaults = []faultEdit{
 	}},
 	{rulebook.Fault("hints-of-first-zone", "trafficDistribution gives every endpoint a hint for the first endpoint's zone.",
 		spec.ProxyTrafficDistributionSameZone), func(b *book) {
-		zoneOfHint.In(b).Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
+		zoneToHint.In(b).Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
 			return func(all []*discoveryv1.Endpoint, _ *discoveryv1.Endpoint) *string { return right(all, all[0]) }
 		})
 	}},
 	{rulebook.Fault("hints-field-first", "trafficDistribution produces hints even if the topology-mode annotation is set.",
 		spec.ProxyTopologyModeFirst), func(b *book) {
-		topologyModeAuto.In(b).Wrap(func(right servicePredicate) servicePredicate {
+		isTopologyModeAuto.In(b).Wrap(func(right servicePredicate) servicePredicate {
 			return func(svc *corev1.Service) bool { return right(svc) && svc.Spec.TrafficDistribution == nil }
 		})
 	}},
 	{rulebook.Fault("hints-auto-missing", "Setting the topology-mode annotation to Auto produces no hints.",
-		spec.ProxyTopologyModeAuto), func(b *book) { autoModeHints.In(b).Off() }},
+		spec.ProxyTopologyModeAuto), func(b *book) { setAutoModeHints.In(b).Off() }},
 	{rulebook.Fault("hints-auto-overloaded", "Setting the topology-mode annotation to Auto produces hints even if a zone has too few endpoints.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
 		hasEnoughEndpointsForHints.In(b).Replace(func(_, _, _ int) bool { return true })

@@ -16,13 +16,13 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// changeFaults appear when pods, selectors or Endpoints objects are added, changed or removed.
-var changeFaults = []faultEdit{
+// objectChangeFaults appear when pods, selectors or Endpoints objects are added, changed or removed.
+var objectChangeFaults = []faultEdit{
 	{rulebook.Fault("ended-pod-endpoint", "A Failed or Succeeded Pod remains an endpoint, with readiness taken from its Ready condition.",
-		spec.ProxyEndedPodNoEndpoint), func(b *book) { podIsEndpoint.In(b).Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
+		spec.ProxyEndedPodNoEndpoint), func(b *book) { canPodBeEndpoint.In(b).Replace(func(*corev1.Service, *corev1.Pod) bool { return true }) }},
 	{rulebook.Fault("ended-pod-published", "A Failed or Succeeded Pod remains an endpoint if publishNotReadyAddresses is set.",
 		spec.ProxyEndedPodNoEndpoint), func(b *book) {
-		podIsEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
+		canPodBeEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
 			return func(svc *corev1.Service, pod *corev1.Pod) bool {
 				return right(svc, pod) || svc.Spec.PublishNotReadyAddresses
 			}
@@ -44,7 +44,7 @@ var changeFaults = []faultEdit{
 		spec.ProxyManyPorts), skipReconcileIf(func(t *reconciler) bool { return len(t.Service.Spec.Ports) > 100 })},
 	{rulebook.Fault("address-twin-wins", "If two Pods have the same IP address, the unready one becomes the endpoint.",
 		spec.ProxyOddPodHarmless), func(b *book) {
-		isPodSelected.In(b).Wrap(func(right selectRule) selectRule {
+		isPodSelected.In(b).Wrap(func(right podSelectionRule) podSelectionRule {
 			return func(t *reconciler, pod *corev1.Pod) bool {
 				return right(t, pod) && !slices.ContainsFunc(t.State.Pods, func(other *corev1.Pod) bool {
 					return other.UID != pod.UID && right(t, other) && !isReady(other) && slices.ContainsFunc(podAddresses(pod), func(a string) bool { return slices.Contains(podAddresses(other), a) })
@@ -54,7 +54,7 @@ var changeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("selector-keeps-mirrored", "Mirrored EndpointSlices remain after a selector is added to their Service.",
 		spec.ProxySelectorAdded), func(b *book) {
-		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
 			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				c.Delete = slices.DeleteFunc(c.Delete, func(slice *discoveryv1.EndpointSlice) bool { return slices.Contains(t.mirroredSlices, slice) })
@@ -102,7 +102,7 @@ var changeFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("endpoints-object-lags", "An Endpoints object is not updated when a Pod becomes ready again.", spec.ProxyEndpointsSettle), func(b *book) {
-		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
 			return func(t *reconciler, c *Changes) {
 				right(t, c)
 				if c.Endpoints == nil || t.Endpoints == nil || t.Service.Spec.PublishNotReadyAddresses {
@@ -111,7 +111,7 @@ var changeFaults = []faultEdit{
 				for i := range c.Endpoints.Subsets {
 					subset := &c.Endpoints.Subsets[i]
 					subset.Addresses = slices.DeleteFunc(slices.Clone(subset.Addresses), func(a corev1.EndpointAddress) bool {
-						lags := wasNotReady(t.Endpoints, a.IP)
+						lags := isListedAsNotReady(t.Endpoints, a.IP)
 						if lags {
 							subset.NotReadyAddresses = append(subset.NotReadyAddresses, a)
 						}
@@ -143,7 +143,7 @@ var changeFaults = []faultEdit{
 				}
 				if h.version != pod.ResourceVersion && h.ready != *c.Ready {
 					h.transitions = append(h.transitions, time.Now())
-					h.lost = *c.Ready && len(h.transitions) > flapThreshold && time.Since(h.transitions[len(h.transitions)-flapThreshold]) < time.Second
+					h.lost = *c.Ready && len(h.transitions) > readinessFlapThreshold && time.Since(h.transitions[len(h.transitions)-readinessFlapThreshold]) < time.Second
 				}
 				h.version, h.ready = pod.ResourceVersion, *c.Ready
 				if h.lost {
@@ -154,8 +154,8 @@ var changeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
-		lost := map[types.UID]string{} // per Service, its resourceVersion and addresses when its hints were last removed
-		autoModeHints.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
+		lost := map[types.UID]string{} // maps a Service's UID to its resourceVersion and addresses at the time its hints were last removed
+		setAutoModeHints.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
 			return func(t *reconciler, all []*discoveryv1.Endpoint) {
 				state := t.Service.ResourceVersion
 				for _, e := range all {
@@ -189,12 +189,12 @@ var changeFaults = []faultEdit{
 		spec.ProxyEndpointsObjectTruncated), func(b *book) { setOverCapacityAnnotation.In(b).Off() }},
 }
 
-// flapThreshold is how many readiness changes within one second trigger the fault quick-readiness-lost.
-const flapThreshold = 4
+// readinessFlapThreshold is how many readiness changes within one second trigger the fault quick-readiness-lost.
+const readinessFlapThreshold = 4
 
 func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
 	return func(b *book) {
-		reconcileSelected.In(b).Wrap(func(right reconcileRule) reconcileRule {
+		reconcileWithSelector.In(b).Wrap(func(right reconcileRule) reconcileRule {
 			return func(t *reconciler, c *Changes) {
 				if !blocked(t) {
 					right(t, c)
@@ -206,7 +206,7 @@ func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {
 
 func changeMirroredEndpoints(change func(*reconciler, []*endpointGroup) []*endpointGroup) func(*book) {
 	return func(b *book) {
-		mirroredGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
+		mirroredEndpointGroups.In(b).Wrap(func(right func(*reconciler) []*endpointGroup) func(*reconciler) []*endpointGroup {
 			return func(t *reconciler) []*endpointGroup { return change(t, right(t)) }
 		})
 	}
@@ -217,8 +217,7 @@ func resourceVersionNumber(o metav1.Object) (n uint64) {
 	return n
 }
 
-// wasNotReady reports whether an Endpoints object lists the address among those that are not ready.
-func wasNotReady(e *corev1.Endpoints, ip string) bool {
+func isListedAsNotReady(e *corev1.Endpoints, ip string) bool {
 	return slices.ContainsFunc(e.Subsets, func(s corev1.EndpointSubset) bool {
 		return slices.ContainsFunc(s.NotReadyAddresses, func(a corev1.EndpointAddress) bool { return a.IP == ip })
 	})

@@ -22,9 +22,9 @@ type sliceMetadata struct {
 	owners            []metav1.OwnerReference
 }
 
-// metadataFor returns the metadata for the slices of the named controller.
-func (t *reconciler) metadataFor(manager string) *sliceMetadata {
-	f := &sliceMetadata{namespace: t.Service.Namespace, prefix: namePrefix(t.Service.Name), labels: map[string]string{}}
+// sliceMetadataFor returns the metadata for the slices of the named controller.
+func (t *reconciler) sliceMetadataFor(manager string) *sliceMetadata {
+	f := &sliceMetadata{namespace: t.Service.Namespace, prefix: sliceNamePrefix(t.Service.Name), labels: map[string]string{}}
 	rules := generatedSliceMetadataRules.In(t.book)
 	if manager == MirrorManager {
 		rules = mirroredSliceMetadataRules.In(t.book)
@@ -44,7 +44,6 @@ var mirroredSliceMetadataRules = rulebook.List(registry, copyEndpointsMetadata)
 // commonSliceMetadataRules applies to both generated and mirrored slices.
 var commonSliceMetadataRules = rulebook.List(registry, setOwnerReference, setServiceNameLabel, setManagedByLabel)
 
-// Rules for the metadata of slices.
 var (
 	copyServiceLabels = rule.New("endpoints-slice-has-labels-of-service", func(t *reconciler, _ string, f *sliceMetadata) {
 		maps.Copy(f.labels, t.Service.Labels)
@@ -87,7 +86,6 @@ var (
 	}, spec.ProxySliceLabels)
 )
 
-// applyTo sets the metadata of a slice.
 func (f *sliceMetadata) applyTo(slice *discoveryv1.EndpointSlice) {
 	slice.TypeMeta = metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"}
 	slice.Namespace = f.namespace
@@ -97,5 +95,5 @@ func (f *sliceMetadata) applyTo(slice *discoveryv1.EndpointSlice) {
 	slice.Labels, slice.Annotations, slice.OwnerReferences = maps.Clone(f.labels), maps.Clone(f.annotations), slices.Clone(f.owners)
 }
 
-// namePrefix returns the generateName for the slices of a Service.
-func namePrefix(service string) string { return strings.TrimRight(service, "-.") + "-" }
+// sliceNamePrefix returns the generateName for the slices of a Service.
+func sliceNamePrefix(service string) string { return strings.TrimRight(service, "-.") + "-" }

@@ -21,15 +21,15 @@ type endpointGroup struct {
 	// capacity is the maximum number of endpoints per slice.
 	capacity int
 	// A placeholder group has no endpoints, but still gets one empty slice.
-	placeholder bool
+	isPlaceholder bool
 }
 
-// maxEndpointsPerSlice is how many endpoints a generated slice holds (KEP-752).
+// maxEndpointsPerSlice is the maximum number of endpoints in a generated EndpointSlice (KEP-752).
 const maxEndpointsPerSlice = 100
 
 // groupPodEndpoints returns the endpoints for the selected pods, in groups.
 func (t *reconciler) groupPodEndpoints() (groups []*endpointGroup) {
-	for _, family := range sliceFamilies.In(t.book).Do(t.Service) {
+	for _, family := range serviceIPFamilies.In(t.book).Do(t.Service) {
 		ofFamily := t.groupPodEndpointsOfFamily(family)
 		var all []*discoveryv1.Endpoint
 		for _, g := range ofFamily {
@@ -39,7 +39,7 @@ func (t *reconciler) groupPodEndpoints() (groups []*endpointGroup) {
 		}
 		t.setTopologyHints(all)
 		if len(all) == 0 && needsPlaceholderSlice.In(t.book).Do(t) {
-			ofFamily = []*endpointGroup{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), placeholder: true}}
+			ofFamily = []*endpointGroup{{addressType: discoveryv1.AddressType(family), capacity: sliceCapacity.In(t.book).Do(), isPlaceholder: true}}
 		}
 		groups = append(groups, ofFamily...)
 	}
@@ -48,7 +48,7 @@ func (t *reconciler) groupPodEndpoints() (groups []*endpointGroup) {
 
 func (t *reconciler) groupPodEndpointsOfFamily(family corev1.IPFamily) (groups []*endpointGroup) {
 	for _, pod := range t.Pods {
-		if !podIsEndpoint.In(t.book).Do(t.Service, pod) {
+		if !canPodBeEndpoint.In(t.book).Do(t.Service, pod) {
 			continue
 		}
 		endpoint := t.endpoint(pod)
@@ -57,7 +57,7 @@ func (t *reconciler) groupPodEndpointsOfFamily(family corev1.IPFamily) (groups [
 			continue
 		}
 		ports := t.ports(pod)
-		i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return samePorts(g.ports, ports) })
+		i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return haveSamePorts(g.ports, ports) })
 		if i < 0 {
 			i = len(groups)
 			groups = append(groups, &endpointGroup{addressType: discoveryv1.AddressType(family), ports: ports, capacity: sliceCapacity.In(t.book).Do()})
@@ -70,14 +70,14 @@ func (t *reconciler) groupPodEndpointsOfFamily(family corev1.IPFamily) (groups [
 // Rules for how endpoints are divided into slices.
 var (
 	// Each IP family of the Service has its own slices. Without ipFamilies, the Service is IPv4.
-	sliceFamilies = rulebook.Rule(registry, "endpoints-slices-of-each-family", func(svc *corev1.Service) []corev1.IPFamily {
+	serviceIPFamilies = rulebook.Rule(registry, "endpoints-slices-of-each-family", func(svc *corev1.Service) []corev1.IPFamily {
 		if len(svc.Spec.IPFamilies) == 0 {
 			return []corev1.IPFamily{corev1.IPv4Protocol}
 		}
 		return svc.Spec.IPFamilies
 	}, spec.ProxySliceFamilies)
 
-	addressInFamily = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
+	isAddressInFamily = rulebook.Rule(registry, "endpoints-addresses-of-one-family", func(_ *corev1.Service, family corev1.IPFamily, a netip.Addr) bool {
 		return a.Is4() == (family == corev1.IPv4Protocol)
 	}, spec.ProxySliceFamilies)
 
@@ -151,7 +151,7 @@ func hostname(svc *corev1.Service, pod *corev1.Pod) string {
 // addresses returns the pod's addresses in one IP family.
 func (t *reconciler) addresses(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
 	for _, text := range podAddresses(pod) {
-		if a, err := netip.ParseAddr(text); err == nil && addressInFamily.In(t.book).Do(t.Service, family, a) {
+		if a, err := netip.ParseAddr(text); err == nil && isAddressInFamily.In(t.book).Do(t.Service, family, a) {
 			addresses = append(addresses, a.String())
 		}
 	}

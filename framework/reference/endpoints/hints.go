@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// setTopologyHints sets the topology hints that the Service asks for on all, which are its endpoints in one IP family.
+// setTopologyHints sets the topology hints that the Service requests. The argument holds all of its endpoints in one IP family.
 func (t *reconciler) setTopologyHints(all []*discoveryv1.Endpoint) {
-	if topologyModeAuto.In(t.book).Do(t.Service) {
-		autoModeHints.In(t.book).Do(t, all)
+	if isTopologyModeAuto.In(t.book).Do(t.Service) {
+		setAutoModeHints.In(t.book).Do(t, all)
 		return
 	}
 	var distribute hintRule
@@ -49,13 +49,13 @@ var (
 		return discoveryv1.EndpointHints{ForZones: zoneHints(t, all, e).ForZones, ForNodes: nodeHints(t, all, e).ForNodes}
 	}, spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionNodeFallsBack)
 
-	zoneOfHint = rulebook.Rule(registry, "endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
+	zoneToHint = rulebook.Rule(registry, "endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
 		return e.Zone
 	}, spec.ProxyTrafficDistributionSameZone)
 )
 
 func zoneHints(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
-	if zone := zoneOfHint.In(t.book).Do(all, e); zone != nil {
+	if zone := zoneToHint.In(t.book).Do(all, e); zone != nil {
 		hints.ForZones = []discoveryv1.ForZone{{Name: *zone}}
 	}
 	return hints
@@ -71,7 +71,7 @@ func nodeHints(_ *reconciler, _ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint
 // Rules for the topology-mode annotation (KEP-2433).
 var (
 	// The value Auto distributes hints by each zone's share of CPU, and takes precedence over trafficDistribution.
-	topologyModeAuto = rulebook.Rule(registry, "endpoints-topology-mode-first", func(svc *corev1.Service) bool {
+	isTopologyModeAuto = rulebook.Rule(registry, "endpoints-topology-mode-first", func(svc *corev1.Service) bool {
 		mode, ok := svc.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]
 		if !ok {
 			mode = svc.Annotations[corev1.AnnotationTopologyMode]
@@ -79,15 +79,15 @@ var (
 		return mode == "Auto" || mode == "auto"
 	}, spec.ProxyTopologyModeFirst)
 
-	autoModeHints = rulebook.Rule(registry, "endpoints-hints-by-cpu", setHintsByCPUShare, spec.ProxyTopologyModeAuto)
+	setAutoModeHints = rulebook.Rule(registry, "endpoints-hints-by-cpu", setHintsByCPUShare, spec.ProxyTopologyModeAuto)
 
-	// Auto mode needs at least as many endpoints as zones. left is the number that remain after each zone has received its minimum.
+	// Auto mode needs at least as many endpoints as zones. The last argument counts the endpoints beyond the zones' minimums.
 	hasEnoughEndpointsForHints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
 		return endpoints >= zones && left >= 0
 	}, spec.ProxyTopologyModeAuto)
 )
 
-// maxOverloadRatio is the fraction by which hints may raise an endpoint's traffic above an even share. Beyond it, no hints are set (KEP-2433).
+// maxOverloadRatio is how far an endpoint's traffic may exceed an even share, as a fraction. Above this limit, no hints are set (KEP-2433).
 const maxOverloadRatio = 0.2
 
 // setHintsByCPUShare assigns ready endpoints to each zone in proportion to its share of CPU, using the zone's own endpoints first.
@@ -157,7 +157,7 @@ func setHintsByCPUShare(t *reconciler, all []*discoveryv1.Endpoint) {
 func (t *reconciler) cpuShareByZone() map[string]float64 {
 	milli, total := map[string]float64{}, 0.0
 	for _, node := range t.Nodes() {
-		if !nodeReady(node) || hasControlPlaneLabel(node) {
+		if !isNodeReady(node) || hasControlPlaneLabel(node) {
 			continue
 		}
 		zone, cpu := node.Labels[corev1.LabelTopologyZone], float64(node.Status.Allocatable.Cpu().MilliValue())
@@ -173,7 +173,7 @@ func (t *reconciler) cpuShareByZone() map[string]float64 {
 	return milli
 }
 
-func nodeReady(node *corev1.Node) bool {
+func isNodeReady(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
@@ -187,6 +187,6 @@ func hasControlPlaneLabel(node *corev1.Node) bool {
 
 // ConcernsTopology reports whether a change of a node can change zones or hints of endpoints.
 func ConcernsTopology(before, after *corev1.Node) bool {
-	return before.Labels[corev1.LabelTopologyZone] != after.Labels[corev1.LabelTopologyZone] || nodeReady(before) != nodeReady(after) ||
+	return before.Labels[corev1.LabelTopologyZone] != after.Labels[corev1.LabelTopologyZone] || isNodeReady(before) != isNodeReady(after) ||
 		hasControlPlaneLabel(before) != hasControlPlaneLabel(after) || !before.Status.Allocatable.Cpu().Equal(*after.Status.Allocatable.Cpu())
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// maxMirroredEndpoints is how many addresses of a subset are mirrored, and how many endpoints a mirrored slice holds.
+// maxMirroredEndpoints limits both the mirrored addresses per Endpoints subset and the endpoints per mirrored slice.
 const maxMirroredEndpoints = 1000
 
 // leaderAnnotation marks Endpoints objects that are used for leader election, and so list no real endpoints.
@@ -22,10 +22,9 @@ func (t *reconciler) groupMirroredEndpoints() []*endpointGroup {
 	if t.Endpoints == nil || !shouldMirror.In(t.book).Do(t.Endpoints) || hasSkipMirrorLabel.In(t.book).Do(t.Endpoints) {
 		return nil
 	}
-	return mirroredGroups.In(t.book).Do(t)
+	return mirroredEndpointGroups.In(t.book).Do(t)
 }
 
-// Rules for the mirroring of Endpoints.
 var (
 	// An Endpoints object is mirrored unless it is used for leader election.
 	shouldMirror = rulebook.Rule(registry, "endpoints-object-mirrored", func(e *corev1.Endpoints) bool {
@@ -37,7 +36,7 @@ var (
 		return e.Labels[discoveryv1.LabelSkipMirror] == "true"
 	}, spec.ProxySelectorlessEndpointsMirrored)
 
-	mirroredGroups = rulebook.Rule(registry, "endpoints-mirrored-as-the-object-is", groupsFromSubsets, spec.ProxySelectorlessEndpointsMirrored)
+	mirroredEndpointGroups = rulebook.Rule(registry, "endpoints-mirrored-as-the-object-is", groupsFromSubsets, spec.ProxySelectorlessEndpointsMirrored)
 
 	mirroredAddressLimit = rulebook.Rule(registry, "endpoints-mirrored-limit", func(*corev1.EndpointSubset) int { return maxMirroredEndpoints }, spec.ProxySelectorlessEndpointsMirrored)
 )
@@ -62,7 +61,7 @@ func groupsFromSubsets(t *reconciler) (groups []*endpointGroup) {
 				if ip.Is6() {
 					family = discoveryv1.AddressTypeIPv6
 				}
-				i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return g.addressType == family && samePorts(g.ports, ports) })
+				i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return g.addressType == family && haveSamePorts(g.ports, ports) })
 				if i < 0 {
 					i = len(groups)
 					groups = append(groups, &endpointGroup{addressType: family, ports: ports, capacity: maxMirroredEndpoints})

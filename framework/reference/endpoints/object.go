@@ -15,7 +15,6 @@ import (
 // maxEndpointsObjectAddresses is the documented capacity of an Endpoints object, beyond which it is truncated.
 const maxEndpointsObjectAddresses = 1000
 
-// Rules for the Endpoints object.
 var (
 	// With publishNotReadyAddresses, unready pods are listed as ready.
 	listsNotReadyAsReady = rulebook.Rule(registry, "endpoints-object-of-not-ready", func(svc *corev1.Service) bool {
@@ -61,10 +60,10 @@ func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 	var subsets []*subset
 	total, truncated := 0, false
 	for _, pod := range t.Pods {
-		if !podIsEndpoint.In(t.book).Do(t.Service, pod) || isTerminating(pod) && !publish {
+		if !canPodBeEndpoint.In(t.book).Do(t.Service, pod) || isTerminating(pod) && !publish {
 			continue
 		}
-		addresses := t.addresses(pod, sliceFamilies.In(t.book).Do(svc)[0])
+		addresses := t.addresses(pod, serviceIPFamilies.In(t.book).Do(svc)[0])
 		if len(addresses) == 0 {
 			continue
 		}
@@ -77,7 +76,7 @@ func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 		if len(ports) == 0 && len(svc.Spec.Ports) > 0 {
 			continue
 		}
-		i := slices.IndexFunc(subsets, func(s *subset) bool { return samePorts(s.ports, ports) })
+		i := slices.IndexFunc(subsets, func(s *subset) bool { return haveSamePorts(s.ports, ports) })
 		if i < 0 {
 			i = len(subsets)
 			subsets = append(subsets, &subset{ports: ports})

@@ -79,23 +79,23 @@ func containerPort(pod *corev1.Pod, name string, protocol corev1.Protocol) int32
 	return 0
 }
 
-// samePorts reports whether two lists hold the same ports in any order.
-func samePorts(a, b []discoveryv1.EndpointPort) bool {
+// haveSamePorts reports whether two lists hold the same ports in any order.
+func haveSamePorts(a, b []discoveryv1.EndpointPort) bool {
 	if len(a) != len(b) {
 		return false
 	}
 	for i := range a {
-		if !slices.ContainsFunc(b, func(p discoveryv1.EndpointPort) bool { return samePort(&a[i], &p) }) {
+		if !slices.ContainsFunc(b, func(p discoveryv1.EndpointPort) bool { return isSamePort(&a[i], &p) }) {
 			return false
 		}
 	}
 	return true
 }
 
-func samePort(a, b *discoveryv1.EndpointPort) bool {
-	return equalPointees(a.Name, b.Name) && equalPointees(a.Protocol, b.Protocol) && equalPointees(a.Port, b.Port) && equalPointees(a.AppProtocol, b.AppProtocol)
+func isSamePort(a, b *discoveryv1.EndpointPort) bool {
+	return equalPointedValues(a.Name, b.Name) && equalPointedValues(a.Protocol, b.Protocol) && equalPointedValues(a.Port, b.Port) && equalPointedValues(a.AppProtocol, b.AppProtocol)
 }
 
-func equalPointees[T comparable](a, b *T) bool {
+func equalPointedValues[T comparable](a, b *T) bool {
 	return a == nil && b == nil || a != nil && b != nil && *a == *b
 }

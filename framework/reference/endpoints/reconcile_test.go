@@ -19,8 +19,8 @@ import (
 // fixture is a State that tests modify, and to which the results of Reconcile are applied.
 type fixture struct {
 	State
-	nodes  []*corev1.Node
-	serial int
+	nodes       []*corev1.Node
+	nameCounter int
 }
 
 func newFixture(options ...func(*corev1.Service)) *fixture {
@@ -58,15 +58,15 @@ func newFixture(options ...func(*corev1.Service)) *fixture {
 
 // addPod adds a ready dual-stack pod on the node with the given index.
 func (w *fixture) addPod(node int, options ...func(*corev1.Pod)) {
-	w.serial++
+	w.nameCounter++
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: fmt.Sprintf("pod-%d", w.serial), Namespace: "ns", UID: types.UID(fmt.Sprintf("uid-%d", w.serial)), Labels: map[string]string{"app": "web"},
+			Name: fmt.Sprintf("pod-%d", w.nameCounter), Namespace: "ns", UID: types.UID(fmt.Sprintf("uid-%d", w.nameCounter)), Labels: map[string]string{"app": "web"},
 		},
 		Spec: corev1.PodSpec{NodeName: fmt.Sprintf("node-%d", node)},
 		Status: corev1.PodStatus{
 			Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
-			PodIPs: []corev1.PodIP{{IP: fmt.Sprintf("10.0.%d.%d", w.serial/250, w.serial%250)}, {IP: fmt.Sprintf("fd00::%x", w.serial)}},
+			PodIPs: []corev1.PodIP{{IP: fmt.Sprintf("10.0.%d.%d", w.nameCounter/250, w.nameCounter%250)}, {IP: fmt.Sprintf("fd00::%x", w.nameCounter)}},
 		},
 	}
 	for _, f := range options {
@@ -75,8 +75,8 @@ func (w *fixture) addPod(node int, options ...func(*corev1.Pod)) {
 	w.Pods = append(w.Pods, pod)
 }
 
-func unready(p *corev1.Pod)     { p.Status.Conditions = nil }
-func terminating(p *corev1.Pod) { now := metav1.Now(); p.DeletionTimestamp = &now }
+func makeUnready(p *corev1.Pod)     { p.Status.Conditions = nil }
+func makeTerminating(p *corev1.Pod) { now := metav1.Now(); p.DeletionTimestamp = &now }
 
 // reconcile applies the result of Reconcile, and asserts that a second call changes no slice.
 func (w *fixture) reconcile(t *testing.T) *Changes {
@@ -98,8 +98,8 @@ func (w *fixture) reconcileOnce() *Changes {
 		w.Existing[i] = s
 	}
 	for _, s := range c.Create {
-		w.serial++
-		s.Name = fmt.Sprintf("%s%d", s.GenerateName, w.serial)
+		w.nameCounter++
+		s.Name = fmt.Sprintf("%s%d", s.GenerateName, w.nameCounter)
 		w.Existing = append(w.Existing, s)
 	}
 	if c.Endpoints != nil {
@@ -141,7 +141,7 @@ func (w *fixture) describeEndpoints() string {
 	return strings.Join(all, " ")
 }
 
-func expect(t *testing.T, what string, got, want any) {
+func expectEqual(t *testing.T, what string, got, want any) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%s: %v, want %v", what, got, want)
@@ -151,20 +151,20 @@ func expect(t *testing.T, what string, got, want any) {
 func TestConditionsFollowThePod(t *testing.T) {
 	w := newFixture()
 	w.addPod(0)
-	w.addPod(0, unready)
-	w.addPod(0, terminating)
-	w.addPod(0, terminating, unready)
+	w.addPod(0, makeUnready)
+	w.addPod(0, makeTerminating)
+	w.addPod(0, makeTerminating, makeUnready)
 	w.addPod(0, func(p *corev1.Pod) { p.Status.Phase = corev1.PodSucceeded })
 	w.addPod(0, func(p *corev1.Pod) { p.Status.PodIPs = nil })
 	w.addPod(0, func(p *corev1.Pod) { p.Labels = map[string]string{"app": "other"} })
 	w.reconcile(t)
-	expect(t, "endpoints", w.describeEndpoints(), "pod-1:rs pod-2: pod-3:st pod-4:t")
-	expect(t, "addresses in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 1)
-	expect(t, "addresses that are not ready in the Endpoints object", len(w.Endpoints.Subsets[0].NotReadyAddresses), 1)
+	expectEqual(t, "endpoints", w.describeEndpoints(), "pod-1:rs pod-2: pod-3:st pod-4:t")
+	expectEqual(t, "addresses in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 1)
+	expectEqual(t, "addresses that are not ready in the Endpoints object", len(w.Endpoints.Subsets[0].NotReadyAddresses), 1)
 	w.Service.Spec.PublishNotReadyAddresses = true
 	w.reconcile(t)
-	expect(t, "published endpoints", w.describeEndpoints(), "pod-1:rs pod-2:r pod-3:rst pod-4:rt")
-	expect(t, "addresses published in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 4)
+	expectEqual(t, "published endpoints", w.describeEndpoints(), "pod-1:rs pod-2:r pod-3:rst pod-4:rt")
+	expectEqual(t, "addresses published in the Endpoints object", len(w.Endpoints.Subsets[0].Addresses), 4)
 }
 
 func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
@@ -189,7 +189,7 @@ func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
 		}
 		got[string(s.AddressType)+" "+port] = s.Endpoints[0].TargetRef.Name
 	}
-	expect(t, "slices", got, map[string]string{
+	expectEqual(t, "slices", got, map[string]string{
 		"IPv4 http8080": "pod-1", "IPv6 http8080": "pod-1", "IPv4 http9090": "pod-2", "IPv6 http9090": "pod-2", "IPv4 none": "pod-3", "IPv6 none": "pod-3",
 	})
 }
@@ -197,13 +197,13 @@ func TestEverySliceIsOfOneFamilyAndOneSetOfPorts(t *testing.T) {
 func TestSlicesAreFilledAndKept(t *testing.T) {
 	w := newFixture()
 	c := w.reconcile(t)
-	expect(t, "slices of a Service without pods", len(c.Create), 1)
+	expectEqual(t, "slices of a Service without pods", len(c.Create), 1)
 	placeholder := w.Existing[0].Name
 	for range 250 {
 		w.addPod(0)
 	}
 	c = w.reconcile(t)
-	expect(t, "slices updated and created for 250 pods", fmt.Sprint(len(c.Update), len(c.Create)), "1 2")
+	expectEqual(t, "slices updated and created for 250 pods", fmt.Sprint(len(c.Update), len(c.Create)), "1 2")
 	if !slices.ContainsFunc(w.Existing, func(s *discoveryv1.EndpointSlice) bool { return s.Name == placeholder }) {
 		t.Error("the empty slice was replaced, not filled")
 	}
@@ -215,14 +215,14 @@ func TestSlicesAreFilledAndKept(t *testing.T) {
 	w.Pods = w.Pods[1:]
 	w.addPod(1)
 	c = w.reconcile(t)
-	expect(t, "slices updated, created and deleted when one pod goes and one comes",
+	expectEqual(t, "slices updated, created and deleted when one pod goes and one comes",
 		fmt.Sprint(len(c.Update) <= 2, len(c.Create), len(c.Delete)), "true 0 0")
 	w.Service.Spec.Ports[0].TargetPort = intstr.FromInt32(9090)
 	c = w.reconcile(t)
-	expect(t, "slices updated, created and deleted when the port changes", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "3 0 0")
+	expectEqual(t, "slices updated, created and deleted when the port changes", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "3 0 0")
 	w.Pods = nil
 	c = w.reconcile(t)
-	expect(t, "slices updated, created and deleted when all pods go", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "1 0 2")
+	expectEqual(t, "slices updated, created and deleted when all pods go", fmt.Sprint(len(c.Update), len(c.Create), len(c.Delete)), "1 0 2")
 }
 
 func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
@@ -244,7 +244,7 @@ func TestSlicesOfOthersAreLeftAlone(t *testing.T) {
 			if selector == nil {
 				want = 1
 			}
-			expect(t, fmt.Sprintf("slices with selector %v and one %s", selector, name), len(w.Existing), want)
+			expectEqual(t, fmt.Sprintf("slices with selector %v and one %s", selector, name), len(w.Existing), want)
 		}
 	}
 }
@@ -255,7 +255,7 @@ func TestAliasesHaveNoEndpoints(t *testing.T) {
 	w.reconcile(t)
 	w.Service.Spec.Type, w.Service.Spec.IPFamilies = corev1.ServiceTypeExternalName, nil
 	w.reconcile(t)
-	expect(t, "slices", len(w.Existing), 0)
+	expectEqual(t, "slices", len(w.Existing), 0)
 }
 
 func TestEndpointsAreMirrored(t *testing.T) {
@@ -267,9 +267,9 @@ func TestEndpointsAreMirrored(t *testing.T) {
 		Ports:             []corev1.EndpointPort{{Name: "http", Port: 8080, Protocol: corev1.ProtocolTCP}},
 	}}
 	w.reconcile(t)
-	expect(t, "mirrored endpoints", w.describeEndpoints(), "192.0.2.1:r 192.0.2.2: 2001:db8::1:r")
+	expectEqual(t, "mirrored endpoints", w.describeEndpoints(), "192.0.2.1:r 192.0.2.2: 2001:db8::1:r")
 	for _, s := range w.Existing {
-		expect(t, "labels of a mirrored slice", s.Labels,
+		expectEqual(t, "labels of a mirrored slice", s.Labels,
 			map[string]string{"mark": "1", discoveryv1.LabelServiceName: "web", discoveryv1.LabelManagedBy: MirrorManager})
 	}
 	for i := range 1200 {
@@ -280,15 +280,15 @@ func TestEndpointsAreMirrored(t *testing.T) {
 	for _, s := range w.Existing {
 		total += len(s.Endpoints)
 	}
-	expect(t, "mirrored addresses of 1203", total, 1000)
+	expectEqual(t, "mirrored addresses of 1203", total, 1000)
 	w.Endpoints.Labels[discoveryv1.LabelSkipMirror] = "true"
 	w.reconcile(t)
-	expect(t, "slices with the label skip-mirror", len(w.Existing), 0)
+	expectEqual(t, "slices with the label skip-mirror", len(w.Existing), 0)
 	delete(w.Endpoints.Labels, discoveryv1.LabelSkipMirror)
 	w.reconcile(t)
 	w.Service.Spec.Selector = map[string]string{"app": "web"}
 	w.reconcile(t)
-	expect(t, "endpoints once there is a selector", w.describeEndpoints(), "")
+	expectEqual(t, "endpoints once there is a selector", w.describeEndpoints(), "")
 }
 
 func TestHints(t *testing.T) {
@@ -306,8 +306,8 @@ func TestHints(t *testing.T) {
 		{"", "Auto", []int{0, 2}, "pod-1:rs pod-2:rs"},                              // zone a has two thirds of the CPUs, so its one pod would be overloaded
 		{"", "Auto", []int{0, 0, 1}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"},            // one pod in zone a is hinted for zone b
 		{"", "Auto", []int{2, 2, 2}, "pod-1:rs@b pod-2:rs@a pod-3:rs@a"},            // two pods in zone b are hinted for zone a
-		{"PreferClose", "Disabled", []int{0, 2}, "pod-1:rs@a pod-2:rs@b"},           // the annotation is off, so the field applies
-		{"PreferClose", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"}, // the annotation overrides the field
+		{"PreferClose", "Disabled", []int{0, 2}, "pod-1:rs@a pod-2:rs@b"},           // the topology-mode annotation is Disabled, so trafficDistribution applies
+		{"PreferClose", "Auto", []int{0, 0, 2}, "pod-1:rs@a pod-2:rs@a pod-3:rs@b"}, // the topology-mode annotation overrides trafficDistribution
 	} {
 		w := newFixture(func(s *corev1.Service) {
 			if c.distribution != "" {
@@ -321,14 +321,14 @@ func TestHints(t *testing.T) {
 			w.addPod(n)
 		}
 		w.reconcile(t)
-		expect(t, fmt.Sprintf("%q, mode %q, pods on %v", c.distribution, c.mode, c.nodes), w.describeEndpoints(), c.want)
+		expectEqual(t, fmt.Sprintf("%q, mode %q, pods on %v", c.distribution, c.mode, c.nodes), w.describeEndpoints(), c.want)
 	}
 }
 
 func TestOnlyReadyEndpointsHaveHints(t *testing.T) {
 	w := newFixture(func(s *corev1.Service) { s.Spec.TrafficDistribution = new("PreferSameZone") })
-	w.addPod(0, unready)
+	w.addPod(0, makeUnready)
 	w.addPod(1)
 	w.reconcile(t)
-	expect(t, "endpoints", w.describeEndpoints(), "pod-1: pod-2:rs@a")
+	expectEqual(t, "endpoints", w.describeEndpoints(), "pod-1: pod-2:rs@a")
 }

@@ -53,10 +53,10 @@ var (
 	}, spec.ProxySelectorAllLabels)
 
 	// A pod is an endpoint while it runs, ready or not.
-	podIsEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !hasEnded(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
+	canPodBeEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !hasEnded(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
 )
 
-// Concerns reports whether the update of a pod from before to after can change the endpoints of a Service.
+// Concerns reports whether the update of a pod can change the endpoints of a Service.
 func Concerns(before, after *corev1.Pod) bool {
 	return !maps.Equal(before.Labels, after.Labels) || before.UID != after.UID ||
 		before.Spec.NodeName != after.Spec.NodeName || before.Spec.Hostname != after.Spec.Hostname || before.Spec.Subdomain != after.Spec.Subdomain ||
@@ -66,7 +66,6 @@ func Concerns(before, after *corev1.Pod) bool {
 		!equality.Semantic.DeepEqual(before.Spec.Containers, after.Spec.Containers)
 }
 
-// isReady reports whether the pod's Ready condition is true.
 func isReady(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 )
 
-// plannedSlice pairs the existing state of a slice with its desired state. existing is nil for a new slice.
+// plannedSlice pairs the existing state of a slice with its desired state. A new slice has no existing state (nil).
 type plannedSlice struct{ existing, desired *discoveryv1.EndpointSlice }
 
 // planSlices turns a controller's existing slices into the desired ones with few writes. Endpoints stay in their slices,
@@ -21,7 +21,7 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*e
 		kept, idle = g.claimExistingSlices(idle)
 		unplaced[i] = g.fillFreeSpace(kept)
 		planned = append(planned, kept...)
-		if g.placeholder && len(kept) == 0 {
+		if g.isPlaceholder && len(kept) == 0 {
 			planned = append(planned, g.addSlice(&idle, nil))
 		}
 	}
@@ -42,8 +42,8 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*e
 	c.Delete = append(c.Delete, idle...)
 }
 
-// claimExistingSlices splits existing into the slices that have g's address type and ports, and the others. From the former, it removes the endpoints
-// that are not in g. A slice that becomes empty goes to others, unless g needs it as its placeholder.
+// claimExistingSlices separates the slices that have g's address type and ports from the others, and removes from them the endpoints
+// that are not in g. A slice that becomes empty is returned with the others, unless g needs it as a placeholder.
 func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlice, others []*discoveryv1.EndpointSlice) {
 	wanted := map[string]*discoveryv1.Endpoint{}
 	for i := range g.endpoints {
@@ -51,7 +51,7 @@ func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlic
 	}
 	for _, was := range existing {
 		var endpoints []discoveryv1.Endpoint
-		if was.AddressType == g.addressType && samePorts(was.Ports, g.ports) {
+		if was.AddressType == g.addressType && haveSamePorts(was.Ports, g.ports) {
 			for i := range was.Endpoints {
 				id := endpointKey(&was.Endpoints[i])
 				if e := wanted[id]; e != nil && len(endpoints) < g.capacity {
@@ -59,7 +59,7 @@ func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlic
 					delete(wanted, id)
 				}
 			}
-			if len(endpoints) > 0 || g.placeholder && len(kept) == 0 {
+			if len(endpoints) > 0 || g.isPlaceholder && len(kept) == 0 {
 				is := was.DeepCopy()
 				is.Endpoints = endpoints
 				kept = append(kept, &plannedSlice{was, is})
@@ -71,7 +71,7 @@ func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlic
 	return kept, others
 }
 
-// fillFreeSpace adds those of g's endpoints that are not yet in planned to the slices with free space. It returns the ones that do not fit.
+// fillFreeSpace adds g's unplaced endpoints to the planned slices that have free space. It returns the endpoints that do not fit.
 func (g *endpointGroup) fillFreeSpace(planned []*plannedSlice) (rest []discoveryv1.Endpoint) {
 	placed := map[string]bool{}
 	for _, s := range planned {
@@ -95,7 +95,7 @@ func (g *endpointGroup) fillFreeSpace(planned []*plannedSlice) (rest []discovery
 	return rest
 }
 
-// addSlice plans a slice of g with the given endpoints. It takes an unused slice from idle if one has the right address type.
+// addSlice plans a slice of g with the given endpoints. It reuses a slice from the idle list if the address type matches.
 func (g *endpointGroup) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
 	s := &plannedSlice{desired: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
 	if i := slices.IndexFunc(*idle, func(e *discoveryv1.EndpointSlice) bool { return e.AddressType == g.addressType }); i >= 0 {
