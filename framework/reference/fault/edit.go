@@ -6,10 +6,10 @@ type Edit[B any] struct {
 	Do    func(book *B)
 }
 
-// Apply runs the edit of each fault that is enabled in on, and returns book. Edits run in list order, so a later one sees the result
-// of an earlier one. E is Edit[B] or a type defined from it: vet allows unkeyed literals only of a package's own types.
+// Apply runs the edit of each enabled fault, and returns the edited book. Edits run in list order, so each edit sees the result
+// of earlier edits. E is Edit[B] or a type defined from it, because vet allows unkeyed literals only for types of the same package.
 //
-// If on came from Set.RecordedBy, Apply also instruments book to record which checks each disabled fault could affect.
+// If the fault set came from Set.RecordedBy, Apply also instruments the rules to record which checks each disabled fault could affect.
 func Apply[B any, E ~struct {
 	Fault *Fault
 	Do    func(book *B)

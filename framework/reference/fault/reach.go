@@ -17,21 +17,21 @@ type Reach struct {
 	currentCheck      string
 	affectedChecks    map[*Fault]map[string]bool
 	editedRules       map[*Fault][]string
-	editedRuleIndexes map[editKey][]int
+	editedRuleIndexes map[faultBookKey][]int
 }
 
-// editKey identifies a fault's edit of one book (set of rules). It includes the book's type, because a fault can edit several books.
-type editKey struct {
+// faultBookKey identifies a fault's edit of one book (set of rules). It includes the book's type, because a fault can edit several books.
+type faultBookKey struct {
 	fault *Fault
 	book  reflect.Type
 }
 
 // NewReach returns an empty Reach.
 func NewReach() *Reach {
-	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[editKey][]int{}}
+	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[faultBookKey][]int{}}
 }
 
-// Outside stands in for the check name while no check is running. A fault in a rule that is called then can affect every check.
+// Outside stands in for the check name while no check is running. A fault in a rule that is called between checks can affect them all.
 const Outside = ""
 
 // Begin attributes later rule calls to the named check, or to no check if the name is Outside.
@@ -55,7 +55,6 @@ func (r *Reach) Rules(f *Fault) []string {
 	return slices.Clone(r.editedRules[f])
 }
 
-// markCurrentCheck records that the fault can affect the running check.
 func (r *Reach) markCurrentCheck(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,7 +64,6 @@ func (r *Reach) markCurrentCheck(f *Fault) {
 	r.affectedChecks[f][r.currentCheck] = true
 }
 
-// markAllChecks records that the fault can affect every check.
 func (r *Reach) markAllChecks(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,7 +81,7 @@ func (r *Reach) recordEditedRules(f *Fault, rules []string) {
 
 // cacheRuleIndexes remembers the indexes of the rules that a fault edits, so that the edit need not be applied again to find them.
 // It is only for faults that edit no pure rule, because the faulty version of a pure rule is needed for comparison.
-func (r *Reach) cacheRuleIndexes(key editKey, changes []*ruleChange) {
+func (r *Reach) cacheRuleIndexes(key faultBookKey, changes []*ruleChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.editedRuleIndexes[key] = make([]int, len(changes))
@@ -93,7 +91,7 @@ func (r *Reach) cacheRuleIndexes(key editKey, changes []*ruleChange) {
 }
 
 // cachedRuleIndexes returns the indexes of the rules that a fault edits, if cacheRuleIndexes has stored them.
-func (r *Reach) cachedRuleIndexes(key editKey) (places []int, known bool) {
+func (r *Reach) cachedRuleIndexes(key faultBookKey) (places []int, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	places, known = r.editedRuleIndexes[key]

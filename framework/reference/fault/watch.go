@@ -29,7 +29,7 @@ const (
 	ruleMovedOrRemoved                // the fault moves or removes this rule, so it may affect every call
 )
 
-// instrumentRules wraps the rules in book, so that each call records in r which of the faults in edits could change its result.
+// instrumentRules wraps each rule of the book, so that a call to the rule records in r which of the given faults could change the result.
 func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
 	answers, changing := pureRuleTypes(book)
@@ -39,7 +39,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 		index[right[i].Name] = i
 	}
 	for _, e := range edits {
-		key := editKey{e.Fault, reflect.TypeFor[B]()}
+		key := faultBookKey{e.Fault, reflect.TypeFor[B]()}
 		if indexes, known := r.cachedRuleIndexes(key); known {
 			for _, i := range indexes {
 				changes[i] = append(changes[i], &ruleChange{fault: e.Fault, ruleIndex: i, kind: ruleMovedOrRemoved})
@@ -106,8 +106,8 @@ func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	return answers, changing
 }
 
-// diffBooks returns the differences between the correct and the faulty rules. indexByName maps a rule's name to its index in right.
-// everywhere is true if f adds a rule to an empty list: no existing rule can be observed there, so f may affect every check.
+// diffBooks returns the differences between the correct and the faulty rules. indexByName maps a name to the correct rule's index.
+// The bool is true if f adds a rule to an empty list. That list has no rule whose calls could be recorded, so f may affect every check.
 func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int) (changes []*ruleChange, everywhere bool) {
 	known := func(p *rule.Place) bool { _, ok := indexByName[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
@@ -145,7 +145,7 @@ func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int)
 	return changes, everywhere
 }
 
-// markCurrentCheckIf records that c affects the running check, if matters is true. Each check has separate ruleChange values, so c needs to
+// markCurrentCheckIf records that c affects the running check, if the condition is true. Each check has separate ruleChange values, so c needs to
 // be recorded only once.
 func (r *Reach) markCurrentCheckIf(c *ruleChange, matters bool) {
 	first := matters && !c.recorded.Swap(true)
@@ -174,7 +174,7 @@ func (r *Reach) compareReadOnlyRule(ruleChanges []*ruleChange, arguments, result
 			if c.kind == ruleReplaced {
 				return !allDeepEqual(got, results)
 			}
-			return !allZero(got)
+			return !areAllZero(got)
 		}())
 	}
 }
@@ -201,11 +201,11 @@ func (r *Reach) compareMutatingRule(ruleChanges []*ruleChange, right reflectedFu
 				return !allDeepEqual(got, results) || !allDeepEqual(given[c], arguments)
 			case ruleAddedBefore:
 				got := c.faulty.Call(given[c])
-				return !allZero(got) || !allDeepEqual(given[c], untouched)
+				return !areAllZero(got) || !allDeepEqual(given[c], untouched)
 			default:
 				later := copyArguments(arguments)
 				got := c.faulty.Call(later)
-				return !allZero(got) || !allDeepEqual(later, arguments)
+				return !areAllZero(got) || !allDeepEqual(later, arguments)
 			}
 		}())
 	}
@@ -232,7 +232,7 @@ func allDeepEqual(a, b []reflect.Value) bool {
 	return true
 }
 
-func allZero(vs []reflect.Value) bool {
+func areAllZero(vs []reflect.Value) bool {
 	for _, v := range vs {
 		if !v.IsZero() && !(v.Kind() == reflect.Slice && v.Len() == 0) {
 			return false

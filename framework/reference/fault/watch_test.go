@@ -19,35 +19,35 @@ type (
 
 // testBook has a rule of each kind: read-only, mutating and impure.
 type testBook struct {
-	pure  rule.Pure
-	asks  rule.Rule[readOnlyRule]
-	fills []rule.Rule[mutatingRule]
-	takes rule.Rule[impureRule]
-	empty []rule.Rule[impureRule]
+	pure          rule.Pure
+	readOnly      rule.Rule[readOnlyRule]
+	mutatingRules []rule.Rule[mutatingRule]
+	takes         rule.Rule[impureRule]
+	empty         []rule.Rule[impureRule]
 }
 
 func newTestBook() *testBook {
 	return &testBook{
-		pure:  rule.Pure{Answers: []reflect.Type{reflect.TypeFor[readOnlyRule]()}, Changes: []reflect.Type{reflect.TypeFor[mutatingRule]()}},
-		asks:  rule.New("asks", func(svc *corev1.Service) bool { return svc.Name == "a" }, spec.APIPortsList),
-		fills: []rule.Rule[mutatingRule]{rule.New("fills", func(svc *corev1.Service) { svc.Spec.Type = "ClusterIP" }, spec.APIPortsList)},
-		takes: rule.New("takes", func(n *int) { *n++ }, spec.APIPortsList),
+		pure:          rule.Pure{Answers: []reflect.Type{reflect.TypeFor[readOnlyRule]()}, Changes: []reflect.Type{reflect.TypeFor[mutatingRule]()}},
+		readOnly:      rule.New("asks", func(svc *corev1.Service) bool { return svc.Name == "a" }, spec.APIPortsList),
+		mutatingRules: []rule.Rule[mutatingRule]{rule.New("fills", func(svc *corev1.Service) { svc.Spec.Type = "ClusterIP" }, spec.APIPortsList)},
+		takes:         rule.New("takes", func(n *int) { *n++ }, spec.APIPortsList),
 	}
 }
 
 func TestReach(t *testing.T) {
 	always := &Fault{Name: "always"}   // changes the result for every Service but "a"
 	label := &Fault{Name: "label"}     // adds a label to Service "b"
-	first := &Fault{Name: "first"}     // adds a rule before fills that changes Service "c"
-	last := &Fault{Name: "last"}       // adds a no-op rule after fills
+	first := &Fault{Name: "first"}     // inserts, before the rule "fills", a rule that changes Service "c"
+	last := &Fault{Name: "last"}       // adds a no-op rule after the rule "fills"
 	takes := &Fault{Name: "takes"}     // edits an impure rule, so every check that calls the rule is affected
 	nowhere := &Fault{Name: "nowhere"} // adds a rule to an empty list, so its calls cannot be observed
 	panics := &Fault{Name: "panics"}
 	bug := func(do mutatingRule) rule.Rule[mutatingRule] { return rule.New("a bug", do) }
 	edits := []Edit[testBook]{
-		{always, func(b *testBook) { b.asks.Replace(func(*corev1.Service) bool { return true }) }},
+		{always, func(b *testBook) { b.readOnly.Replace(func(*corev1.Service) bool { return true }) }},
 		{label, func(b *testBook) {
-			rule.Find(b.fills, "fills").Wrap(func(right mutatingRule) mutatingRule {
+			rule.Find(b.mutatingRules, "fills").Wrap(func(right mutatingRule) mutatingRule {
 				return func(svc *corev1.Service) {
 					right(svc)
 					if svc.Name == "b" {
@@ -57,16 +57,16 @@ func TestReach(t *testing.T) {
 			})
 		}},
 		{first, func(b *testBook) {
-			b.fills = rule.Before(b.fills, "fills", bug(func(svc *corev1.Service) {
+			b.mutatingRules = rule.Before(b.mutatingRules, "fills", bug(func(svc *corev1.Service) {
 				if svc.Name == "c" {
 					svc.Labels = map[string]string{"x": "y"}
 				}
 			}))
 		}},
-		{last, func(b *testBook) { b.fills = append(b.fills, bug(func(*corev1.Service) {})) }},
+		{last, func(b *testBook) { b.mutatingRules = append(b.mutatingRules, bug(func(*corev1.Service) {})) }},
 		{takes, func(b *testBook) { b.takes.Replace(func(n *int) { *n++ }) }},
 		{nowhere, func(b *testBook) { b.empty = append(b.empty, rule.New("a bug", func(*int) {})) }},
-		{panics, func(b *testBook) { b.asks.Replace(func(*corev1.Service) bool { panic("x") }) }},
+		{panics, func(b *testBook) { b.readOnly.Replace(func(*corev1.Service) bool { panic("x") }) }},
 	}
 	r := NewReach()
 	for _, check := range []string{"a", "b", "c", "takes"} {
@@ -82,11 +82,11 @@ func TestReach(t *testing.T) {
 		}
 		svc := &corev1.Service{}
 		svc.Name = check
-		if got := b.asks.Do(svc); got != (check == "a") {
+		if got := b.readOnly.Do(svc); got != (check == "a") {
 			t.Errorf("the recorded rule says %t of %s", got, check)
 		}
-		for i := range b.fills {
-			b.fills[i].Do(svc)
+		for i := range b.mutatingRules {
+			b.mutatingRules[i].Do(svc)
 		}
 		if svc.Spec.Type != "ClusterIP" || svc.Labels != nil {
 			t.Errorf("a fault has changed what the recorded rules do: %+v", svc)
