@@ -27,7 +27,7 @@ type Rules struct{ *book }
 // Environment returns the sorted "NAME=value" variables that a pod starts with, given the current Services of all
 // namespaces. It does not modify its arguments.
 func (r *Rules) Environment(pod *candidate.Pod, services []*corev1.Service) []string {
-	services = visibleServices.In(r.book).Do(services)
+	services = servicesAtPodStart.In(r.book).Do(services)
 	serviceVars := envVars{}
 	for _, svc := range services {
 		if isAlwaysLinkedService.In(r.book).Do(pod, svc) { // added first, so that a Service of the same name in the pod's namespace overrides it
@@ -51,7 +51,6 @@ func (r *Rules) Environment(pod *candidate.Pod, services []*corev1.Service) []st
 	return environment
 }
 
-// addServiceVariables adds the environment variables for svc to v.
 func (r *Rules) addServiceVariables(v envVars, svc *corev1.Service) {
 	if !serviceHasVariables.In(r.book).Do(svc) {
 		return
@@ -65,13 +64,13 @@ func (r *Rules) addServiceVariables(v envVars, svc *corev1.Service) {
 // Rules for which Services a pod gets variables for.
 var (
 	// A container gets variables for the Services that exist when it starts.
-	visibleServices = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
+	servicesAtPodStart = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
 		return services
 	}, spec.ProxyEnvironmentCurrent)
 
 	// Every pod gets variables for the API server, regardless of enableServiceLinks.
 	isAlwaysLinkedService = rulebook.Rule(registry, "environment-of-api-server", func(_ *candidate.Pod, svc *corev1.Service) bool {
-		return isAPIServer(svc)
+		return isAPIServerService(svc)
 	}, spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways)
 
 	serviceLinksEnabled = rulebook.Rule(registry, "environment-with-service-links", func(pod *candidate.Pod) bool {
@@ -88,7 +87,7 @@ var (
 	}, spec.ProxyEnvironmentHeadless, spec.ProxyEnvironmentClusterIP, spec.ProxyEnvironmentNameLeadingDigit)
 )
 
-func isAPIServer(svc *corev1.Service) bool {
+func isAPIServerService(svc *corev1.Service) bool {
 	return svc.Name == apiServerServiceName && svc.Namespace == corev1.NamespaceDefault
 }
 
@@ -103,5 +102,5 @@ var (
 		v[name] = value
 	}, spec.ProxyEnvironmentOwnFirst)
 
-	expandVariableReferences = rulebook.Rule(registry, "environment-references-replaced", replaceReferences, spec.ProxyEnvironmentReferences)
+	expandVariableReferences = rulebook.Rule(registry, "environment-references-replaced", expandServiceVariableReferences, spec.ProxyEnvironmentReferences)
 )

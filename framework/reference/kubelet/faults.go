@@ -22,7 +22,7 @@ type faultEdit fault.Edit[book]
 
 var allFaults = []faultEdit{
 	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
-		spec.ProxyEnvironmentCurrent), func(b *book) { visibleServices.In(b).Replace(rememberServices()) }},
+		spec.ProxyEnvironmentCurrent), func(b *book) { servicesAtPodStart.In(b).Replace(newServiceAccumulator()) }},
 	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
 		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { isAlwaysLinkedService.In(b).Off() }},
 	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
@@ -38,7 +38,7 @@ var allFaults = []faultEdit{
 	{rulebook.Fault("environment-all-namespaces", "Pods get environment variables for Services in all namespaces.",
 		spec.ProxyEnvironmentNamespace), func(b *book) {
 		isInPodNamespace.In(b).Wrap(func(right podServicePredicate) podServicePredicate {
-			return func(pod *candidate.Pod, svc *corev1.Service) bool { return right(pod, svc) || !isAPIServer(svc) }
+			return func(pod *candidate.Pod, svc *corev1.Service) bool { return right(pod, svc) || !isAPIServerService(svc) }
 		})
 	}},
 
@@ -93,8 +93,8 @@ var allFaults = []faultEdit{
 		spec.ProxyEnvironmentReferences), func(b *book) { cutEscapedDollar.In(b).Off() }},
 }
 
-// rememberServices returns a function that lists every Service ever passed to it, each in the first version that was passed.
-func rememberServices() func([]*corev1.Service) []*corev1.Service {
+// newServiceAccumulator returns a function that lists every Service ever passed to it, as that Service was when first passed.
+func newServiceAccumulator() func([]*corev1.Service) []*corev1.Service {
 	var mu sync.Mutex
 	seen := map[string]*corev1.Service{}
 	return func(services []*corev1.Service) []*corev1.Service {

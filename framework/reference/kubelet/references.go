@@ -7,11 +7,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// replaceReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. All other
+// expandServiceVariableReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. All other
 // text is unchanged.
 //
 // References between the pod's own variables are not expanded. They depend on order, which candidate.Pod does not record.
-func replaceReferences(r *Rules, value string, own map[string]string, serviceVars envVars) string {
+func expandServiceVariableReferences(r *Rules, value string, own map[string]string, serviceVars envVars) string {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(value, "$")
