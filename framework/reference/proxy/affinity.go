@@ -20,7 +20,7 @@ type affinityKey struct {
 
 type affinityEntry struct {
 	endpoint netip.AddrPort
-	used     time.Time
+	lastUsed time.Time
 }
 
 // sessionEndpoint returns the endpoint that session affinity pins the client to, or nil if affinity is off or the client has no valid session.
@@ -34,7 +34,7 @@ func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 		return nil
 	}
 	var kept *Endpoint
-	if c.now.Sub(e.used)+c.AffinityShortfall <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
+	if c.now.Sub(e.lastUsed)+c.AffinityShortfall <= affinityTimeout.In(c.book).Do(c.serviceSpec()) {
 		kept = findSessionEndpoint.In(c.book).Do(c.dest.port, eligible, e.endpoint)
 	}
 	if kept == nil {
@@ -81,7 +81,7 @@ var (
 
 	// Every new connection restarts the timeout.
 	renewSession = rulebook.Rule(registry, "proxy-affinity-renewed", func(e *affinityEntry, now time.Time) {
-		e.used = now
+		e.lastUsed = now
 	}, spec.ProxyAffinityTimeout)
 )
 

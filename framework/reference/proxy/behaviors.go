@@ -10,9 +10,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// alternativeBehaviors maps each declaration, and each non-default value of it, to the rule edit that makes the proxy behave that way.
-var alternativeBehaviors = map[spec.Declarable]map[string]func(*book){
-	spec.AffinityScope:   {"service": affinityPerService},
+// editsByDeclaredBehavior holds the edits that give the proxy a non-default behavior, keyed by declaration and value, such as "unused-port: drop".
+var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
+	spec.AffinityScope:   {"service": shareAffinityAcrossPorts},
 	spec.AffinityTimer:   {"fixed": func(b *book) { renewSession.In(b).Off() }},
 	spec.AffinityTimeout: {"fixed": changeAffinityTimeout(func(time.Duration) time.Duration { return defaultAffinityTimeout })},
 	spec.NodelessEndpoints: {"local": func(b *book) {
@@ -33,8 +33,8 @@ var alternativeBehaviors = map[spec.Declarable]map[string]func(*book){
 
 const defaultAffinityTimeout = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
 
-// affinityPerService keeps a client on one pod, whichever port of the Service it uses.
-func affinityPerService(b *book) {
+// shareAffinityAcrossPorts keeps a client on one pod, whichever port of the Service it uses.
+func shareAffinityAcrossPorts(b *book) {
 	changeSessionKey(func(_ *servicePort, k *affinityKey) { k.port = "" })(b)
 	findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 		return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
@@ -50,7 +50,7 @@ func affinityPerService(b *book) {
 }
 
 func dropWithoutEndpoints(b *book) {
-	clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+	applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 			eligible, _ := right(c, all)
 			return eligible, Drop
@@ -62,7 +62,7 @@ func dropWithoutEndpoints(b *book) {
 // internalTrafficPolicy Local if internal is true, and otherwise externalTrafficPolicy Local.
 func rejectWithoutLocalEndpoints(internal bool) func(*book) {
 	return func(b *book) {
-		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
+		handleNoLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
 				if (c.dest.kind == ClusterIP) == internal {
 					return nil, Refuse

@@ -25,8 +25,8 @@ type (
 	connectionPredicate = func(c *connection) bool
 	// lookupRule returns the Service port that is exposed on t's address, port and protocol, or nil.
 	lookupRule = func(c *connection, t target) *destination
-	// ignoreRule reports whether the node leaves traffic for a destination unproxied.
-	ignoreRule = func(c *connection, d *destination) bool
+	// ignoreDestinationRule reports whether the node leaves traffic for a destination unproxied.
+	ignoreDestinationRule = func(c *connection, d *destination) bool
 	// nodeAddressRule reports whether node ports are served on an address of the node.
 	nodeAddressRule = func(n *Node, a netip.Addr) bool
 	// policyRule implements a traffic policy. It returns the eligible endpoints, and the action to take if there are none.
@@ -43,7 +43,7 @@ type (
 	affinityKeyRule = func(sp *servicePort, client netip.Addr) affinityKey
 	// syncDueRule reports whether the proxy should sync, given the time since its last sync.
 	syncDueRule = func(n *Node, current *Objects, since time.Duration) bool
-	// syncStep is one step of a proxy sync. earlier holds the previously programmed objects, and is nil on the first sync.
+	// syncStep is one step of a proxy sync. It receives the previously programmed objects (nil on the first sync) and the current objects.
 	syncStep = func(n *Node, earlier, current *Objects)
 	// healthRule reports whether the proxy is healthy.
 	healthRule = func(n *Node, now time.Time) bool

@@ -57,7 +57,7 @@ func setBothPoliciesLocal(s *corev1.Service) {
 const (
 	ready       = "ready"
 	unready     = "unready"
-	terminating = "terminating" // and serving
+	terminating = "terminating" // terminating and still serving
 	finished    = "finished"    // terminating and not serving
 )
 
@@ -123,7 +123,7 @@ func parseAddresses(texts ...string) (out []netip.Addr) {
 	return out
 }
 
-// packet returns a TCP packet from a client. The destination port is 80 unless to includes one.
+// packet returns a TCP packet from a client. The destination port defaults to 80.
 func packet(from, to string) *Packet {
 	if !strings.Contains(to, ":") {
 		to += ":80"
@@ -138,15 +138,15 @@ func packet(from, to string) *Packet {
 	return p
 }
 
-// noConnections is a stub connection counter for Node.Decide.
-func noConnections(netip.AddrPort) int { return 0 }
+// countZeroConnections is a stub connection counter for Node.Decide.
+func countZeroConnections(netip.AddrPort) int { return 0 }
 
 // routingResults routes p 200 times, and lists the distinct results: endpoints as "<last octet>:<port>", "refuse", "drop" or "pass".
 func routingResults(n *Node, p *Packet) string {
 	random := rand.New(rand.NewPCG(1, 1))
 	var to []string
 	for range 200 {
-		d := n.Decide(testStartTime, p, random, noConnections)
+		d := n.Decide(testStartTime, p, random, countZeroConnections)
 		got := map[Answer]string{Pass: "pass", Refuse: "refuse", Drop: "drop"}[d.Answer]
 		if d.Answer == Forward {
 			got = strings.TrimPrefix(d.To.String(), "10.244.0.")
@@ -159,7 +159,7 @@ func routingResults(n *Node, p *Packet) string {
 	return strings.Join(to, " ")
 }
 
-func expect(t *testing.T, what, got, want string) {
+func expectEqual(t *testing.T, what, got, want string) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s: got %q, want %q", what, got, want)

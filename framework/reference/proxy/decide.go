@@ -68,15 +68,15 @@ type connection struct {
 
 func (c *connection) serviceSpec() *corev1.ServiceSpec { return &c.dest.port.service.Spec }
 
-// Decide returns what the node does with an incoming packet. open counts an endpoint's open connections, for IPVS schedulers.
+// Decide returns what the node does with an incoming packet. The callback counts an endpoint's open connections, for IPVS schedulers.
 func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(netip.AddrPort) int) Decision {
-	if !rulesInEffect.In(n.book).Do(n) {
+	if !areRulesInEffect.In(n.book).Do(n) {
 		return Decision{Answer: Pass}
 	}
 	c := &connection{Node: n, Packet: p, now: now, random: random, countConnections: open}
 	c.dest = c.destination()
 	if c.dest == nil {
-		if treatedAsNodeAddress.In(c.book).Do(c) {
+		if isTreatedAsNodeAddress.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
 		if !passesNonServiceTraffic.In(c.book).Do(c) {
@@ -84,13 +84,13 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 		}
 		return Decision{Answer: c.actionForUnmatchedPacket()}
 	}
-	for i := range admits.In(c.book) {
-		if !admits.In(c.book)[i].Do(c) {
+	for i := range clientFilterRules.In(c.book) {
+		if !clientFilterRules.In(c.book)[i].Do(c) {
 			return Decision{Answer: Drop}
 		}
 	}
 	eligible, ifNone := c.eligibleEndpoints()
-	if c.ipvs() && c.realServers == addedRealServer && c.foreignRealServerChosen() {
+	if c.isIPVSMode() && c.realServers == addedRealServer && c.picksForeignRealServer() {
 		return Decision{Answer: Drop} // IPVS chose a real server that another program added, where nothing listens
 	}
 	if len(eligible) == 0 {
@@ -110,26 +110,26 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 // key identifies the Service port in a Decision and across syncs.
 func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// foreignRealServerChosen simulates whether IPVS picks the real server that another program added. It is as likely as any endpoint.
-func (c *connection) foreignRealServerChosen() bool {
+// picksForeignRealServer simulates whether IPVS picks the real server that another program added. It has the same chance as each endpoint.
+func (c *connection) picksForeignRealServer() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
 
-// Traffic that is not for a Service is unaffected.
+// The proxy leaves traffic that is not for a Service alone.
 var passesNonServiceTraffic = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
 
 // Programmed rules stay in effect when the proxy stops.
-var rulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
-	return n.programmed != nil && !n.rulesFlushed && !(n.ipvs() && n.config.WithoutIPVS)
+var areRulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
+	return n.programmed != nil && !n.rulesFlushed && !(n.isIPVSMode() && n.config.WithoutIPVS)
 }, spec.ProxyRestartKeepsTraffic, spec.ProxyIPVSBalances)
 
 // destination returns the Service port that a packet is for, or nil.
 func (c *connection) destination() *destination {
-	t := targetOf.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
+	t := newTarget.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
 	if c.hasAddress(t.address) && (servesNodePortsOn.In(c.book).Do(c.Node, t.address) || nftablesServesLoopback.In(c.book).Do(c.Node, t)) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
-		if ds := c.programmed.byTarget[everyAddress]; len(ds) > 0 {
+		if ds := c.programmed.destinationsByTarget[everyAddress]; len(ds) > 0 {
 			return ds[0]
 		}
 	}
@@ -141,10 +141,10 @@ func (c *connection) destination() *destination {
 
 // foreignVirtualServer returns the destination of an IPVS virtual server that another program added for the target, or nil.
 func (c *connection) foreignVirtualServer(t target) *destination {
-	if !c.ipvs() || !c.foreignVirtualServers {
+	if !c.isIPVSMode() || !c.hasForeignVirtualServers {
 		return nil
 	}
-	for u, ds := range c.programmed.byTarget {
+	for u, ds := range c.programmed.destinationsByTarget {
 		if u.port == t.port && u.protocol == t.protocol && u.address.Is4() && candidate.TwinAddress(u.address) == t.address {
 			return ds[0]
 		}
@@ -152,18 +152,18 @@ func (c *connection) foreignVirtualServer(t target) *destination {
 	return nil
 }
 
-var ignoreRules = rulebook.List(registry, externalIPsDisabledByGate)
+var ignoreDestinationRules = rulebook.List(registry, externalIPsDisabledByGate)
 
 // Rules for matching a packet to a Service.
 var (
 	// Ports with the same number and different protocols are distinct.
-	targetOf = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
+	newTarget = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
 		return target{address: address, port: port, protocol: protocol}
 	}, spec.ProxyCapturesPort, spec.ProxyCapturesProtocol)
 
 	// Every client can reach a Service on each of its addresses and ports.
 	lookUpService = rulebook.Rule(registry, "proxy-service-claims", func(c *connection, t target) *destination {
-		for _, d := range c.programmed.byTarget[t] {
+		for _, d := range c.programmed.destinationsByTarget[t] {
 			if !c.ignoresDestination(d) {
 				return d
 			}
@@ -184,19 +184,18 @@ func (c *connection) ignoresDestination(d *destination) bool {
 	if d.kind == ClusterIP && c.rulesDeleted {
 		return true
 	}
-	for i := range ignoreRules.In(c.book) {
-		if ignoreRules.In(c.book)[i].Do(c, d) {
+	for i := range ignoreDestinationRules.In(c.book) {
+		if ignoreDestinationRules.In(c.book)[i].Do(c, d) {
 			return true
 		}
 	}
 	return false
 }
 
-// actionForUnmatchedPacket returns the action for a packet that matches no Service port.
 func (c *connection) actionForUnmatchedPacket() Answer {
 	to := c.To.Addr()
 	switch {
-	case c.programmed.virtualIPs[to]:
+	case c.programmed.allocatedClusterIPs[to]:
 		return unusedPortAction.In(c.book).Do(c.Node)
 	case slices.ContainsFunc(c.programmed.ServiceRanges, func(r netip.Prefix) bool { return r.Contains(to) }):
 		return unallocatedIPAction.In(c.book).Do(c.Node)
@@ -207,15 +206,15 @@ func (c *connection) actionForUnmatchedPacket() Answer {
 // Rules for packets that match no Service port. In every proxy mode, the reference handles them as kube-proxy's nftables mode does.
 var (
 	// Service addresses are not node addresses, so host processes that listen on all addresses do not answer on them.
-	treatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
+	isTreatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
 	unusedPortAction = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
 
 	unallocatedIPAction = rulebook.Rule(registry, "proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
 )
 
-// admits lists the rules that filter clients. A connection is dropped unless all of them return true.
-var admits = rulebook.List(registry, allowedBySourceRanges)
+// clientFilterRules lists the rules that filter clients. A connection is dropped unless all of them return true.
+var clientFilterRules = rulebook.List(registry, allowedBySourceRanges)
 
 // Rules for which clients may connect.
 var (
@@ -292,7 +291,6 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 	return flowOutlivesService.In(n.book).Do()
 }
 
-// Rules for UDP flows.
 var (
 	// A flow continues as long as its endpoint belongs to the Service and is serving.
 	keepsUDPFlow = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {

@@ -37,7 +37,7 @@ func TestSourceAddressThatAnEndpointSees(t *testing.T) {
 			e.Addresses = []string{own}
 		}
 		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(c.change), slice(e))
-		d := n.Decide(testStartTime, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), noConnections)
+		d := n.Decide(testStartTime, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), countZeroConnections)
 		if d.Answer != Forward || d.Source.String() != c.want {
 			t.Errorf("%s: %+v, want the source %s", name, d, c.want)
 		}
@@ -68,11 +68,11 @@ func TestNodePortAddresses(t *testing.T) {
 		"keyword and range":  {"nftables", []string{"primary", "172.30.2.0/24"}, served, served, left},
 	} {
 		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, webService(nil), slice(endpoint(1, "n1", ready)))
-		expect(t, name+", primary address", routingResults(n, packet(outsideIP, nodeIP+":30080")), c.primary)
-		expect(t, name+", secondary address", routingResults(n, packet(outsideIP, secondaryIP+":30080")), c.secondary)
-		expect(t, name+", loopback", routingResults(n, packet(nodeIP, "127.0.0.1:30080")), c.loopback)
-		expect(t, name+", another node", routingResults(n, packet(outsideIP, "172.30.1.2:30080")), left)
-		expect(t, name+", cluster IP", routingResults(n, packet(podIP, clusterIP)), served)
+		expectEqual(t, name+", primary address", routingResults(n, packet(outsideIP, nodeIP+":30080")), c.primary)
+		expectEqual(t, name+", secondary address", routingResults(n, packet(outsideIP, secondaryIP+":30080")), c.secondary)
+		expectEqual(t, name+", loopback", routingResults(n, packet(nodeIP, "127.0.0.1:30080")), c.loopback)
+		expectEqual(t, name+", another node", routingResults(n, packet(outsideIP, "172.30.1.2:30080")), left)
+		expectEqual(t, name+", cluster IP", routingResults(n, packet(podIP, clusterIP)), served)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestSourceRanges(t *testing.T) {
 		"not for the clusterIP": {[]string{"203.0.113.8/32"}, podIP, clusterIP, "1:8080"},
 	} {
 		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = c.ranges }), slice(endpoint(1, "n1", ready)))
-		expect(t, name, routingResults(n, packet(c.from, c.to)), c.want)
+		expectEqual(t, name, routingResults(n, packet(c.from, c.to)), c.want)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestExternalIPsCanBeForbidden(t *testing.T) {
 		want  string
 	}{{nil, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": true}, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": false}, "pass"}} {
 		n := newProgrammedNode(candidate.ProxyConfiguration{FeatureGates: c.gates}, webService(nil), slice(endpoint(1, "n1", ready)))
-		expect(t, "external IP", routingResults(n, packet(outsideIP, externalIP)), c.want)
-		expect(t, "load balancer", routingResults(n, packet(outsideIP, loadBalancerIP)), "1:8080")
+		expectEqual(t, "external IP", routingResults(n, packet(outsideIP, externalIP)), c.want)
+		expectEqual(t, "load balancer", routingResults(n, packet(outsideIP, loadBalancerIP)), "1:8080")
 	}
 }

@@ -17,7 +17,7 @@ type Endpoint struct {
 	// Node is the endpoint's nodeName, or empty if it has none.
 	Node                        string
 	Ready, Serving, Terminating bool
-	zones, nodes                []string // topology hints
+	zoneHints, nodeHints        []string // topology hints
 }
 
 // Rules for the endpoints of a port of a Service.
@@ -102,10 +102,10 @@ func (o *Objects) parseEndpoint(e *discoveryv1.Endpoint, port uint16) (out []*En
 	}
 	if e.Hints != nil {
 		for _, z := range e.Hints.ForZones {
-			base.zones = append(base.zones, z.Name)
+			base.zoneHints = append(base.zoneHints, z.Name)
 		}
 		for _, n := range e.Hints.ForNodes {
-			base.nodes = append(base.nodes, n.Name)
+			base.nodeHints = append(base.nodeHints, n.Name)
 		}
 	}
 	for _, text := range e.Addresses {

@@ -54,7 +54,7 @@ func TestSlicesAreJoined(t *testing.T) {
 		"of another namespace": {[]*discoveryv1.EndpointSlice{good(), with(second(), func(s *discoveryv1.EndpointSlice) { s.Namespace = "other" })}, "1:8080"},
 		"without the label":    {[]*discoveryv1.EndpointSlice{good(), with(second(), func(s *discoveryv1.EndpointSlice) { s.Labels = nil })}, "1:8080"},
 	} {
-		expect(t, name, routingResults(newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil), c.slices...), packet(podIP, clusterIP)), c.want)
+		expectEqual(t, name, routingResults(newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil), c.slices...), packet(podIP, clusterIP)), c.want)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestDuplicateEndpointCountsOnce(t *testing.T) {
 		slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready)), slice(endpoint(1, "n1", ready)))
 	counts := map[string]int{}
 	for range 10 {
-		counts[n.Decide(testStartTime, packet(podIP, clusterIP), nil, noConnections).To.String()]++
+		counts[n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To.String()]++
 	}
 	if len(counts) != 2 || counts["10.244.0.1:8080"] != 5 {
 		t.Errorf("turns %v, want five for each", counts)

@@ -14,7 +14,7 @@ func New(faults fault.Set) *Rules { return NewBehaving(nil, faults) }
 func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules {
 	b := registry.NewBook()
 	for d, value := range behaviors {
-		if edit := alternativeBehaviors[d][value]; edit != nil {
+		if edit := editsByDeclaredBehavior[d][value]; edit != nil {
 			edit(b)
 		}
 	}
@@ -26,6 +26,6 @@ type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(
 	serviceFaults, exposeFaults, healthCheckPortFaults, endpointFaults,
-	packetMatchingFaults, nodePortFaults, policyFaults, eligibilityFaults, hintFaults, affinityFaults, cornerCaseFaults, scheduleFaults, sourceAddressFaults, flowFaults,
-	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startFaults, syncFaults, healthCheckFaults, proxyHealthFaults, specialValueFaults,
+	packetMatchingFaults, nodePortFaults, policyFaults, eligibilityFaults, hintFaults, affinityFaults, cornerCaseFaults, scheduleFaults, sourceAddressFaults, udpFlowFaults,
+	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startupFaults, syncFaults, healthCheckFaults, proxyHealthFaults, specialValueFaults,
 )

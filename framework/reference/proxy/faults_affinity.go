@@ -24,26 +24,26 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityClientIP, spec.ProxyIptablesAffinityOrRandom, spec.ProxyAffinityTimeoutDefault, spec.ProxyDualStackAffinity),
 		func(b *book) { affinityEnabled.In(b).Off() }},
 	{rulebook.Fault("affinity-of-tcp-only", "Session affinity does not apply to UDP.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
+		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return d.port.port.Protocol == corev1.ProtocolUDP })},
 	{rulebook.Fault("affinity-not-with-named-target", "Session affinity does not apply if targetPort is a name.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.port.TargetPort.StrVal != "" })},
+		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return d.port.port.TargetPort.StrVal != "" })},
 	{rulebook.Fault("affinity-not-with-unready-published", "Session affinity does not apply with publishNotReadyAddresses.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.port.service.Spec.PublishNotReadyAddresses })},
+		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return d.port.service.Spec.PublishNotReadyAddresses })},
 	{rulebook.Fault("affinity-of-udp-never-expires", "Session affinity never expires for UDP.", spec.ProxyAffinityTimeout), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			if e := c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
-				e.used = c.now
+				e.lastUsed = c.now
 			}
 			return true
 		})
 	}},
 	{rulebook.Fault("affinity-not-on-node-ports", "Session affinity does not apply to node ports.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return d.kind == NodePort })},
+		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return d.kind == NodePort })},
 	{rulebook.Fault("affinity-not-under-local", "Session affinity does not apply with a Local traffic policy.",
-		spec.ProxyAffinityClientIP), noAffinity(func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, d.kind) })},
+		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, d.kind) })},
 	{rulebook.Fault("affinity-not-for-unconnected-udp", "Session affinity does not apply to UDP sockets that are not connected.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			if c.Unconnected {
 				delete(c.affinity, sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr()))
 			}
@@ -61,7 +61,7 @@ var affinityFaults = []faultEdit{
 		}
 	})},
 	{rulebook.Fault("affinity-for-whole-service", "Session affinity spans all ports of a Service, although it is declared to be per port.",
-		spec.ProxyAffinityClientIP), affinityPerService},
+		spec.ProxyAffinityClientIP), shareAffinityAcrossPorts},
 	{rulebook.Fault("affinity-lost-on-change", "Any change to the Service resets session affinity for all clients.",
 		spec.ProxyAffinityClientIP), changeSessionKey(func(sp *servicePort, k *affinityKey) { k.service += sp.service.ResourceVersion })},
 	{rulebook.Fault("affinity-lost-with-new-endpoints", "Adding an endpoint resets session affinity for all clients.",
@@ -70,7 +70,7 @@ var affinityFaults = []faultEdit{
 
 	// Faults that appear when the Service or its endpoints change.
 	{rulebook.Fault("affinity-not-with-one-endpoint", "No session begins while a Service has one endpoint, so clients move when it gets a second.",
-		spec.ProxyAffinityBackendAdded), noAffinity(func(d *destination) bool { return len(d.port.v4) == 1 })},
+		spec.ProxyAffinityBackendAdded), disableAffinityIf(func(d *destination) bool { return len(d.port.v4) == 1 })},
 	{rulebook.Fault("affinity-lost-with-terminating-endpoint", "All clients lose their session when any endpoint starts or finishes terminating.",
 		spec.ProxyAffinityBackendAdded), changeSessionKey(func(sp *servicePort, k *affinityKey) {
 		k.port += strconv.FormatBool(slices.ContainsFunc(sp.v4, func(e *Endpoint) bool { return e.Terminating }))
@@ -82,7 +82,7 @@ var affinityFaults = []faultEdit{
 	{rulebook.Fault("affinity-to-terminating-endpoint", "A client stays pinned to a terminating endpoint that still serves, although another is ready.",
 		spec.ProxyAffinityBackendLost), keepSessionIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
 	{rulebook.Fault("affinity-from-second-connection", "A session begins only with the second connection of a client.", spec.ProxyAffinityClientIP), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			k := sessionKey.In(b).Do(c.dest.port, c.Source.Addr())
 			if first := (affinityKey{k.service, k.port + "/first", k.client}); c.affinity[k] != nil && c.affinity[first] == nil {
 				c.affinity[first] = c.affinity[k]
@@ -128,8 +128,8 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityTimeoutDefault, spec.ProxyAffinityTimeout), changeAffinityTimeout(func(right time.Duration) time.Duration { return min(right, time.Hour) })},
 }
 
-// noAffinity returns an edit that turns session affinity off for the matching destinations.
-func noAffinity(matches func(*destination) bool) func(*book) {
+// disableAffinityIf returns an edit that turns session affinity off for the matching destinations.
+func disableAffinityIf(matches func(*destination) bool) func(*book) {
 	return func(b *book) {
 		affinityEnabled.In(b).Wrap(func(right func(*destination) bool) func(*destination) bool {
 			return func(d *destination) bool { return right(d) && !matches(d) }
@@ -142,7 +142,7 @@ func keepSessionIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
 	return func(b *book) {
 		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
-				others := filter(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
+				others := filterEndpoints(sp.endpoints(was.Addr().Is6()), func(e *Endpoint) bool { return kept(&sp.service.Spec, e) })
 				return right(sp, slices.Concat(eligible, others), was)
 			}
 		})

@@ -32,7 +32,7 @@ var cornerCaseFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("affinity-drops-first-datagram", "The datagram that starts a session is dropped.", spec.ProxyAffinityFirstPacket), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			eligible, _ := c.eligibleEndpoints()
 			if c.Protocol != corev1.ProtocolUDP || len(eligible) == 0 || !affinityEnabled.In(b).Do(c.dest) || c.affinity[sessionKey.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
 				return true
@@ -42,35 +42,35 @@ var cornerCaseFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("affinity-not-with-five-endpoints", "Session affinity does not apply to a Service with exactly five endpoints.", spec.ProxyAffinityClientIP),
-		noAffinity(func(d *destination) bool { return len(d.port.v4) == 5 })},
+		disableAffinityIf(func(d *destination) bool { return len(d.port.v4) == 5 })},
 	{rulebook.Fault("external-local-ignored-on-third-port", "externalTrafficPolicy Local is ignored on the third port of a Service.",
-		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops), policyIgnoredIf(externalLocal, func(c *connection) bool {
+		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops), ignoreLocalPolicyIf(isExternalPolicyLocal, func(c *connection) bool {
 		return len(c.serviceSpec().Ports) > 2 && c.serviceSpec().Ports[2].Name == c.dest.port.port.Name
 	})},
 	{rulebook.Fault("internal-local-ignored-with-labels", "internalTrafficPolicy Local is ignored on a Service with annotations and labels.",
-		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops), policyIgnoredIf(internalLocal, func(c *connection) bool {
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops), ignoreLocalPolicyIf(isInternalPolicyLocal, func(c *connection) bool {
 		return len(c.dest.port.service.Annotations) > 0 && len(c.dest.port.service.Labels) > 0
 	})},
 	{rulebook.Fault("internal-local-ignored-with-minute-timeout", "internalTrafficPolicy Local is ignored on a Service with a timeoutSeconds of 60.",
-		spec.ProxyInternalLocalDrops), policyIgnoredIf(internalLocal, func(c *connection) bool {
+		spec.ProxyInternalLocalDrops), ignoreLocalPolicyIf(isInternalPolicyLocal, func(c *connection) bool {
 		config := c.serviceSpec().SessionAffinityConfig
 		return config != nil && config.ClientIP != nil && ptr.Deref(config.ClientIP.TimeoutSeconds, 0) == 60
 	})},
 	{rulebook.Fault("internal-local-with-distribution-unserved", "A Service with internalTrafficPolicy Local and trafficDistribution PreferClose answers nobody on its cluster IP.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyTrafficDistributionLocalFirst), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			return c.dest.kind != ClusterIP || !c.usesLocalPolicy() || ptr.Deref(c.serviceSpec().TrafficDistribution, "") != "PreferClose"
 		})
 	}},
 	{rulebook.Fault("affinity-not-with-generate-name", "Session affinity does not apply to a Service with a generateName.", spec.ProxyAffinityClientIP),
-		noAffinity(func(d *destination) bool { return d.port.service.GenerateName != "" })},
+		disableAffinityIf(func(d *destination) bool { return d.port.service.GenerateName != "" })},
 	{rulebook.Fault("internal-local-ignored-on-crowded-node", "internalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyInternalLocalNodeEndpoints),
-		policyIgnoredIf(internalLocal, hasAtLeastFourLocalEndpoints)},
+		ignoreLocalPolicyIf(isInternalPolicyLocal, hasAtLeastFourLocalEndpoints)},
 	{rulebook.Fault("external-local-ignored-on-crowded-node", "externalTrafficPolicy Local is ignored on a node with four endpoints.", spec.ProxyExternalLocalNodeEndpoints),
-		policyIgnoredIf(externalLocal, hasAtLeastFourLocalEndpoints)},
+		ignoreLocalPolicyIf(isExternalPolicyLocal, hasAtLeastFourLocalEndpoints)},
 	{rulebook.Fault("external-local-misses-named-host-port", "With externalTrafficPolicy Local, a hostNetwork Pod behind a named targetPort gets no external traffic.",
 		spec.ProxyExternalLocalNodeEndpoints), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			return c.dest.kind == ClusterIP || !c.usesLocalPolicy() || c.dest.port.port.TargetPort.StrVal == "" ||
 				!slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return c.hasAddress(e.Address.Addr()) })
 		})
@@ -81,7 +81,7 @@ func hasAtLeastFourLocalEndpoints(c *connection) bool {
 	return len(c.localEndpoints(c.dest.port.v4)) >= 4
 }
 
-func policyIgnoredIf(policy rulebook.Handle[book, connectionPredicate], when connectionPredicate) func(*book) {
+func ignoreLocalPolicyIf(policy rulebook.Handle[book, connectionPredicate], when connectionPredicate) func(*book) {
 	return func(b *book) {
 		policy.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && !when(c) }

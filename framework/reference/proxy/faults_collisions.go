@@ -41,8 +41,8 @@ var collisionFaults = []faultEdit{
 	}},
 }
 
-// dropOtherServicesIf makes a change to one Service break other Services in its namespace, until they are next updated. hit reports
-// whether the Service other breaks when a Service changes from old to next. next is nil for a deletion.
+// dropOtherServicesIf makes a change to one Service break other Services in its namespace, until they are next updated. The callback reports
+// whether the change from its first argument to its second (nil for a deletion) breaks the Service in its third argument.
 func dropOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		var last []*corev1.Service

@@ -15,13 +15,13 @@ import (
 // packetMatchingFaults affect which Service a packet matches, and which clients may connect.
 var packetMatchingFaults = []faultEdit{
 	{rulebook.Fault("ipvs-not-served", "In ipvs mode, virtual IPs are not proxied.", spec.ProxyIPVSBalances, spec.ProxyIPVSWatches), func(b *book) {
-		rulesInEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
-			return func(n *Node) bool { return right(n) && !n.ipvs() }
+		areRulesInEffect.In(b).Wrap(func(right func(*Node) bool) func(*Node) bool {
+			return func(n *Node) bool { return right(n) && !n.isIPVSMode() }
 		})
 	}},
 	{rulebook.Fault("protocol-ignored", "Ports with the same number and different protocols are treated as one port.",
 		spec.ProxyCapturesProtocol), func(b *book) {
-		targetOf.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
+		newTarget.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
 			return target{address: address, port: port}
 		})
 		matchesServicePort.In(b).Replace(matchesPortNameOnly)
@@ -50,20 +50,20 @@ var packetMatchingFaults = []faultEdit{
 	}},
 	{rulebook.Fault("backends-shut-out", "A Pod cannot use a Service that it backs, even to reach the other endpoints.",
 		spec.ProxyClusterIPReachable, spec.ProxyHairpin), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			return c.Namespace == "" || !slices.ContainsFunc(c.dest.port.endpoints(c.To.Addr().Is6()), func(e *Endpoint) bool { return e.Address.Addr() == c.Source.Addr() })
 		})
 	}},
 	{rulebook.Fault("drain-stops-serving", "The proxy drops new connections as soon as its node is being drained.",
-		spec.ProxyNodeDrainHealth), func(b *book) { admits.Append(b, func(c *connection) bool { return !c.Draining }) }},
+		spec.ProxyNodeDrainHealth), func(b *book) { clientFilterRules.Append(b, func(c *connection) bool { return !c.Draining }) }},
 	{rulebook.Fault("any-port-served", "Every port on a cluster IP routes to an endpoint.",
 		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), func(b *book) {
 		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
-				if d := right(c, t); d != nil || !c.programmed.virtualIPs[t.address] {
+				if d := right(c, t); d != nil || !c.programmed.allocatedClusterIPs[t.address] {
 					return d
 				}
-				for u, ds := range c.programmed.byTarget {
+				for u, ds := range c.programmed.destinationsByTarget {
 					if u.address == t.address {
 						return ds[0]
 					}
@@ -75,13 +75,13 @@ var packetMatchingFaults = []faultEdit{
 	{rulebook.Fault("external-ips-not-served", "External IPs are not proxied.",
 		spec.ProxyExternalIPReachable), ignoreDestinationsIf(func(_ *connection, d *destination) bool { return d.kind == ExternalIP })},
 	{rulebook.Fault("external-ips-gate-ignored", "External IPs are proxied even if the AllowServiceExternalIPs feature gate is disabled.",
-		spec.ProxyExternalIPsGate), func(b *book) { ignoreRules.Find(b, externalIPsDisabledByGate).Off() }},
+		spec.ProxyExternalIPsGate), func(b *book) { ignoreDestinationRules.Find(b, externalIPsDisabledByGate).Off() }},
 	{rulebook.Fault("load-balancer-not-from-inside", "Load balancer IPs are unreachable from inside the cluster.",
 		spec.ProxyLoadBalancerFromCluster, spec.ProxyExternalLocalFromCluster),
 		ignoreDestinationsIf(func(c *connection, d *destination) bool { return d.kind == LoadBalancer && c.Inside })},
 	{rulebook.Fault("cluster-ip-in-own-namespace-only", "A cluster IP is reachable only from Pods in the Service's namespace.",
 		spec.ProxyClusterIPAcrossNamespaces, spec.ProxyClusterIPReachable), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			return c.Namespace == "" || c.Namespace == c.dest.port.service.Namespace
 		})
 	}},
@@ -89,12 +89,12 @@ var packetMatchingFaults = []faultEdit{
 	// Faults in the handling of packets that match no Service port.
 	{rulebook.Fault("cluster-ips-of-node", "Nodes treat cluster IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden), func(b *book) {
-		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool { return c.programmed.virtualIPs[c.To.Addr()] })
+		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool { return c.programmed.allocatedClusterIPs[c.To.Addr()] })
 	}},
 	{rulebook.Fault("external-addresses-expose-hosts", "Host processes respond on external IPs and load balancer IPs that belong to no node.",
 		spec.ProxyHostPortsHidden), func(b *book) {
-		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
-			for t := range c.programmed.byTarget {
+		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
+			for t := range c.programmed.destinationsByTarget {
 				if t.address == c.To.Addr() && candidate.IsExternal(t.address) {
 					return true
 				}
@@ -104,8 +104,8 @@ var packetMatchingFaults = []faultEdit{
 	}},
 	{rulebook.Fault("external-addresses-of-node", "Nodes treat external IPs and load balancer IPs as local addresses, so host processes respond on them.",
 		spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode), func(b *book) {
-		treatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
-			for t, ds := range c.programmed.byTarget {
+		isTreatedAsNodeAddress.In(b).Replace(func(c *connection) bool {
+			for t, ds := range c.programmed.destinationsByTarget {
 				if t.address == c.To.Addr() && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) && !c.hasAddress(t.address) {
 					return true
 				}
@@ -138,7 +138,7 @@ var packetMatchingFaults = []faultEdit{
 	}},
 	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
-		admits.Append(b, func(c *connection) bool {
+		clientFilterRules.Append(b, func(c *connection) bool {
 			for _, d := range c.programmed.otherServicesOnAddress(c, LoadBalancer) {
 				other := *c
 				other.dest = d
@@ -162,7 +162,7 @@ func (o *Objects) otherServicesOnAddress(c *connection, kind Kind) (others []*de
 	if c.dest.kind != kind {
 		return nil
 	}
-	for t, ds := range o.byTarget {
+	for t, ds := range o.destinationsByTarget {
 		if t.address == c.To.Addr() && ds[0].kind == kind && ds[0].port.service != c.dest.port.service {
 			others = append(others, ds[0])
 		}
@@ -172,7 +172,7 @@ func (o *Objects) otherServicesOnAddress(c *connection, kind Kind) (others []*de
 
 // findByPortOnly returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
 func (o *Objects) findByPortOnly(t target) *destination {
-	if !o.virtualIPs[t.address] {
+	if !o.allocatedClusterIPs[t.address] {
 		return nil
 	}
 	for _, s := range o.services {
@@ -186,15 +186,15 @@ func (o *Objects) findByPortOnly(t target) *destination {
 }
 
 // ignoreDestinationsIf returns an edit that leaves traffic for the matching destinations unproxied.
-func ignoreDestinationsIf(matches ignoreRule) func(*book) {
-	return func(b *book) { ignoreRules.Append(b, matches) }
+func ignoreDestinationsIf(matches ignoreDestinationRule) func(*book) {
+	return func(b *book) { ignoreDestinationRules.Append(b, matches) }
 }
 
-// overrideInNFTablesMode returns a rule wrapper that returns answer on nodes in nftables mode. Shared nodes have no mode, and are affected too.
+// overrideInNFTablesMode returns a rule wrapper that forces the given action on nodes in nftables mode, and on shared nodes, which have no mode.
 func overrideInNFTablesMode(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
 	return func(right func(*Node) Answer) func(*Node) Answer {
 		return func(n *Node) Answer {
-			if n.nftables() || !n.Own {
+			if n.isNFTablesMode() || !n.Own {
 				return answer
 			}
 			return right(n)
@@ -208,7 +208,7 @@ var nodePortFaults = []faultEdit{
 		func(b *book) { servesNodePortsOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{rulebook.Fault("external-ip-takes-node-address", "Node ports are unreachable on a node IP that is also an external IP.",
 		spec.ProxyExternalIPOfNode), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool {
-		for t, ds := range n.programmed.byTarget {
+		for t, ds := range n.programmed.destinationsByTarget {
 			if t.address == a && ds[0].kind == ExternalIP {
 				return false
 			}
@@ -230,12 +230,12 @@ var nodePortFaults = []faultEdit{
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortReachable),
 		changeNodePortAddresses(func(n *Node, _ netip.Addr, right bool) bool { return right && n.Name[len(n.Name)-1] == '1' })},
 	{rulebook.Fault("nftables-node-ports-on-loopback", "In nftables mode, node ports are reachable on loopback addresses.",
-		spec.ProxyNftablesNodePortsPrimary), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool { return right || n.nftables() && a.IsLoopback() })},
+		spec.ProxyNftablesNodePortsPrimary), changeNodePortAddresses(func(n *Node, a netip.Addr, right bool) bool { return right || n.isNFTablesMode() && a.IsLoopback() })},
 	{rulebook.Fault("nftables-node-ports-everywhere", "In nftables mode, node ports are reachable on all node IPs.",
 		spec.ProxyNftablesNodePortsPrimary), func(b *book) { servesNodePortsByDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
-// changeNodePortAddresses returns an edit that lets served determine whether address a serves node ports. right is the result without the fault.
+// changeNodePortAddresses returns an edit in which the callback determines whether an address serves node ports, given the correct result.
 func changeNodePortAddresses(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
 		servesNodePortsOn.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
@@ -290,8 +290,8 @@ func keepFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
 	}
 }
 
-// flowFaults leave UDP flows pinned to stale endpoints.
-var flowFaults = []faultEdit{
+// udpFlowFaults leave UDP flows pinned to stale endpoints.
+var udpFlowFaults = []faultEdit{
 	{rulebook.Fault("stale-udp-flow", "A UDP flow stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
 		keepsUDPFlow.In(b).Replace(func(Decision, []*Endpoint) bool { return true })

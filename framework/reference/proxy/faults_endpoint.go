@@ -142,7 +142,7 @@ var endpointFaults = []faultEdit{
 		return now
 	})},
 	{rulebook.Fault("returned-endpoint-unused", "A terminating endpoint that becomes ready again receives no traffic.",
-		spec.ProxyEndpointComesBack), neverReadyAfterTerminating},
+		spec.ProxyEndpointComesBack), keepUnreadyAfterTerminating},
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
@@ -154,8 +154,8 @@ var endpointFaults = []faultEdit{
 	})},
 }
 
-// neverReadyAfterTerminating makes the proxy treat an endpoint as unready forever once it has been terminating.
-func neverReadyAfterTerminating(b *book) {
+// keepUnreadyAfterTerminating makes the proxy treat an endpoint as unready forever once it has been terminating.
+func keepUnreadyAfterTerminating(b *book) {
 	terminated := map[string]bool{}
 	collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 		return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
@@ -172,7 +172,7 @@ func neverReadyAfterTerminating(b *book) {
 	})
 }
 
-// endpointLimit is the number of endpoints above which the fault endpoints-beyond-5000-lost drops them.
+// endpointLimit is the total number of endpoints after which the fault endpoints-beyond-5000-lost starts to ignore endpoints.
 const endpointLimit = 5000
 
 func matchesPortNameOnly(sp *servicePort, p *discoveryv1.EndpointPort) bool {
@@ -205,7 +205,7 @@ func changeEndpoints(change func(now, before []*Endpoint) []*Endpoint) func(*boo
 	})
 }
 
-// withPreviousSnapshot wraps edit, and passes it a function that returns the previously indexed Objects.
+// withPreviousSnapshot gives the edit a function that returns the previous snapshot of Services and EndpointSlices.
 func withPreviousSnapshot(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}
@@ -234,7 +234,7 @@ func (o *Objects) findServicePort(sp *servicePort) *servicePort {
 	return nil
 }
 
-// alsoMatchPortNamesIf returns an edit that pairs a Service port with a differently named endpoint port if match accepts their names.
+// alsoMatchPortNamesIf returns an edit that pairs a Service port with a differently named endpoint port if the predicate accepts their names.
 func alsoMatchPortNamesIf(match func(service, endpoint string) bool) func(*book) {
 	return func(b *book) {
 		matchesServicePort.In(b).Replace(func(sp *servicePort, p *discoveryv1.EndpointPort) bool {

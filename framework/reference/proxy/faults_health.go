@@ -44,7 +44,7 @@ var healthCheckFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("health-check-on-every-address", "Health check node ports are reachable on node IPs that nodePortAddresses excludes.",
-		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { healthCheckOnAddress.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
+		spec.ProxyHealthCheckNodePortAddresses), func(b *book) { servesHealthCheckOn.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 	{rulebook.Fault("health-check-port-given-up", "A health check node port is never opened if a host process was temporarily using it.",
 		spec.ProxyHealthCheckLocalEndpoints), func(b *book) {
 		type place struct {
@@ -52,7 +52,7 @@ var healthCheckFaults = []faultEdit{
 			of   types.UID
 		}
 		givenUp := map[place]bool{}
-		healthCheckPortOpen.In(b).Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
+		canOpenHealthCheckPort.In(b).Wrap(func(right func(*Node, *service, bool) bool) func(*Node, *service, bool) bool {
 			return func(n *Node, s *service, taken bool) bool {
 				at := place{n, s.UID}
 				givenUp[at] = givenUp[at] || taken
@@ -65,7 +65,7 @@ var healthCheckFaults = []faultEdit{
 		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count)
-				delete(answer.Header, weightHeader)
+				delete(answer.Header, endpointWeightHeader)
 				return answer
 			}
 		})
@@ -75,7 +75,7 @@ var healthCheckFaults = []faultEdit{
 		healthCheckResponse.In(b).Wrap(func(right func(*service, int) *candidate.HTTPAnswer) func(*service, int) *candidate.HTTPAnswer {
 			return func(s *service, count int) *candidate.HTTPAnswer {
 				answer := right(s, count+1)
-				answer.Header[weightHeader] = []string{strconv.Itoa(count)}
+				answer.Header[endpointWeightHeader] = []string{strconv.Itoa(count)}
 				return answer
 			}
 		})
@@ -88,7 +88,7 @@ var proxyHealthFaults = []faultEdit{
 		spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) { servesHealthPort.In(b).Replace(func(loopback bool) bool { return loopback }) }},
 	{rulebook.Fault("overdue-healthy", "/healthz reports healthy no matter how overdue a sync is.", spec.ProxyHealthz), func(b *book) { isSyncOverdue.In(b).Off() }},
 	{rulebook.Fault("drain-ignored", "The proxy health check still passes on a node that is being drained.",
-		spec.ProxyNodeDrainHealth), func(b *book) { passesHealthz.In(b).Replace((*Node).upToDate) }},
+		spec.ProxyNodeDrainHealth), func(b *book) { passesHealthz.In(b).Replace((*Node).isUpToDate) }},
 	{rulebook.Fault("healthz-always-fails", "The proxy always reports itself as unhealthy.", spec.ProxyHealthz, spec.ProxyNodeDrainHealth), func(b *book) {
 		passesHealthz.In(b).Off()
 		passesLivez.In(b).Off()
@@ -100,16 +100,16 @@ var proxyHealthFaults = []faultEdit{
 	}},
 
 	{rulebook.Fault("sync-metric-missing", "The sync duration metric is missing.",
-		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncMetric).Off() }},
+		spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod), func(b *book) { metricRules.Find(b, syncDurationMetric).Off() }},
 	{rulebook.Fault("sync-metric-frozen", "The sync duration metric records only the first sync.",
-		spec.ProxySyncDurationMetric), replaceMetric(syncMetric, func(*Node) string { return formatSyncDurationMetric(1) })},
+		spec.ProxySyncDurationMetric), replaceMetric(syncDurationMetric, func(*Node) string { return formatSyncDurationMetric(1) })},
 	{rulebook.Fault("programming-metric-frozen", "The network programming latency metric records nothing.",
-		spec.ProxyProgrammingDurationMetric), replaceMetric(programmingMetric, func(*Node) string { return formatProgrammingDurationMetric(0) })},
+		spec.ProxyProgrammingDurationMetric), replaceMetric(programmingDurationMetric, func(*Node) string { return formatProgrammingDurationMetric(0) })},
 	{rulebook.Fault("restore-metrics-missing", "The iptables-restore failure metrics are missing.",
-		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric), func(b *book) { metricRules.Find(b, restoreMetrics).Off() }},
+		spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric), func(b *book) { metricRules.Find(b, restoreFailureMetrics).Off() }},
 	{rulebook.Fault("restore-failures-grow", "The proxy records iptables-restore failures during normal operation.",
 		spec.ProxyRestoreFailuresNone, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric),
-		replaceMetric(restoreMetrics, func(n *Node) string { return formatRestoreFailureMetrics(n.syncCount) })},
+		replaceMetric(restoreFailureMetrics, func(n *Node) string { return formatRestoreFailureMetrics(n.syncCount) })},
 	{rulebook.Fault("no-local-endpoints-metric-zero", "The metric for Services without local endpoints is always zero.",
 		spec.ProxyNoLocalEndpointsMetric), replaceMetric(noLocalEndpointsMetric, func(*Node) string { return formatNoLocalEndpointsMetric(0, 0) })},
 }

@@ -86,7 +86,7 @@ func indexByName(services []*corev1.Service, svc *corev1.Service) int {
 	return slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Namespace == svc.Namespace && s.Name == svc.Name })
 }
 
-// changeServiceList makes the proxy see the Services that distort returns. distort gets its last result and a copy of the real list.
+// changeServiceList makes the proxy see the Services that the callback returns. The callback gets its previous result and a copy of the real list.
 func changeServiceList(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
 	return func(b *book) {
 		var seen []*corev1.Service

@@ -17,10 +17,10 @@ import (
 // serviceFaults affect which Services are proxied.
 var serviceFaults = []faultEdit{
 	{rulebook.Fault("proxy-name-ignored", "Services assigned to another proxy are still proxied.",
-		spec.ProxyServiceProxyName), func(b *book) { skipRules.Find(b, belongsToAnotherProxy).Off() }},
+		spec.ProxyServiceProxyName), func(b *book) { skipServiceRules.Find(b, belongsToAnotherProxy).Off() }},
 	{rulebook.Fault("headless-label-obeyed", "A Service with the service.kubernetes.io/headless label is not proxied, regardless of clusterIP.",
 		spec.ProxyHeadlessLabel), func(b *book) {
-		skipRules.Append(b, func(svc *corev1.Service) bool {
+		skipServiceRules.Append(b, func(svc *corev1.Service) bool {
 			_, labelled := svc.Labels[corev1.IsHeadlessService]
 			return labelled
 		})
@@ -29,23 +29,23 @@ var serviceFaults = []faultEdit{
 		spec.ProxyHeadlessSliceIgnored), func(b *book) { hasHeadlessLabel.In(b).Off() }},
 	{rulebook.Fault("added-service-cidr-unserved", "Only cluster IPs from the Service CIDRs that the cluster started with are proxied.",
 		spec.ProxyAddedServiceCIDR), func(b *book) {
-		skipRules.Append(b, func(svc *corev1.Service) bool {
+		skipServiceRules.Append(b, func(svc *corev1.Service) bool {
 			a, err := netip.ParseAddr(svc.Spec.ClusterIP)
 			return err == nil && !slices.ContainsFunc(spec.DefaultServiceCIDRs, func(r netip.Prefix) bool { return r.Contains(a) })
 		})
 	}},
 	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
-		spec.ProxyExternalNameNotProxied), func(b *book) { // even if its clusterIP is None
-		skipRules.Find(b, skipExternalName).Off()
-		skipRules.Find(b, skipHeadless).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
+		spec.ProxyExternalNameNotProxied), func(b *book) { // the Service is proxied even if its clusterIP is None
+		skipServiceRules.Find(b, isExternalNameService).Off()
+		skipServiceRules.Find(b, isHeadlessService).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
 		})
 	}},
 	{rulebook.Fault("external-name-on-nodes", "The ports of an ExternalName Service are proxied on the addresses of the nodes.",
 		spec.ProxyExternalNameNotProxied), func(b *book) {
 		isAlias := func(svc *corev1.Service) bool { return svc.Spec.Type == corev1.ServiceTypeExternalName }
-		skipRules.Find(b, skipExternalName).Off()
-		exposeRules.Find(b, exposeExternalIPs).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
+		skipServiceRules.Find(b, isExternalNameService).Off()
+		exposePortRules.Find(b, exposeExternalIPs).Wrap(func(right func(*Objects, *servicePort)) func(*Objects, *servicePort) {
 			return func(o *Objects, sp *servicePort) {
 				if isAlias(sp.service.Service) {
 					o.addRoute(NodePort, "", sp.port.Port, sp)
@@ -56,14 +56,14 @@ var serviceFaults = []faultEdit{
 		})
 	}},
 	// This fault is declared in package reference, where it changes a second rule.
-	{fault.HeadlessProxied, func(b *book) { skipRules.Find(b, skipHeadless).Off() }},
+	{fault.HeadlessProxied, func(b *book) { skipServiceRules.Find(b, isHeadlessService).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
 		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
-		skipRules.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
+		skipServiceRules.Append(b, func(svc *corev1.Service) bool { return svc.DeletionTimestamp != nil })
 	}},
 	{rulebook.Fault("dual-stack-ignored", "Dual-stack Services are not proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackNodePorts, spec.ProxyDualStackPolicies, spec.ProxyDualStackTransition, spec.ProxyDualStackAffinity), func(b *book) {
-		skipRules.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
+		skipServiceRules.Append(b, func(svc *corev1.Service) bool { return len(svc.Spec.ClusterIPs) > 1 })
 		exposeOnlyIf(exposeClusterIPs, func(sp *servicePort) bool {
 			policy := sp.service.Spec.IPFamilyPolicy
 			return policy == nil || *policy == corev1.IPFamilyPolicySingleStack
@@ -93,7 +93,7 @@ var serviceFaults = []faultEdit{
 // serviceLimit is the number of Services above which the faults that simulate scalability bugs take effect.
 const serviceLimit = 500
 
-// keepOldServiceIf returns an edit that also proxies a Service's previous version if matches returns true. now is nil after a deletion.
+// keepOldServiceIf returns an edit that also proxies a Service's previous version if the predicate accepts the current one (nil if deleted).
 func keepOldServiceIf(matches func(now *corev1.Service) bool) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {
@@ -151,14 +151,14 @@ var exposeFaults = []faultEdit{
 	{rulebook.Fault("cluster-ip-not-served", "Cluster IPs are not proxied.",
 		spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode, spec.ProxyNoClientKnowledge, spec.ProxyRedirectTransparent, spec.ProxyServiceAdded,
 		spec.ProxyNotAnsweredBySingleHost, spec.ProxyClusterIPOutlivesBackends, spec.ProxyDualStackAddresses, spec.ProxyScale,
-		spec.ProxyBackendChangeTransparent), func(b *book) { exposeRules.Find(b, exposeClusterIPs).Off() }},
+		spec.ProxyBackendChangeTransparent), func(b *book) { exposePortRules.Find(b, exposeClusterIPs).Off() }},
 	{rulebook.Fault("cluster-ip-lost-with-node-port", "The cluster IP is proxied only for Services of type ClusterIP.",
 		spec.ProxyVIPForEveryType, spec.ProxyNodePortClusterIP), exposeOnlyIf(exposeClusterIPs, func(sp *servicePort) bool {
 		return sp.service.Spec.Type == corev1.ServiceTypeClusterIP
 	})},
 	{rulebook.Fault("secondary-address-not-served", "Only the primary cluster IP of a Service is proxied.",
 		spec.ProxyDualStackAddresses, spec.ProxyDualStackPolicies, spec.ProxyDualStackAffinity), func(b *book) {
-		exposeRules.Find(b, exposeClusterIPs).Replace(func(o *Objects, sp *servicePort) {
+		exposePortRules.Find(b, exposeClusterIPs).Replace(func(o *Objects, sp *servicePort) {
 			for _, ip := range sp.service.Spec.ClusterIPs[:min(1, len(sp.service.Spec.ClusterIPs))] {
 				o.addRoute(ClusterIP, ip, sp.port.Port, sp)
 			}
@@ -167,7 +167,7 @@ var exposeFaults = []faultEdit{
 
 	{rulebook.Fault("load-balancer-not-served", "Load balancer IPs are not proxied.",
 		spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerWithoutNodePorts, spec.ProxyLoadBalancerMixedProtocols, spec.ProxyLoadBalancerIPModeVIP),
-		func(b *book) { exposeRules.Find(b, exposeLoadBalancerIPs).Off() }},
+		func(b *book) { exposePortRules.Find(b, exposeLoadBalancerIPs).Off() }},
 	{rulebook.Fault("load-balancer-needs-node-port", "Load balancer IPs are proxied only for ports that have a node port.",
 		spec.ProxyLoadBalancerWithoutNodePorts), exposeOnlyIf(exposeLoadBalancerIPs, func(sp *servicePort) bool { return sp.port.NodePort != 0 })},
 	{rulebook.Fault("load-balancer-one-protocol", "A load balancer IP is proxied only for the protocol of the first port.",
@@ -185,7 +185,7 @@ var exposeFaults = []faultEdit{
 
 	{rulebook.Fault("node-port-not-served", "Node ports are not proxied.",
 		spec.ProxyNodePortReachable, spec.ProxyNodePortSameEndpoints, spec.ProxyDualStackNodePorts, spec.ProxyNodePortEveryNode, spec.ProxyNodePortAddresses,
-		spec.ProxyNftablesNodePortsPrimary), func(b *book) { exposeRules.Find(b, exposeNodePort).Off() }},
+		spec.ProxyNftablesNodePortsPrimary), func(b *book) { exposePortRules.Find(b, exposeNodePort).Off() }},
 	{rulebook.Fault("node-port-of-first-port-only", "Only the first node port of a Service is proxied.",
 		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), exposeOnlyIf(exposeNodePort, isFirstPort)},
 	{rulebook.Fault("other-family-external-ip-blocks", "A Service with an external IP from another IP family is not proxied.",
@@ -205,7 +205,7 @@ var exposeFaults = []faultEdit{
 		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), dropAddressesOfDeletedService(true)},
 	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
 		spec.ProxyClusterIPClusterInternal), func(b *book) {
-		exposeRules.Append(b, func(o *Objects, sp *servicePort) {
+		exposePortRules.Append(b, func(o *Objects, sp *servicePort) {
 			if sp.service.Spec.Type == corev1.ServiceTypeClusterIP {
 				o.addRoute(NodePort, "", sp.port.Port, sp)
 			}
@@ -214,24 +214,24 @@ var exposeFaults = []faultEdit{
 }
 
 // dropAddressesOfDeletedService returns an edit that stops proxying a deleted Service's external IPs and load balancer IPs for other Services too.
-// If takenOver is true, it affects a Service that takes them over in the same sync, and otherwise those that shared them.
+// If takenOver is true, the edit affects a Service that takes over the IPs in the same sync. Otherwise it affects Services that shared the IPs.
 func dropAddressesOfDeletedService(takenOver bool) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		lost := map[target]types.UID{} // the Service that lost each target
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			gone := map[netip.Addr]bool{}
-			for t, ds := range earlier().byTarget {
+			for t, ds := range earlier().destinationsByTarget {
 				if d := ds[0]; (d.kind == ExternalIP || d.kind == LoadBalancer) && o.findService(d.port.service.UID) == nil {
 					gone[t.address] = true
 				}
 			}
-			for t, ds := range o.byTarget {
+			for t, ds := range o.destinationsByTarget {
 				uid := ds[0].port.service.UID
-				if was := earlier().byTarget[t]; gone[t.address] && len(was) > 0 && takenOver == (was[0].port.service.UID != uid) {
+				if was := earlier().destinationsByTarget[t]; gone[t.address] && len(was) > 0 && takenOver == (was[0].port.service.UID != uid) {
 					lost[t] = uid
 				}
 				if lost[t] == uid {
-					delete(o.byTarget, t)
+					delete(o.destinationsByTarget, t)
 				}
 			}
 		})
@@ -251,7 +251,7 @@ func skipPortsIf(matches func(*servicePort) bool) func(*book) {
 // exposeOnlyIf returns an edit that applies the rule r only to the Service ports for which matches returns true.
 func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
-		exposeRules.Find(b, r).Wrap(func(right exposeRule) exposeRule {
+		exposePortRules.Find(b, r).Wrap(func(right exposeRule) exposeRule {
 			return func(o *Objects, sp *servicePort) {
 				if matches(sp) {
 					right(o, sp)
@@ -261,7 +261,6 @@ func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func
 	}
 }
 
-// healthCheckPortFaults affect which health check node ports are open.
 var healthCheckPortFaults = []faultEdit{
 	{rulebook.Fault("health-check-port-kept-by-deleted", "The health check node port of a deleted Service stays open.",
 		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(was, now *service) *service {
@@ -295,7 +294,7 @@ var healthCheckPortFaults = []faultEdit{
 	}},
 }
 
-// keepHealthCheckPorts returns an edit that leaves an obsolete health check node port open for the Service that keep returns, if any.
+// keepHealthCheckPorts returns an edit that leaves an obsolete health check node port open for the Service that the callback returns, if any.
 func keepHealthCheckPorts(keep func(was, now *service) *service) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {

@@ -20,25 +20,25 @@ import (
 var statefulFaults = []faultEdit{
 	{rulebook.Fault("affinity-lost-with-endpoints", "Session affinity stops working once a Service has had no endpoints.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		lost := trackServices(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
-		noAffinity(func(d *destination) bool { return lost[d.port.service.UID] })(b)
+		lost := collectMatchingServices(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
+		disableAffinityIf(func(d *destination) bool { return lost[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("affinity-change-unserves", "A Service becomes unreachable after its sessionAffinity changes.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		changed := trackServices(b, func(was, now *service) bool {
+		changed := collectMatchingServices(b, func(was, now *service) bool {
 			return was != nil && was.Spec.SessionAffinity != now.Spec.SessionAffinity
 		})
 		ignoreDestinationsIf(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType, spec.ProxyNodePortReachable), func(b *book) {
-		without := trackServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
+		without := collectMatchingServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
 		exposeOnlyIf(exposeNodePort, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
 	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
 		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected,
 		spec.ProxyCapturesPort, spec.ProxyPortsIndependent), func(b *book) {
 		first := map[types.UID][]*servicePort{}
-		trackServices(b, func(was, now *service) bool {
+		collectMatchingServices(b, func(was, now *service) bool {
 			if was == nil {
 				first[now.UID] = now.ports
 			}
@@ -52,10 +52,10 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("removed-port-served", "A port removed from a Service is still proxied if other ports remain.",
 		spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
-		afterIndexing(b, func(o *Objects) {
-			for t, ds := range earlier().byTarget {
-				if now := o.findService(ds[0].port.service.UID); now != nil && len(o.byTarget[t]) == 0 && ds[0].kind == ClusterIP && len(now.ports) > 0 && now.Spec.ClusterIP == t.address.String() {
-					o.byTarget[t] = ds
+		runAfterIndexing(b, func(o *Objects) {
+			for t, ds := range earlier().destinationsByTarget {
+				if now := o.findService(ds[0].port.service.UID); now != nil && len(o.destinationsByTarget[t]) == 0 && ds[0].kind == ClusterIP && len(now.ports) > 0 && now.Spec.ClusterIP == t.address.String() {
+					o.destinationsByTarget[t] = ds
 				}
 			}
 		})
@@ -63,7 +63,7 @@ var statefulFaults = []faultEdit{
 	{rulebook.Fault("later-family-unserved", "A dual-stack Service is proxied only for the IP families of its first endpoint.",
 		spec.ProxyDualStackAddresses), func(b *book) {
 		four, six := map[types.UID]bool{}, map[types.UID]bool{}
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
 				for _, sp := range s.ports {
 					if !four[s.UID] && !six[s.UID] {
@@ -81,7 +81,7 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("source-ranges-change-refuses", "After loadBalancerSourceRanges changes, all clients are blocked.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		changed := trackServices(b, func(was, now *service) bool {
+		changed := collectMatchingServices(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})
 		dropConnectionsIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
@@ -101,9 +101,9 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("other-family-ingress-blocks", "No changes are programmed while a Service has a load balancer ingress IP from another IP family.",
 		spec.ProxyLoadBalancerOtherFamily), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			if slices.ContainsFunc(o.services, hasIngressOfOtherFamily) {
-				o.services, o.byTarget, o.virtualIPs, o.healthCheckPorts = earlier().services, earlier().byTarget, earlier().virtualIPs, earlier().healthCheckPorts
+				o.services, o.destinationsByTarget, o.allocatedClusterIPs, o.healthCheckPorts = earlier().services, earlier().destinationsByTarget, earlier().allocatedClusterIPs, earlier().healthCheckPorts
 			}
 		})
 	})},
@@ -116,9 +116,9 @@ var statefulFaults = []faultEdit{
 					if headless.Spec.ClusterIP != corev1.ClusterIPNone || len(headless.Spec.Selector) == 0 {
 						continue
 					}
-					for t, ds := range o.byTarget {
+					for t, ds := range o.destinationsByTarget {
 						if s := ds[0].port.service; s.Namespace == headless.Namespace && reflect.DeepEqual(s.Spec.Selector, headless.Spec.Selector) {
-							delete(o.byTarget, t)
+							delete(o.destinationsByTarget, t)
 						}
 					}
 				}
@@ -127,12 +127,12 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("shared-ingress-one-protocol", "If two Services share a load balancer IP and port number, the UDP Service is not proxied.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
-		afterIndexing(b, func(o *Objects) {
-			for t, ds := range o.byTarget {
+		runAfterIndexing(b, func(o *Objects) {
+			for t, ds := range o.destinationsByTarget {
 				other := t
 				other.protocol = corev1.ProtocolTCP
-				if others := o.byTarget[other]; t.protocol == corev1.ProtocolUDP && ds[0].kind == LoadBalancer && len(others) > 0 && others[0].port.service != ds[0].port.service {
-					delete(o.byTarget, t)
+				if others := o.destinationsByTarget[other]; t.protocol == corev1.ProtocolUDP && ds[0].kind == LoadBalancer && len(others) > 0 && others[0].port.service != ds[0].port.service {
+					delete(o.destinationsByTarget, t)
 				}
 			}
 		})
@@ -146,9 +146,9 @@ var statefulFaults = []faultEdit{
 				}
 				everyAddress := t
 				everyAddress.address = netip.Addr{}
-				for u, ds := range c.programmed.byTarget {
+				for u, ds := range c.programmed.destinationsByTarget {
 					if u.address == t.address && (ds[0].kind == ExternalIP || ds[0].kind == LoadBalancer) {
-						if nodePorts := c.programmed.byTarget[everyAddress]; len(nodePorts) > 0 {
+						if nodePorts := c.programmed.destinationsByTarget[everyAddress]; len(nodePorts) > 0 {
 							return nodePorts[0]
 						}
 					}
@@ -164,7 +164,7 @@ var statefulFaults = []faultEdit{
 			at      netip.AddrPort
 		}
 		addedLater, until, last := map[member]bool{}, map[member]time.Time{}, &Objects{}
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
 				was := last.findService(s.UID)
 				if was == nil || !was.hasEndpoints() {
@@ -178,7 +178,7 @@ var statefulFaults = []faultEdit{
 			}
 			last = o
 		})
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				chosen, ifNone := right(c, all)
 				if c.dest.kind != ExternalIP || len(chosen) == 0 {
@@ -280,14 +280,14 @@ var statefulFaults = []faultEdit{
 	{rulebook.Fault("load-balancer-policy-of-creation", "Traffic to a load balancer IP uses the externalTrafficPolicy that the Service was created with.",
 		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyLoadBalancerReachable), func(b *book) {
 		known, wasLocal := map[types.UID]bool{}, map[types.UID]bool{}
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			for _, s := range o.services {
 				if !known[s.UID] {
 					known[s.UID], wasLocal[s.UID] = true, hasLocalPolicy(&s.Spec, LoadBalancer)
 				}
 			}
 		})
-		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		isExternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
 				if c.dest.kind == LoadBalancer {
 					return wasLocal[c.dest.port.service.UID]
@@ -300,7 +300,7 @@ var statefulFaults = []faultEdit{
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerReachable, spec.ProxyServiceRemoved), func(b *book) {
 		gone, last := map[types.UID]bool{}, &Objects{}
 		balanced := func(s *service) bool { return len(s.Status.LoadBalancer.Ingress) > 0 }
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			for _, was := range last.services {
 				if !balanced(was) || o.findService(was.UID) != nil {
 					continue
@@ -347,21 +347,21 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("swapped-ports-stale", "When two Services swap ports on a shared load balancer IP, each is still proxied on its old port.",
 		spec.ProxyLoadBalancerAddressShared, spec.ProxyEqualPortsSeparate), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
-		afterIndexing(b, func(o *Objects) {
-			for t, ds := range o.byTarget {
-				was := earlier().byTarget[t]
+		runAfterIndexing(b, func(o *Objects) {
+			for t, ds := range o.destinationsByTarget {
+				was := earlier().destinationsByTarget[t]
 				if ds[0].kind == LoadBalancer && len(was) > 0 && was[0].port.service.UID != ds[0].port.service.UID && o.findService(was[0].port.service.UID) != nil {
-					o.byTarget[t] = was
+					o.destinationsByTarget[t] = was
 				}
 			}
 		})
 	})},
 	{rulebook.Fault("swapped-ports-rejected", "When two Services swap ports on a shared load balancer IP, both updates are ignored on every address.",
 		spec.ProxyLoadBalancerAddressShared), withPreviousSnapshot(func(b *book, earlier func() *Objects) {
-		afterIndexing(b, func(o *Objects) {
+		runAfterIndexing(b, func(o *Objects) {
 			rejected := map[types.UID]bool{}
-			for t, ds := range o.byTarget {
-				was := earlier().byTarget[t]
+			for t, ds := range o.destinationsByTarget {
+				was := earlier().destinationsByTarget[t]
 				if ds[0].kind != LoadBalancer || len(was) == 0 || was[0].port.service.UID == ds[0].port.service.UID {
 					continue
 				}
@@ -370,14 +370,14 @@ var statefulFaults = []faultEdit{
 					rejected[ds[0].port.service.UID] = true
 				}
 			}
-			for t, ds := range o.byTarget {
+			for t, ds := range o.destinationsByTarget {
 				if rejected[ds[0].port.service.UID] {
-					delete(o.byTarget, t)
+					delete(o.destinationsByTarget, t)
 				}
 			}
-			for t, was := range earlier().byTarget {
+			for t, was := range earlier().destinationsByTarget {
 				if rejected[was[0].port.service.UID] {
-					o.byTarget[t] = was
+					o.destinationsByTarget[t] = was
 				}
 			}
 		})
@@ -430,18 +430,18 @@ func (s *service) maxEndpointCount() (most int) {
 
 // restrictEndpoints makes only the matching endpoints eligible, under both traffic policies.
 func restrictEndpoints(b *book, matches func(*connection, *Endpoint) bool) {
-	for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+	for _, r := range []*rule.Rule[policyRule]{applyClusterPolicy.In(b), applyLocalPolicy.In(b)} {
 		r.Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				chosen, ifNone := right(c, all)
-				return filter(chosen, func(e *Endpoint) bool { return matches(c, e) }), ifNone
+				return filterEndpoints(chosen, func(e *Endpoint) bool { return matches(c, e) }), ifNone
 			}
 		})
 	}
 }
 
-// afterIndexing calls change on each snapshot after it is indexed.
-func afterIndexing(b *book, change func(*Objects)) {
+// runAfterIndexing runs the callback on each snapshot of Services and EndpointSlices once the snapshot is indexed.
+func runAfterIndexing(b *book, change func(*Objects)) {
 	indexServices.In(b).Wrap(func(right indexRule) indexRule {
 		return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 			right(o, services, of)
@@ -450,10 +450,10 @@ func afterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// trackServices returns a set that each sync extends with the Services for which matches returns true. was is nil for a new Service.
-func trackServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
+// collectMatchingServices returns a set to which each sync adds the UIDs of matching Services. A new Service's previous version is nil.
+func collectMatchingServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
-	afterIndexing(b, func(o *Objects) {
+	runAfterIndexing(b, func(o *Objects) {
 		for _, now := range o.services {
 			if matches(last.findService(now.UID), now) {
 				noted[now.UID] = true
@@ -465,13 +465,13 @@ func trackServices(b *book, matches func(was, now *service) bool) map[types.UID]
 }
 
 func dropConnectionsIf(b *book, matches func(*connection) bool) {
-	admits.Append(b, func(c *connection) bool { return !matches(c) })
+	clientFilterRules.Append(b, func(c *connection) bool { return !matches(c) })
 }
 
 // dropInsteadOfReject returns an edit that drops the matching connections to a Service without endpoints.
 func dropInsteadOfReject(matches func(*connection) bool) func(*book) {
 	return func(b *book) {
-		for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+		for _, r := range []*rule.Rule[policyRule]{applyClusterPolicy.In(b), applyLocalPolicy.In(b)} {
 			r.Wrap(func(right policyRule) policyRule {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 					eligible, ifNone := right(c, all)

@@ -16,24 +16,24 @@ var policyFaults = []faultEdit{
 		either := func(c *connection) bool {
 			return hasLocalPolicy(c.serviceSpec(), ClusterIP) || hasLocalPolicy(c.serviceSpec(), NodePort)
 		}
-		internalLocal.In(b).Replace(either)
-		externalLocal.In(b).Replace(either)
+		isInternalPolicyLocal.In(b).Replace(either)
+		isExternalPolicyLocal.In(b).Replace(either)
 	}},
 	{rulebook.Fault("external-policy-on-cluster-ip", "externalTrafficPolicy also applies to traffic to the cluster IP.",
 		spec.ProxyExternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		internalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		isInternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), NodePort) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-external-traffic", "internalTrafficPolicy also applies to external traffic.",
 		spec.ProxyInternalPolicyScope, spec.ProxyPoliciesIndependent), func(b *book) {
-		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		isExternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) || hasLocalPolicy(c.serviceSpec(), ClusterIP) }
 		})
 	}},
 	{rulebook.Fault("internal-policy-on-internal-clients", "internalTrafficPolicy also applies to traffic from inside the cluster to a Service's other addresses.",
 		spec.ProxyInternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), isExternalTraffic.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{isExternalPolicyLocal.In(b), isExternalTraffic.In(b)} {
 			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
 					return right(c) || c.Inside && hasLocalPolicy(c.serviceSpec(), ClusterIP) && !hasLocalPolicy(c.serviceSpec(), NodePort)
@@ -43,7 +43,7 @@ var policyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("both-local-from-inside", "If both traffic policies are Local, traffic from inside the cluster to external addresses reaches only local endpoints.",
 		spec.ProxyExternalLocalFromCluster), func(b *book) {
-		for _, r := range []*rule.Rule[connectionPredicate]{externalLocal.In(b), isExternalTraffic.In(b)} {
+		for _, r := range []*rule.Rule[connectionPredicate]{isExternalPolicyLocal.In(b), isExternalTraffic.In(b)} {
 			r.Wrap(func(right connectionPredicate) connectionPredicate {
 				return func(c *connection) bool {
 					return right(c) || c.Inside && hasLocalPolicy(c.serviceSpec(), ClusterIP) && hasLocalPolicy(c.serviceSpec(), NodePort)
@@ -53,13 +53,13 @@ var policyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("internal-local-ignored", "internalTrafficPolicy Local is ignored.",
 		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops, spec.ProxyPoliciesIndependent, spec.ProxyDualStackPolicies),
-		func(b *book) { internalLocal.In(b).Off() }},
+		func(b *book) { isInternalPolicyLocal.In(b).Off() }},
 	{rulebook.Fault("external-local-ignored", "externalTrafficPolicy Local is ignored.",
 		spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalClientAddress, spec.ProxyPoliciesIndependent),
-		func(b *book) { externalLocal.In(b).Off() }},
+		func(b *book) { isExternalPolicyLocal.In(b).Off() }},
 	{rulebook.Fault("shared-external-ip-one-policy", "One Service's Local traffic policy applies to all Services that share its external IP.",
 		spec.ProxyExternalIPShared), func(b *book) {
-		externalLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
+		isExternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
 				return right(c) || slices.ContainsFunc(c.programmed.otherServicesOnAddress(c, ExternalIP), func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, ExternalIP) })
 			}
@@ -72,8 +72,8 @@ var policyFaults = []faultEdit{
 		undistributed := func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool { return right(c) && c.serviceSpec().TrafficDistribution == nil }
 		}
-		internalLocal.In(b).Wrap(undistributed)
-		externalLocal.In(b).Wrap(undistributed)
+		isInternalPolicyLocal.In(b).Wrap(undistributed)
+		isExternalPolicyLocal.In(b).Wrap(undistributed)
 	}},
 
 	// Faults in the Cluster traffic policy.
@@ -83,10 +83,10 @@ var policyFaults = []faultEdit{
 		spec.ProxyNodePortEveryNode, spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable), serveOnlyOnBackendNodes(NodePort)},
 	{rulebook.Fault("cluster-prefers-local", "The Cluster traffic policy prefers node-local endpoints.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyClusterIPSpreads, spec.ProxyAffinityNone), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				eligible, ifNone := right(c, all)
-				if sameNode := filter(eligible, c.isLocal); len(sameNode) > 0 {
+				if sameNode := filterEndpoints(eligible, c.isLocal); len(sameNode) > 0 {
 					return sameNode, 0
 				}
 				return eligible, ifNone
@@ -96,24 +96,24 @@ var policyFaults = []faultEdit{
 	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropWithoutEndpoints},
 	{rulebook.Fault("distribution-inside-only", "trafficDistribution is ignored for external traffic.",
 		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.Inside || c.serviceSpec().TrafficDistribution == nil {
 					return right(c, all)
 				}
-				return filter(all, func(e *Endpoint) bool { return e.Ready }), Refuse
+				return filterEndpoints(all, func(e *Endpoint) bool { return e.Ready }), Refuse
 			}
 		})
 	}},
 
 	// Faults in the Local traffic policy.
 	{rulebook.Fault("internal-local-falls-back", "internalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyInternalLocalDrops), overrideNoLocalEndpointsIf(isClusterIP, useRemoteEndpoints)},
+		spec.ProxyInternalLocalDrops), overrideNoLocalEndpointsIf(targetsClusterIP, useRemoteEndpoints)},
 	{rulebook.Fault("external-local-falls-back", "externalTrafficPolicy Local falls back to other nodes.",
-		spec.ProxyExternalLocalDrops), overrideNoLocalEndpointsIf(isExternal, useRemoteEndpoints)},
+		spec.ProxyExternalLocalDrops), overrideNoLocalEndpointsIf(targetsExternalAddress, useRemoteEndpoints)},
 	{rulebook.Fault("external-local-refused", "With externalTrafficPolicy Local, a node with no local endpoints rejects external traffic instead of dropping it.",
 		spec.ProxyExternalLocalSilent, spec.ProxyExternalLocalDrops),
-		overrideNoLocalEndpointsIf(isExternal, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
+		overrideNoLocalEndpointsIf(targetsExternalAddress, func(*connection, []*Endpoint) ([]*Endpoint, Answer) { return nil, Refuse })},
 	{rulebook.Fault("nodeless-endpoint-local-everywhere", "An endpoint without a nodeName is treated as local to every node.",
 		spec.ProxyEndpointWithoutNodeRemote), func(b *book) {
 		isEndpointOnNode.In(b).Wrap(func(right func(*Node, *Endpoint) bool) func(*Node, *Endpoint) bool {
@@ -131,7 +131,7 @@ var policyFaults = []faultEdit{
 // serveOnlyOnBackendNodes returns an edit that drops traffic for one kind of address on nodes without a local endpoint.
 func serveOnlyOnBackendNodes(kind Kind) func(*book) {
 	return func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == kind && !slices.ContainsFunc(all, c.isLocal) {
 					return nil, Drop
@@ -142,10 +142,10 @@ func serveOnlyOnBackendNodes(kind Kind) func(*book) {
 	}
 }
 
-// overrideNoLocalEndpointsIf returns an edit that lets do handle the matching connections if the policy is Local and all endpoints are remote.
+// overrideNoLocalEndpointsIf returns an edit that applies the given rule to matching connections if the policy is Local and all endpoints are remote.
 func overrideNoLocalEndpointsIf(matches connectionPredicate, do policyRule) func(*book) {
 	return func(b *book) {
-		noLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
+		handleNoLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
 				if matches(c) {
 					return do(c, elsewhere)
@@ -156,8 +156,8 @@ func overrideNoLocalEndpointsIf(matches connectionPredicate, do policyRule) func
 	}
 }
 
-func isClusterIP(c *connection) bool { return c.dest.kind == ClusterIP }
-func isExternal(c *connection) bool  { return c.dest.kind != ClusterIP }
+func targetsClusterIP(c *connection) bool       { return c.dest.kind == ClusterIP }
+func targetsExternalAddress(c *connection) bool { return c.dest.kind != ClusterIP }
 
 func useRemoteEndpoints(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answer) {
 	return elsewhere, 0
@@ -178,7 +178,6 @@ func hideLocalEndpointsIf(when func(sameNode []*Endpoint) bool) func(*book) {
 	}
 }
 
-// eligibilityFaults affect which endpoints are eligible.
 var eligibilityFaults = []faultEdit{
 	{rulebook.Fault("unready-endpoint-used", "Unready endpoints receive connections.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost),
@@ -188,14 +187,14 @@ var eligibilityFaults = []faultEdit{
 	{rulebook.Fault("local-fallback-outlasts-rollout", "Under a Local policy, a node that has fallen back to terminating endpoints keeps them when a ready one appears.",
 		spec.ProxyTerminatingAvoided), func(b *book) {
 		var fellBack sync.Map
-		localPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyLocalPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				eligible, ifNone := right(c, all)
 				key := c.Name + string(c.dest.port.service.UID)
 				if len(eligible) > 0 && !eligible[0].Ready {
 					fellBack.Store(key, true)
 				} else if _, stale := fellBack.Load(key); stale {
-					eligible = slices.Concat(eligible, filter(all, func(e *Endpoint) bool { return c.isLocal(e) && e.Serving && e.Terminating }))
+					eligible = slices.Concat(eligible, filterEndpoints(all, func(e *Endpoint) bool { return c.isLocal(e) && e.Serving && e.Terminating }))
 				}
 				return eligible, ifNone
 			}
@@ -203,7 +202,7 @@ var eligibilityFaults = []faultEdit{
 	}},
 	{rulebook.Fault("rollout-node-port-lost", "Some new node port connections are dropped while an endpoint is terminating.",
 		spec.ProxyTerminatingAvoided, spec.ProxyTerminatingDrains, spec.ProxyBackendChangeLossless, spec.ProxyNodePortReachable), func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 				if c.dest.kind == NodePort && c.random.IntN(4) == 0 && slices.ContainsFunc(all, func(e *Endpoint) bool { return e.Terminating }) {
 					return nil, Drop
@@ -270,16 +269,16 @@ var hintFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("hints-of-unready-count", "Topology hints are ignored if an unready endpoint lacks them.", spec.ProxyTopologyHintsUsed), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHaveHint(kind, all) })
+		areHintsComplete.In(b).Replace(func(n *Node, kind hintRule, _, all []*Endpoint) bool { return n.allHaveHint(kind, all) })
 	}},
 	{rulebook.Fault("incomplete-hints-used", "Topology hints are used even if an endpoint lacks them.", spec.ProxyTopologyHintsIncomplete), func(b *book) {
-		hintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHasHint(kind, ready) })
+		areHintsComplete.In(b).Replace(func(n *Node, kind hintRule, ready, _ []*Endpoint) bool { return n.anyHasHint(kind, ready) })
 	}},
 	{rulebook.Fault("unfitting-hints-used", "If no topology hint matches, the Service is treated as having no endpoints.",
 		spec.ProxyTopologyHintsIncomplete, spec.ProxyEveryWay), func(b *book) {
 		filterByHints.In(b).Replace(func(n *Node, ready, all []*Endpoint) []*Endpoint {
 			for i := range hintRules.In(n.book) {
-				if hintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
+				if areHintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
 					return n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready)
 				}
 			}
@@ -288,13 +287,13 @@ var hintFaults = []faultEdit{
 	}},
 	{rulebook.Fault("node-hints-by-place", "If endpoints have node hints, those on the client's node are preferred regardless of the hint values.",
 		spec.ProxyTopologyHintsUsed), func(b *book) {
-		forNode := hintRules.Find(b, nodeHint).Do
+		forNode := hintRules.Find(b, matchNodeHint).Do
 		filterByHints.In(b).Wrap(func(right hintFilter) hintFilter {
 			return func(n *Node, ready, all []*Endpoint) []*Endpoint {
 				if !n.anyHasHint(forNode, ready) {
 					return right(n, ready, all)
 				}
-				if here := filter(ready, func(e *Endpoint) bool { return e.Node == n.Name }); len(here) > 0 {
+				if here := filterEndpoints(ready, func(e *Endpoint) bool { return e.Node == n.Name }); len(here) > 0 {
 					return here
 				}
 				return ready

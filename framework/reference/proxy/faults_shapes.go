@@ -15,15 +15,15 @@ import (
 var specialValueFaults = []faultEdit{
 	{rulebook.Fault("first-16-endpoints", "Only the first 16 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), useOnlyFirstEndpoints(16)},
 	{rulebook.Fault("first-100-endpoints", "Only the first 100 endpoints of a Service get traffic.", spec.ProxyEveryEndpointSelected), useOnlyFirstEndpoints(100)},
-	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), proxyPortsUnless(func(sp *servicePort) bool { return sp.port.Port == 443 })},
+	{rulebook.Fault("port-443-unserved", "Port 443 of a Service is not proxied.", spec.ProxyEveryWay), proxyAllPortsExcept(func(sp *servicePort) bool { return sp.port.Port == 443 })},
 	{rulebook.Fault("longest-port-name-unserved", "A port whose name has 63 characters is not proxied.", spec.ProxyEveryWay),
-		proxyPortsUnless(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
+		proxyAllPortsExcept(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
 	{rulebook.Fault("highest-target-port-unserved", "Endpoints on port 65535 get no traffic.", spec.ProxyEveryWay),
 		omitEndpointsIfAnySlice(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
 			return slices.ContainsFunc(s.Ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port == 65535 })
 		})},
 	{rulebook.Fault("udp-lost-with-many-external-ips", "UDP is not proxied for a Service with four external IPs in one IP family.", spec.ProxyUDPForwarded, spec.ProxyExternalIPReachable),
-		proxyPortsUnless(func(sp *servicePort) bool {
+		proxyAllPortsExcept(func(sp *servicePort) bool {
 			return sp.port.Protocol == corev1.ProtocolUDP && len(sp.service.Spec.ExternalIPs) >= 4*len(sp.service.Spec.ClusterIPs)
 		})},
 	{rulebook.Fault("local-ignored-on-cluster-ip-type", "externalTrafficPolicy Local is ignored for a Service of type ClusterIP.", spec.ProxyExternalLocalClusterIPType),
@@ -42,19 +42,19 @@ var specialValueFaults = []faultEdit{
 
 func useOnlyFirstEndpoints(n int) func(*book) {
 	return func(b *book) {
-		clusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
+		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 			return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) { return right(c, all[:min(n, len(all))]) }
 		})
 	}
 }
 
-func proxyPortsUnless(match func(*servicePort) bool) func(*book) {
+func proxyAllPortsExcept(match func(*servicePort) bool) func(*book) {
 	return func(b *book) { isPortProxied.In(b).Replace(func(sp *servicePort) bool { return !match(sp) }) }
 }
 
 func ignoreExternalLocalPolicyIf(where func(*connection) bool) func(*book) {
 	return func(b *book) {
-		externalLocal.In(b).Replace(func(c *connection) bool { return hasLocalPolicy(c.serviceSpec(), NodePort) && !where(c) })
+		isExternalPolicyLocal.In(b).Replace(func(c *connection) bool { return hasLocalPolicy(c.serviceSpec(), NodePort) && !where(c) })
 	}
 }
 

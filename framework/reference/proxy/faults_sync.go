@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// startFaults affect how the proxy starts, stops, reconnects and reads its configuration.
-var startFaults = []faultEdit{
+// startupFaults affect how the proxy starts, stops, reconnects and reads its configuration.
+var startupFaults = []faultEdit{
 	{rulebook.Fault("ipvs-unchecked", "The proxy does not detect that the kernel lacks IPVS, and keeps running.",
 		spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits), func(b *book) { // the proxy then forwards no traffic
 		kernelSupportsMode.In(b).Replace(func(*candidate.ProxyConfiguration) bool { return true })
@@ -74,7 +74,7 @@ var startFaults = []faultEdit{
 			return func(n *Node) {
 				right(n)
 				if n.programmed != nil {
-					n.programmed, n.lastSync = nil, farFuture
+					n.programmed, n.lastSyncTime = nil, farFuture
 				}
 			}
 		})
@@ -93,7 +93,7 @@ var startFaults = []faultEdit{
 				}
 			}
 		})
-		for _, r := range []*rule.Rule[policyRule]{clusterPolicy.In(b), localPolicy.In(b)} {
+		for _, r := range []*rule.Rule[policyRule]{applyClusterPolicy.In(b), applyLocalPolicy.In(b)} {
 			r.Wrap(func(right policyRule) policyRule {
 				return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 					if uid := c.dest.port.service.UID; refused[c.Node][uid] > 0 {
@@ -140,9 +140,9 @@ var startFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("reconnected-proxy-keeps-gone", "The proxy keeps the rules for objects deleted while it was disconnected from the API server.",
-		spec.ProxyGapFollowed), keepDeletedAfter(onReconnect.In)},
+		spec.ProxyGapFollowed), keepDeletedObjectsAfter(onReconnect.In)},
 	{rulebook.Fault("expired-watch-keeps-gone", "After its watches expire, the proxy keeps the rules for objects deleted in the meantime.",
-		spec.ProxyGapFollowed), keepDeletedAfter(onWatchExpired.In)},
+		spec.ProxyGapFollowed), keepDeletedObjectsAfter(onWatchExpired.In)},
 	{rulebook.Fault("reconnected-proxy-deaf", "The proxy stops applying changes after being disconnected from the API server.",
 		spec.ProxyGapFollowed), func(b *book) { // the proxy does not notice that its watch has ended
 		onReconnect.In(b).Replace(func(n *Node) { n.disconnected = true })
@@ -206,8 +206,8 @@ var startFaults = []faultEdit{
 	}},
 }
 
-// keepDeletedAfter returns an edit that never removes the objects that were programmed at an event. from selects the event's hook.
-func keepDeletedAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
+// keepDeletedObjectsAfter returns an edit that keeps serving deleted objects if they were programmed when a hook ran. The argument selects the hook.
+func keepDeletedObjectsAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
 	return func(b *book) {
 		before := map[*Node]*Objects{}
 		from(b).Replace(func(n *Node) { before[n] = n.programmed })
@@ -279,7 +279,7 @@ var syncFaults = []faultEdit{
 	{rulebook.Fault("ipvs-not-following", "In ipvs mode, endpoint changes are ignored.", spec.ProxyIPVSWatches), func(b *book) {
 		first := func(right syncDueRule) syncDueRule {
 			return func(n *Node, current *Objects, since time.Duration) bool {
-				return !(n.ipvs() && n.programmed != nil) && right(n, current, since)
+				return !(n.isIPVSMode() && n.programmed != nil) && right(n, current, since)
 			}
 		}
 		isChangeSyncDue.In(b).Wrap(first)
@@ -294,8 +294,8 @@ var syncFaults = []faultEdit{
 		spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay), func(b *book) {
 		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
-				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSync) >= n.minSyncInterval {
-					n.lastSync, n.syncCount = now, n.syncCount+1 // records a burst of changes as programmed without applying it
+				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSyncTime) >= n.minSyncInterval {
+					n.lastSyncTime, n.syncCount = now, n.syncCount+1 // records a burst of changes as programmed without applying it
 					n.programmed = n.programmed.withVersion(current.Version)
 					return
 				}
@@ -317,10 +317,10 @@ var syncFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("flushed-rules-not-repaired", "Rules flushed by another process are not restored.",
-		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), repairIf(restoreFlushedRules, func(_ *Node, first bool) bool { return first })},
+		spec.ProxySyncPeriodInterference, spec.ProxyNftablesFailedUpdateFull, spec.ProxyClusterIPOnEveryNode), runSyncStepOnlyIf(restoreFlushedRules, func(_ *Node, first bool) bool { return first })},
 	{rulebook.Fault("flushed-rules-repaired-once", "Rules are not restored after a second flush.", spec.ProxySyncPeriodInterference), func(b *book) {
 		repaired := map[*Node]bool{}
-		repairIf(restoreFlushedRules, func(n *Node, first bool) bool {
+		runSyncStepOnlyIf(restoreFlushedRules, func(n *Node, first bool) bool {
 			if n.rulesFlushed && !first && repaired[n] {
 				return false
 			}
@@ -351,37 +351,37 @@ func (o *Objects) withoutEverySecondService(earlier *Objects) *Objects {
 		}
 	}
 	c := *o
-	c.byTarget = map[target][]*destination{}
-	for t, ds := range o.byTarget {
+	c.destinationsByTarget = map[target][]*destination{}
+	for t, ds := range o.destinationsByTarget {
 		kept := slices.DeleteFunc(slices.Clone(ds), func(d *destination) bool { return lost[string(d.port.service.UID)] })
 		if len(kept) > 0 {
-			c.byTarget[t] = kept
+			c.destinationsByTarget[t] = kept
 		}
 	}
 	return &c
 }
 
-// withStaleEntriesFrom returns a copy of o that also has the routes and endpoints that exist only in the older snapshot, before.
+// withStaleEntriesFrom returns a copy of o that also has the routes and endpoints that exist only in the given older snapshot.
 func (o *Objects) withStaleEntriesFrom(before *Objects) *Objects {
 	c := *o
-	c.byTarget = map[target][]*destination{}
-	maps.Copy(c.byTarget, before.byTarget)
-	for t, ds := range o.byTarget {
+	c.destinationsByTarget = map[target][]*destination{}
+	maps.Copy(c.destinationsByTarget, before.destinationsByTarget)
+	for t, ds := range o.destinationsByTarget {
 		all := slices.Clone(ds)
 		for i, d := range all {
 			if was := before.findServicePort(d.port); was != nil {
 				both := *d.port
-				both.v4, both.v6 = unionOf(d.port.v4, was.v4), unionOf(d.port.v6, was.v6)
+				both.v4, both.v6 = unionOfEndpoints(d.port.v4, was.v4), unionOfEndpoints(d.port.v6, was.v6)
 				all[i] = &destination{kind: d.kind, port: &both}
 			}
 		}
-		c.byTarget[t] = all
+		c.destinationsByTarget[t] = all
 	}
 	return &c
 }
 
-// unionOf returns the endpoints in now, followed by those that are only in before.
-func unionOf(now, before []*Endpoint) []*Endpoint {
+// unionOfEndpoints returns the current endpoints, followed by the previous endpoints that are no longer among them.
+func unionOfEndpoints(now, before []*Endpoint) []*Endpoint {
 	all := slices.Clone(now)
 	for _, e := range before {
 		if indexByAddress(all, e.Address) < 0 {
@@ -391,8 +391,8 @@ func unionOf(now, before []*Endpoint) []*Endpoint {
 	return all
 }
 
-// repairIf returns an edit that runs the sync step r only if matches returns true. first is true on the first sync.
-func repairIf(r rule.Rule[syncStep], matches func(n *Node, first bool) bool) func(*book) {
+// runSyncStepOnlyIf returns an edit that runs the sync step r only if the predicate holds. The predicate's bool is true on the first sync.
+func runSyncStepOnlyIf(r rule.Rule[syncStep], matches func(n *Node, first bool) bool) func(*book) {
 	return func(b *book) {
 		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {

@@ -120,7 +120,7 @@ var updateFaults = []faultEdit{
 	}},
 }
 
-// ignorePartOfUpdate lets undo revert part of each Service update before the proxy sees it. old is the version that the proxy saw last.
+// ignorePartOfUpdate lets the callback revert part of each Service update before the proxy sees it, given the version that the proxy saw last.
 func ignorePartOfUpdate(undo func(old, next *corev1.Service)) func(*book) {
 	return func(b *book) {
 		seen := map[types.UID]*corev1.Service{}

@@ -16,15 +16,15 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// HealthCheck serves a GET on a Service's health check node port, counting only endpoints in the IP family of at. Any path other than
-// candidate.HealthCheckPath gets a 404. It returns nil if the proxy does not listen there. taken means that a host process has the port.
+// HealthCheck serves a GET on a Service's health check node port, counting only endpoints in the address's IP family. Any path but
+// candidate.HealthCheckPath gets a 404. The result is nil if the proxy does not listen on the address. taken is true if a host process has the port.
 func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidate.HTTPAnswer {
 	if n.programmed == nil {
 		return nil
 	}
 	ipv6 := at.Addr().Unmap().Is6()
 	s := n.programmed.healthCheckPorts[int(at.Port())]
-	if s == nil || !n.running || !healthCheckOnAddress.In(n.book).Do(n, at.Addr()) || !healthCheckPortOpen.In(n.book).Do(n, s, taken) {
+	if s == nil || !n.running || !servesHealthCheckOn.In(n.book).Do(n, at.Addr()) || !canOpenHealthCheckPort.In(n.book).Do(n, s, taken) {
 		return nil
 	}
 	if path != candidate.HealthCheckPath {
@@ -50,12 +50,12 @@ var (
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails)
 
 	// nodePortAddresses also applies to health check node ports.
-	healthCheckOnAddress = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
+	servesHealthCheckOn = rulebook.Rule(registry, "proxy-health-check-on-address", func(n *Node, a netip.Addr) bool {
 		return len(n.config.NodePortAddresses) == 0 || servesNodePortsOn.In(n.book).Do(n, a)
 	}, spec.ProxyHealthCheckNodePortAddresses)
 
 	// The proxy opens the port as soon as no other process holds it.
-	healthCheckPortOpen = rulebook.Rule(registry, "proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
+	canOpenHealthCheckPort = rulebook.Rule(registry, "proxy-health-check-port-opened", func(_ *Node, _ *service, taken bool) bool { return !taken }, spec.ProxyHealthCheckLocalEndpoints)
 
 	// Endpoints of all ports count, because each port may have different pods.
 	portsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-every-port", func(s *service) []*servicePort { return s.ports }, spec.ProxyHealthCheckLocalEndpoints)
@@ -69,12 +69,12 @@ var (
 		body, _ := json.Marshal(map[string]any{ // plain values cannot fail to marshal
 			"service": map[string]string{"namespace": s.Namespace, "name": s.Name}, "localEndpoints": count, "serviceProxyHealthy": true,
 		})
-		return &candidate.HTTPAnswer{Header: map[string][]string{"Content-Type": {"application/json"}, weightHeader: {strconv.Itoa(count)}}, Body: string(body)}
+		return &candidate.HTTPAnswer{Header: map[string][]string{"Content-Type": {"application/json"}, endpointWeightHeader: {strconv.Itoa(count)}}, Body: string(body)}
 	}, spec.ProxyHealthCheckResponse)
 )
 
-// weightHeader carries the number of local endpoints.
-const weightHeader = "X-Load-Balancing-Endpoint-Weight"
+// endpointWeightHeader carries the number of local endpoints.
+const endpointWeightHeader = "X-Load-Balancing-Endpoint-Weight"
 
 func healthStatusCode(healthy bool) int {
 	if healthy {
@@ -112,18 +112,18 @@ var (
 	servesHealthPort = rulebook.Rule(registry, "proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
 
 	passesHealthz = rulebook.Rule(registry, "proxy-health-with-node", func(n *Node, now time.Time) bool {
-		return n.upToDate(now) && !n.Draining
+		return n.isUpToDate(now) && !n.Draining
 	}, spec.ProxyHealthz, spec.ProxyNodeDrainHealth)
 
-	passesLivez = rulebook.Rule(registry, "proxy-health-without-node", (*Node).upToDate, spec.ProxyHealthz)
+	passesLivez = rulebook.Rule(registry, "proxy-health-without-node", (*Node).isUpToDate, spec.ProxyHealthz)
 
 	isSyncOverdue = rulebook.Rule(registry, "proxy-sync-overdue", func(n *Node, now time.Time) bool {
 		return !n.syncPendingSince.IsZero() && now.Sub(n.syncPendingSince) >= 2*n.syncPeriod
 	}, spec.ProxyHealthz)
 )
 
-// upToDate reports whether the proxy has synced at least once and no sync is overdue.
-func (n *Node) upToDate(now time.Time) bool {
+// isUpToDate reports whether the proxy has synced at least once and no sync is overdue.
+func (n *Node) isUpToDate(now time.Time) bool {
 	return n.programmed != nil && !isSyncOverdue.In(n.book).Do(n, now)
 }
 
@@ -136,19 +136,18 @@ func (n *Node) metricsText() string {
 	return b.String()
 }
 
-var metricRules = rulebook.List(registry, syncMetric, programmingMetric, restoreMetrics, noLocalEndpointsMetric)
+var metricRules = rulebook.List(registry, syncDurationMetric, programmingDurationMetric, restoreFailureMetrics, noLocalEndpointsMetric)
 
-// Rules for the metrics.
 var (
-	syncMetric = rule.New("proxy-metric-of-syncs", func(n *Node) string {
+	syncDurationMetric = rule.New("proxy-metric-of-syncs", func(n *Node) string {
 		return formatSyncDurationMetric(n.syncCount)
 	}, spec.ProxySyncDurationMetric, spec.ProxySyncMinPeriod)
 
-	programmingMetric = rule.New("proxy-metric-of-network-programming", func(n *Node) string {
+	programmingDurationMetric = rule.New("proxy-metric-of-network-programming", func(n *Node) string {
 		return formatProgrammingDurationMetric(n.programmedChangeCount)
 	}, spec.ProxyProgrammingDurationMetric)
 
-	restoreMetrics = rule.New("proxy-metrics-of-failed-restores", func(n *Node) string {
+	restoreFailureMetrics = rule.New("proxy-metrics-of-failed-restores", func(n *Node) string {
 		return formatRestoreFailureMetrics(n.failedSyncCount)
 	}, spec.ProxyRestoreFailuresMetric, spec.ProxyPartialRestoreFailuresMetric, spec.ProxyRestoreFailuresNone)
 

@@ -57,7 +57,7 @@ func TestHealthCheckNodePort(t *testing.T) {
 	if n.HealthCheck(at(port), candidate.HealthCheckPath, false) != nil {
 		t.Error("the port answers without a proxy")
 	}
-	expect(t, "rules of a stopped proxy", routingResults(n, packet(podIP, clusterIP)), "1:8080")
+	expectEqual(t, "rules of a stopped proxy", routingResults(n, packet(podIP, clusterIP)), "1:8080")
 }
 
 func TestHealthOfTheProxy(t *testing.T) {

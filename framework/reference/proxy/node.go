@@ -19,7 +19,7 @@ type Node struct {
 	Own bool
 	// Draining is true if the node is about to be removed, which makes the proxy's /healthz fail (KEP-3836).
 	Draining bool
-	// Pick, if set, replaces the random choice of an endpoint. Its result, modulo the number of endpoints, is the index of the one to use.
+	// Pick, if set, replaces the random choice of an endpoint. Its result, modulo the number of endpoints, is the chosen endpoint's index.
 	Pick func(p *Packet, port string) int
 	// AffinityShortfall makes affinity sessions expire this much earlier than their timeout.
 	AffinityShortfall time.Duration
@@ -31,14 +31,14 @@ type Node struct {
 	programmed *Objects // nil before the first sync
 	// Sync settings and history.
 	minSyncInterval, syncPeriod time.Duration
-	lastSync                    time.Time
+	lastSyncTime                time.Time
 	syncCount                   int
 	programmedChangeCount       int // the number of syncs that programmed a change
 	failedSyncCount             int
 	rulesFlushed                bool
 	rulesDeleted                bool // another program has deleted individual rules
 	updatesBlocked              bool
-	foreignVirtualServers       bool      // another program has added a copy of each IPVS virtual server
+	hasForeignVirtualServers    bool      // another program has added a copy of each IPVS virtual server
 	syncPendingSince            time.Time // when a change first failed to be programmed
 	disconnected                bool
 	watchExpired                bool // the API server restarted while the proxy was disconnected, so its watches have expired
@@ -56,7 +56,7 @@ func (r *Rules) NewNode(as candidate.Node, own bool) *Node {
 	return &Node{Node: as, Own: own, book: r.book, affinity: map[affinityKey]*affinityEntry{}, roundRobinCounters: map[*servicePort]int{}}
 }
 
-// hasAddress reports whether a is one of the node's addresses. Loopback addresses belong to every node.
+// hasAddress reports whether the address belongs to the node. Loopback addresses belong to every node.
 func (n *Node) hasAddress(a netip.Addr) bool {
 	return a.IsLoopback() || slices.Contains(n.Addresses, a) || slices.Contains(n.SecondaryAddresses, a)
 }
@@ -71,10 +71,10 @@ func (n *Node) Address(like netip.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-func (n *Node) nftables() bool { return n.config.Mode == "nftables" }
-func (n *Node) ipvs() bool     { return n.config.Mode == "ipvs" }
+func (n *Node) isNFTablesMode() bool { return n.config.Mode == "nftables" }
+func (n *Node) isIPVSMode() bool     { return n.config.Mode == "ipvs" }
 
-// explicitlyListsLoopback reports whether a is a loopback address that nodePortAddresses covers. A catch-all /0 CIDR does not count.
+// explicitlyListsLoopback reports whether the address is a loopback address that nodePortAddresses covers, not counting /0 CIDRs.
 func (n *Node) explicitlyListsLoopback(a netip.Addr) bool {
 	return a.IsLoopback() && slices.ContainsFunc(candidate.NodePortCIDRs(n.config.NodePortAddresses), func(p netip.Prefix) bool {
 		return p.Bits() > 0 && p.Contains(a)
@@ -86,7 +86,7 @@ var (
 	servesNodePortsOn = rulebook.Rule(registry, "proxy-node-ports-on-address", func(n *Node, a netip.Addr) bool {
 		allowed := n.config.NodePortAddresses
 		switch {
-		case n.nftables() && a.IsLoopback():
+		case n.isNFTablesMode() && a.IsLoopback():
 			return false // the rule nftablesServesLoopback handles this case
 		case len(allowed) == 0:
 			return servesNodePortsByDefault.In(n.book).Do(n, a)
@@ -97,12 +97,12 @@ var (
 	// In nftables mode, a loopback address serves TCP node ports if nodePortAddresses includes it explicitly.
 	nftablesServesLoopback = rulebook.Rule(registry, "proxy-nftables-node-ports-on-loopback", func(n *Node, t target) bool {
 		enabled, set := n.config.FeatureGates["KubeProxyNFTablesLocalhostNodePorts"]
-		return n.nftables() && (enabled || !set) && t.protocol == corev1.ProtocolTCP && n.explicitlyListsLoopback(t.address)
+		return n.isNFTablesMode() && (enabled || !set) && t.protocol == corev1.ProtocolTCP && n.explicitlyListsLoopback(t.address)
 	}, spec.ProxyLocalhostNodePorts)
 
 	// By default, every node address serves node ports, but in nftables mode only the primary addresses do.
 	servesNodePortsByDefault = rulebook.Rule(registry, "proxy-node-ports-by-default", func(n *Node, a netip.Addr) bool {
-		return !n.nftables() || slices.Contains(n.Addresses, a)
+		return !n.isNFTablesMode() || slices.Contains(n.Addresses, a)
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyDualStackNodePorts, spec.ProxyNftablesNodePortsPrimary)
 )
 

@@ -27,10 +27,10 @@ type Objects struct {
 	ServiceRanges []netip.Prefix
 
 	*book
-	services         []*service
-	byTarget         map[target][]*destination
-	virtualIPs       map[netip.Addr]bool // allocated cluster IPs
-	healthCheckPorts map[int]*service    // by port number
+	services             []*service
+	destinationsByTarget map[target][]*destination
+	allocatedClusterIPs  map[netip.Addr]bool // allocated cluster IPs
+	healthCheckPorts     map[int]*service    // keyed by port number
 }
 
 const serviceNameLabel = discoveryv1.LabelServiceName
@@ -44,7 +44,7 @@ type service struct {
 	ports []*servicePort
 }
 
-// servicePort is a port of a Service with the endpoints that serve it, by family.
+// servicePort is a port of a Service with its IPv4 and IPv6 endpoints.
 type servicePort struct {
 	service *service
 	port    corev1.ServicePort
@@ -84,7 +84,7 @@ type destination struct {
 
 // NewObjects indexes a snapshot of Services and EndpointSlices. Calls must be sequential and in order, because faults keep state.
 func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []*discoveryv1.EndpointSlice, ranges []netip.Prefix) *Objects {
-	o := &Objects{Version: version, ServiceRanges: ranges, book: r.book, byTarget: map[target][]*destination{}, virtualIPs: map[netip.Addr]bool{}, healthCheckPorts: map[int]*service{}}
+	o := &Objects{Version: version, ServiceRanges: ranges, book: r.book, destinationsByTarget: map[target][]*destination{}, allocatedClusterIPs: map[netip.Addr]bool{}, healthCheckPorts: map[int]*service{}}
 	indexServices.In(o.book).Do(o, services, slices)
 	return o
 }
@@ -114,8 +114,8 @@ var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Obj
 			collectEndpoints.In(o.book).Do(o, sp, bySvc[svc.Namespace+"/"+svc.Name])
 			s.ports = append(s.ports, sp)
 			if isPortProxied.In(o.book).Do(sp) {
-				for i := range exposeRules.In(o.book) {
-					exposeRules.In(o.book)[i].Do(o, sp)
+				for i := range exposePortRules.In(o.book) {
+					exposePortRules.In(o.book)[i].Do(o, sp)
 				}
 			}
 		}
@@ -130,17 +130,16 @@ var hasHeadlessLabel = rulebook.Rule(registry, "proxy-headless-slice-left", func
 	return labeled
 }, spec.ProxyHeadlessSliceIgnored)
 
-// skipsService reports whether this proxy ignores a Service.
 func (b *book) skipsService(svc *corev1.Service) bool {
-	for i := range skipRules.In(b) {
-		if skipRules.In(b)[i].Do(svc) {
+	for i := range skipServiceRules.In(b) {
+		if skipServiceRules.In(b)[i].Do(svc) {
 			return true
 		}
 	}
 	return false
 }
 
-var skipRules = rulebook.List(registry, belongsToAnotherProxy, skipExternalName, skipHeadless)
+var skipServiceRules = rulebook.List(registry, belongsToAnotherProxy, isExternalNameService, isHeadlessService)
 
 // Rules for Services that this proxy does not serve.
 var (
@@ -148,16 +147,16 @@ var (
 		return svc.Labels[labelProxyName] != ""
 	}, spec.ProxyServiceProxyName)
 
-	skipExternalName = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
+	isExternalNameService = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeExternalName
 	}, spec.ProxyExternalNameNotProxied, spec.ProxyExternalNameStopsProxying)
 
-	skipHeadless = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
+	isHeadlessService = rule.New("proxy-not-for-headless", func(svc *corev1.Service) bool {
 		return svc.Spec.ClusterIP == corev1.ClusterIPNone
 	}, spec.ProxyHeadlessNotProxied, spec.ProxyHeadlessLabel)
 )
 
-var exposeRules = rulebook.List(registry, recordClusterIPs, exposeClusterIPs, exposeExternalIPs, exposeLoadBalancerIPs, exposeNodePort)
+var exposePortRules = rulebook.List(registry, recordClusterIPs, exposeClusterIPs, exposeExternalIPs, exposeLoadBalancerIPs, exposeNodePort)
 
 // Rules for the addresses on which a Service port is exposed.
 var (
@@ -170,7 +169,7 @@ var (
 	recordClusterIPs = rule.New("proxy-virtual-ip-known", func(o *Objects, sp *servicePort) {
 		for _, ip := range sp.service.Spec.ClusterIPs {
 			if a, err := netip.ParseAddr(ip); err == nil {
-				o.virtualIPs[a] = true
+				o.allocatedClusterIPs[a] = true
 			}
 		}
 	}, spec.ProxyCapturesPort, spec.ProxyNftablesUnusedPortRejected)
@@ -224,6 +223,6 @@ func (o *Objects) addRoute(kind Kind, address string, port int32, to *servicePor
 			return
 		}
 	}
-	t := targetOf.In(o.book).Do(a, uint16(port), to.port.Protocol)
-	o.byTarget[t] = append(o.byTarget[t], &destination{kind: kind, port: to})
+	t := newTarget.In(o.book).Do(a, uint16(port), to.port.Protocol)
+	o.destinationsByTarget[t] = append(o.destinationsByTarget[t], &destination{kind: kind, port: to})
 }

@@ -10,22 +10,22 @@ import (
 
 // chooseEndpoint picks an endpoint at random or, in ipvs mode, with the configured scheduler (Kubernetes docs, virtual-ips#proxy-mode-ipvs).
 func (c *connection) chooseEndpoint(eligible []*Endpoint) *Endpoint {
-	if !c.ipvs() {
+	if !c.isIPVSMode() {
 		return defaultScheduler.In(c.book).Do(c, eligible)
 	}
 	switch c.config.Scheduler {
 	case "", "rr":
-		return roundRobin.In(c.book).Do(c, eligible)
+		return roundRobinScheduler.In(c.book).Do(c, eligible)
 	case "lc":
-		return leastConnection.In(c.book).Do(c, eligible)
+		return leastConnectionScheduler.In(c.book).Do(c, eligible)
 	case "sed":
-		return shortestDelay.In(c.book).Do(c, eligible)
+		return shortestDelayScheduler.In(c.book).Do(c, eligible)
 	case "nq":
-		return neverQueue.In(c.book).Do(c, eligible)
+		return neverQueueScheduler.In(c.book).Do(c, eligible)
 	case "dh":
-		return destinationHash.In(c.book).Do(c, eligible)
+		return destinationHashScheduler.In(c.book).Do(c, eligible)
 	case "sh":
-		return sourceHash.In(c.book).Do(c, eligible)
+		return sourceHashScheduler.In(c.book).Do(c, eligible)
 	}
 	return pickRandomEndpoint(c, eligible)
 }
@@ -41,19 +41,18 @@ func pickRandomEndpoint(c *connection, eligible []*Endpoint) *Endpoint {
 	return eligible[c.random.IntN(len(eligible))]
 }
 
-// Rules for the IPVS schedulers.
 var (
-	roundRobin = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, eligible []*Endpoint) *Endpoint {
+	roundRobinScheduler = rulebook.Rule(registry, "proxy-scheduler-rr", func(c *connection, eligible []*Endpoint) *Endpoint {
 		c.roundRobinCounters[c.dest.port]++
 		return eligible[c.roundRobinCounters[c.dest.port]%len(eligible)]
 	}, spec.ProxyIPVSSchedulerRr)
 
-	leastConnection = rulebook.Rule(registry, "proxy-scheduler-lc", pickLeastConnected, spec.ProxyIPVSSchedulerLc)
+	leastConnectionScheduler = rulebook.Rule(registry, "proxy-scheduler-lc", pickLeastConnected, spec.ProxyIPVSSchedulerLc)
 
 	// All weights are equal, so the endpoint with the fewest connections has the shortest expected delay.
-	shortestDelay = rulebook.Rule(registry, "proxy-scheduler-sed", pickLeastConnected, spec.ProxyIPVSSchedulerSed)
+	shortestDelayScheduler = rulebook.Rule(registry, "proxy-scheduler-sed", pickLeastConnected, spec.ProxyIPVSSchedulerSed)
 
-	neverQueue = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, eligible []*Endpoint) *Endpoint {
+	neverQueueScheduler = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, eligible []*Endpoint) *Endpoint {
 		for _, e := range eligible {
 			if c.countConnections(e.Address) <= 0 {
 				return e
@@ -62,11 +61,11 @@ var (
 		return pickLeastConnected(c, eligible)
 	}, spec.ProxyIPVSSchedulerNq)
 
-	destinationHash = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, eligible []*Endpoint) *Endpoint {
+	destinationHashScheduler = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, eligible []*Endpoint) *Endpoint {
 		return eligible[hashAddress(c.To.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerDh)
 
-	sourceHash = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, eligible []*Endpoint) *Endpoint {
+	sourceHashScheduler = rulebook.Rule(registry, "proxy-scheduler-sh", func(c *connection, eligible []*Endpoint) *Endpoint {
 		return eligible[hashAddress(c.Source.Addr())%len(eligible)]
 	}, spec.ProxyIPVSSchedulerSh)
 )

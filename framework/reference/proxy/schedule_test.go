@@ -15,7 +15,7 @@ func TestRoundRobinIsInStrictOrder(t *testing.T) {
 			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		var order []netip.AddrPort
 		for range 12 {
-			order = append(order, n.Decide(testStartTime, packet(podIP, clusterIP), nil, noConnections).To)
+			order = append(order, n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To)
 		}
 		first := map[netip.AddrPort]bool{order[0]: true, order[1]: true, order[2]: true}
 		if len(first) != 3 {
@@ -42,7 +42,7 @@ func TestSchedulersThatLookAtConnections(t *testing.T) {
 		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, webService(nil),
 			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		for i, connections := range []func(netip.AddrPort) int{open, idle} {
-			expect(t, scheduler, n.Decide(testStartTime, packet(podIP, clusterIP), nil, connections).To.String(), want[i])
+			expectEqual(t, scheduler, n.Decide(testStartTime, packet(podIP, clusterIP), nil, connections).To.String(), want[i])
 		}
 	}
 }
@@ -53,9 +53,9 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 	for i := range 16 {
 		p := packet(outsideIP, loadBalancerIP)
 		p.Source = netip.AddrPortFrom(netip.AddrFrom4([4]byte{203, 0, 113, byte(i)}), 40000)
-		first := n.Decide(testStartTime, p, nil, noConnections).To
+		first := n.Decide(testStartTime, p, nil, countZeroConnections).To
 		p.Source = netip.AddrPortFrom(p.Source.Addr(), 40001)
-		if again := n.Decide(testStartTime, p, nil, noConnections).To; again != first {
+		if again := n.Decide(testStartTime, p, nil, countZeroConnections).To; again != first {
 			t.Errorf("client %v went to %v and then to %v", p.Source.Addr(), first, again)
 		}
 		chosen[first.String()] = true
@@ -64,16 +64,16 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 		t.Errorf("sh gives all clients %v", chosen)
 	}
 	n = newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, webService(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
-	first := n.Decide(testStartTime, packet(podIP, clusterIP), nil, noConnections).To
+	first := n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To
 	for _, client := range []string{nodeIP, "10.244.1.10", "10.244.1.11", "10.244.2.12", outsideIP} {
-		expect(t, "dh, client "+client, n.Decide(testStartTime, packet(client, clusterIP), nil, noConnections).To.String(), first.String())
+		expectEqual(t, "dh, client "+client, n.Decide(testStartTime, packet(client, clusterIP), nil, countZeroConnections).To.String(), first.String())
 	}
 }
 
 func TestWithoutIPVSTheProxyEnds(t *testing.T) {
 	one := slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready))
 	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs"}, webService(nil), one)
-	expect(t, "mode with IPVS", n.Serve(testStartTime, true, candidate.ProxyMetricsPort, "/proxyMode").Body, "ipvs")
+	expectEqual(t, "mode with IPVS", n.Serve(testStartTime, true, candidate.ProxyMetricsPort, "/proxyMode").Body, "ipvs")
 	if newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true}, webService(nil), one).Running() {
 		t.Error("the proxy runs in ipvs mode without IPVS")
 	}
@@ -88,9 +88,9 @@ func TestRealServersAreRepairedInTime(t *testing.T) {
 	current := n.programmed
 	n.Interfere(candidate.DropRealServers)
 	n.Advance(testStartTime.Add(defaultSyncPeriod/2), current)
-	expect(t, "before the period", routingResults(n, packet(podIP, clusterIP)), "refuse")
+	expectEqual(t, "before the period", routingResults(n, packet(podIP, clusterIP)), "refuse")
 	n.Advance(testStartTime.Add(defaultSyncPeriod*2/3), current)
-	expect(t, "after the period", routingResults(n, packet(podIP, clusterIP)), "1:8080")
+	expectEqual(t, "after the period", routingResults(n, packet(podIP, clusterIP)), "1:8080")
 	n.Interfere(candidate.AddRealServer)
-	expect(t, "a foreign real server", routingResults(n, packet(podIP, clusterIP)), "1:8080 drop")
+	expectEqual(t, "a foreign real server", routingResults(n, packet(podIP, clusterIP)), "1:8080 drop")
 }

@@ -16,30 +16,29 @@ func (c *connection) eligibleEndpoints() (eligible []*Endpoint, ifNone Answer) {
 	all := c.dest.port.endpoints(c.To.Addr().Is6())
 	// EndpointSlices of an IP family that the Service does not have, or no longer has, do not count.
 	families := c.serviceSpec().IPFamilies
-	if c.ipvs() && c.realServers == droppedRealServers || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
+	if c.isIPVSMode() && c.realServers == droppedRealServers || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
 		all = nil
 	}
 	if c.usesLocalPolicy() {
-		return localPolicy.In(c.book).Do(c, all)
+		return applyLocalPolicy.In(c.book).Do(c, all)
 	}
-	return clusterPolicy.In(c.book).Do(c, all)
+	return applyClusterPolicy.In(c.book).Do(c, all)
 }
 
 // usesLocalPolicy reports whether only this node's endpoints are eligible. trafficDistribution does not affect that.
 func (c *connection) usesLocalPolicy() bool {
 	if c.dest.kind == ClusterIP {
-		return internalLocal.In(c.book).Do(c)
+		return isInternalPolicyLocal.In(c.book).Do(c)
 	}
-	return externalLocal.In(c.book).Do(c) && isExternalTraffic.In(c.book).Do(c)
+	return isExternalPolicyLocal.In(c.book).Do(c) && isExternalTraffic.In(c.book).Do(c)
 }
 
-// Rules for the traffic policies.
 var (
-	internalLocal = rulebook.Rule(registry, "proxy-internal-policy", func(c *connection) bool {
+	isInternalPolicyLocal = rulebook.Rule(registry, "proxy-internal-policy", func(c *connection) bool {
 		return hasLocalPolicy(c.serviceSpec(), ClusterIP)
 	}, spec.ProxyInternalPolicyScope, spec.ProxyInternalLocalFromCluster, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyPoliciesIndependent, spec.ProxyTrafficDistributionLocalFirst)
 
-	externalLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
+	isExternalPolicyLocal = rulebook.Rule(registry, "proxy-external-policy", func(c *connection) bool {
 		return hasLocalPolicy(c.serviceSpec(), NodePort)
 	}, spec.ProxyExternalPolicyScope, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalClusterIPType, spec.ProxyPoliciesIndependent, spec.ProxyExternalIPShared, spec.ProxyTrafficDistributionLocalFirst)
 
@@ -49,12 +48,12 @@ var (
 	}, spec.ProxyExternalLocalFromCluster)
 
 	// Under the Cluster policy, every node serves the Service and may pick an endpoint on any node.
-	clusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+	applyClusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 		return c.clusterEndpoints(all), Refuse
 	}, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyNoEndpointsRefused,
 		spec.ProxyClusterIPSpreads, spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyNodePortEveryNode, spec.ProxyTrafficDistributionExternal)
 
-	localPolicy = rulebook.Rule(registry, "proxy-policy-local", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
+	applyLocalPolicy = rulebook.Rule(registry, "proxy-policy-local", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 		if sameNode := c.localEndpoints(all); len(sameNode) > 0 {
 			return sameNode, 0
 		}
@@ -62,10 +61,10 @@ var (
 		if len(elsewhere) == 0 {
 			return nil, Refuse // no endpoints anywhere: reject, as under the Cluster policy
 		}
-		return noLocalEndpoints.In(c.book).Do(c, elsewhere)
+		return handleNoLocalEndpoints.In(c.book).Do(c, elsewhere)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints, spec.ProxyNoEndpointsRefused)
 
-	noLocalEndpoints = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
+	handleNoLocalEndpoints = rulebook.Rule(registry, "proxy-policy-local-drops", func(*connection, []*Endpoint) ([]*Endpoint, Answer) {
 		return nil, Drop
 	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent)
 )
@@ -73,7 +72,7 @@ var (
 // clusterEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it
 // falls back to those that are terminating and still serving (KEP-1669, KEP-2433).
 func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
-	ready := filter(all, isReadyEndpoint.In(n.book).Do)
+	ready := filterEndpoints(all, isReadyEndpoint.In(n.book).Do)
 	if len(ready) == 0 {
 		return clusterPolicyFallback.In(n.book).Do(n, all)
 	}
@@ -83,7 +82,7 @@ func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
 // localEndpoints returns this node's ready endpoints or, if there are none, its endpoints that are terminating and still serving.
 func (n *Node) localEndpoints(all []*Endpoint) []*Endpoint {
 	sameNode := nodeEndpoints.In(n.book).Do(n, all)
-	if ready := filter(sameNode, isReadyEndpoint.In(n.book).Do); len(ready) > 0 {
+	if ready := filterEndpoints(sameNode, isReadyEndpoint.In(n.book).Do); len(ready) > 0 {
 		return ready
 	}
 	return localPolicyFallback.In(n.book).Do(n, sameNode)
@@ -104,7 +103,7 @@ var (
 	localPolicyFallback = rulebook.Rule(registry, "proxy-last-resort-of-policy-local", fallbackEndpoints, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
 
 	nodeEndpoints = rulebook.Rule(registry, "proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
-		return filter(all, n.isLocal)
+		return filterEndpoints(all, n.isLocal)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints)
 
 	// An endpoint without a node name is local to no node.
@@ -116,18 +115,17 @@ var (
 func (n *Node) isLocal(e *Endpoint) bool { return isEndpointOnNode.In(n.book).Do(n, e) }
 
 func fallbackEndpoints(n *Node, es []*Endpoint) []*Endpoint {
-	return filter(es, isFallbackEndpoint.In(n.book).Do)
+	return filterEndpoints(es, isFallbackEndpoint.In(n.book).Do)
 }
 
 // Node hints are listed first, because they take precedence over zone hints.
-var hintRules = rulebook.List(registry, nodeHint, zoneHint)
+var hintRules = rulebook.List(registry, matchNodeHint, matchZoneHint)
 
-// Rules for hints.
 var (
-	// Node hints are tried before zone hints. Either kind is used only if every ready endpoint has it and at least one matches this node.
+	// Node hints are tried before zone hints. A kind of hint is used only if all ready endpoints have it and some hint matches this node.
 	filterByHints = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
 		for i := range hintRules.In(n.book) {
-			if !hintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
+			if !areHintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {
 				continue
 			}
 			if matching := n.endpointsWithMatchingHint(hintRules.In(n.book)[i].Do, ready); len(matching) > 0 {
@@ -137,16 +135,16 @@ var (
 		return ready
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete, spec.ProxyTrafficDistributionNodeFallsBack, spec.ProxyEveryEndpointSelected)
 
-	hintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hintRule, ready, _ []*Endpoint) bool {
+	areHintsComplete = rulebook.Rule(registry, "proxy-hints-complete", func(n *Node, kind hintRule, ready, _ []*Endpoint) bool {
 		return n.allHaveHint(kind, ready)
 	}, spec.ProxyTopologyHintsIncomplete)
 
-	nodeHint = rule.New("proxy-hint-for-node", func(n *Node, e *Endpoint) (has, fits bool) {
-		return len(e.nodes) > 0, slices.Contains(e.nodes, n.Name)
+	matchNodeHint = rule.New("proxy-hint-for-node", func(n *Node, e *Endpoint) (has, fits bool) {
+		return len(e.nodeHints) > 0, slices.Contains(e.nodeHints, n.Name)
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameNode)
 
-	zoneHint = rule.New("proxy-hint-for-zone", func(n *Node, e *Endpoint) (has, fits bool) {
-		return len(e.zones) > 0, slices.Contains(e.zones, n.Zone)
+	matchZoneHint = rule.New("proxy-hint-for-zone", func(n *Node, e *Endpoint) (has, fits bool) {
+		return len(e.zoneHints) > 0, slices.Contains(e.zoneHints, n.Zone)
 	}, spec.ProxyTopologyHintsUsed, spec.ProxyTrafficDistributionSameZone)
 )
 
@@ -159,15 +157,15 @@ func (n *Node) allHaveHint(kind hintRule, es []*Endpoint) bool {
 	return true
 }
 
-// endpointsWithMatchingHint returns the endpoints in es whose hint matches n. kind selects node hints or zone hints.
+// endpointsWithMatchingHint returns the endpoints whose hint matches the node. The hintRule selects node hints or zone hints.
 func (n *Node) endpointsWithMatchingHint(kind hintRule, es []*Endpoint) []*Endpoint {
-	return filter(es, func(e *Endpoint) bool {
+	return filterEndpoints(es, func(e *Endpoint) bool {
 		_, fits := kind(n, e)
 		return fits
 	})
 }
 
-func filter(es []*Endpoint, keep func(*Endpoint) bool) (out []*Endpoint) {
+func filterEndpoints(es []*Endpoint, keep func(*Endpoint) bool) (out []*Endpoint) {
 	for _, e := range es {
 		if keep(e) {
 			out = append(out, e)

@@ -52,11 +52,11 @@ func TestEndpointsThatAConnectionMayBeGiven(t *testing.T) {
 		for _, mode := range []string{"iptables", "nftables", "ipvs"} {
 			config := candidate.ProxyConfiguration{Mode: mode}
 			what := name + " in mode " + mode
-			expect(t, what+", Cluster", routingResults(newProgrammedNode(config, webService(nil), slice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
+			expectEqual(t, what+", Cluster", routingResults(newProgrammedNode(config, webService(nil), slice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
 			n := newProgrammedNode(config, webService(setBothPoliciesLocal), slice(c.endpoints...))
-			expect(t, what+", internal Local", routingResults(n, packet(podIP, clusterIP)), c.local)
-			expect(t, what+", external Local", routingResults(n, packet(outsideIP, loadBalancerIP)), c.local)
-			expect(t, what+", external Local from inside", routingResults(n, packet(podIP, loadBalancerIP)), c.cluster)
+			expectEqual(t, what+", internal Local", routingResults(n, packet(podIP, clusterIP)), c.local)
+			expectEqual(t, what+", external Local", routingResults(n, packet(outsideIP, loadBalancerIP)), c.local)
+			expectEqual(t, what+", external Local from inside", routingResults(n, packet(podIP, loadBalancerIP)), c.cluster)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 				}
 			}
 			for _, p := range []*Packet{packet(podIP, clusterIP), packet(outsideIP, loadBalancerIP), packet(outsideIP, fmt.Sprint(nodeIP, ":", nodePort))} {
-				d := n.Decide(testStartTime, p, random, noConnections)
+				d := n.Decide(testStartTime, p, random, countZeroConnections)
 				if (d.Answer == Forward) != (anyReady || anyTerminating) {
 					t.Fatalf("%v, local %v: answer %v with endpoints %v on %v", p.To, isLocal, d.Answer, states, nodes)
 				}
@@ -123,11 +123,11 @@ func TestWhatNoServiceClaims(t *testing.T) {
 		"10.244.0.1:8080": "pass", nodeIP + ":80": "pass",
 		clusterIP + ":80": "1:8080", strings.Join([]string{nodeIP, "30081"}, ":"): "pass",
 	} {
-		expect(t, to, routingResults(n, packet(podIP, to)), want)
+		expectEqual(t, to, routingResults(n, packet(podIP, to)), want)
 	}
 	udp := packet(podIP, clusterIP)
 	udp.Protocol = "UDP"
-	expect(t, "the port with another protocol", routingResults(n, udp), "refuse")
+	expectEqual(t, "the port with another protocol", routingResults(n, udp), "refuse")
 	unprogrammed := New(fault.Set{}).NewNode(candidate.Node{Name: "n1"}, true)
-	expect(t, "a node without a proxy", routingResults(unprogrammed, packet(podIP, clusterIP)), "pass")
+	expectEqual(t, "a node without a proxy", routingResults(unprogrammed, packet(podIP, clusterIP)), "pass")
 }

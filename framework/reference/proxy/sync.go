@@ -35,7 +35,7 @@ func (n *Node) Rewrite(config candidate.ProxyConfiguration) {
 // Stop stops the proxy. Its programmed rules stay in effect.
 func (n *Node) Stop() { onStop.In(n.book).Do(n) }
 
-// Rules for starting, stopping and reconnecting the proxy. Those with an empty body are hooks for faults.
+// Rules for starting, stopping and reconnecting the proxy. The rules with an empty body exist only so that faults can replace them.
 var (
 	// Without IPVS in the kernel the proxy does not run in ipvs mode.
 	kernelSupportsMode = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
@@ -57,7 +57,7 @@ var (
 
 	// A restart keeps the programmed rules.
 	onStart = rulebook.Rule(registry, "proxy-start-keeps-rules", func(n *Node) {
-		n.running, n.startCount, n.lastSync = true, n.startCount+1, time.Time{}
+		n.running, n.startCount, n.lastSyncTime = true, n.startCount+1, time.Time{}
 	}, spec.ProxyRestartKeepsTraffic)
 
 	// After reconnecting, the proxy catches up with the changes that it missed.
@@ -112,7 +112,7 @@ func (n *Node) Interfere(what candidate.Interference) {
 	case candidate.AddRealServer:
 		n.realServers = addedRealServer
 	case candidate.AddVirtualServer:
-		n.foreignVirtualServers = true
+		n.hasForeignVirtualServers = true
 	case candidate.CutOff, candidate.Disconnect:
 		n.disconnected = true
 	case candidate.Reconnect:
@@ -136,12 +136,12 @@ func (n *Node) Refuses(port int) bool {
 	return n.hasForeignRules && slices.Contains(candidate.NeighbourPorts[:], port)
 }
 
-// Advance syncs the proxy to the current objects if a sync is due at now.
+// Advance syncs the proxy to the current objects if a sync is due at the given time.
 func (n *Node) Advance(now time.Time, current *Objects) {
 	if !n.running {
 		return
 	}
-	since := now.Sub(n.lastSync)
+	since := now.Sub(n.lastSyncTime)
 	if !n.Own {
 		if isSharedNodeSyncDue.In(n.book).Do(n, current, since) {
 			runSync.In(n.book).Do(n, now, current)
@@ -184,9 +184,9 @@ func (n *Node) needsSync(current *Objects) bool {
 // syncNode performs one sync of n's proxy. It programs nothing while n.updatesBlocked is set.
 func syncNode(n *Node, now time.Time, current *Objects) {
 	earlier := n.programmed
-	if earlier == current && !n.rulesFlushed && !n.rulesDeleted && !n.foreignVirtualServers && n.realServers == intactRealServers {
-		if now.Sub(n.lastSync) >= n.syncPeriod && n.Own {
-			n.lastSync, n.syncCount = now, n.syncCount+1
+	if earlier == current && !n.rulesFlushed && !n.rulesDeleted && !n.hasForeignVirtualServers && n.realServers == intactRealServers {
+		if now.Sub(n.lastSyncTime) >= n.syncPeriod && n.Own {
+			n.lastSyncTime, n.syncCount = now, n.syncCount+1
 		}
 		return
 	}
@@ -208,7 +208,7 @@ func syncNode(n *Node, now time.Time, current *Objects) {
 		syncSteps.In(n.book)[i].Do(n, earlier, current)
 	}
 	keepForeignRules.In(n.book).Do(n)
-	n.lastSync, n.syncCount = now, n.syncCount+1
+	n.lastSyncTime, n.syncCount = now, n.syncCount+1
 }
 
 var syncSteps = rulebook.List(registry, programServices, restoreFlushedRules, restoreDeletedRules, removeForeignVirtualServers, restoreRealServers)
@@ -228,7 +228,7 @@ var (
 	}, spec.ProxySyncPeriodInterference)
 
 	removeForeignVirtualServers = rule.New("proxy-sync-clears-foreign-virtual-servers", func(n *Node, _, _ *Objects) {
-		n.foreignVirtualServers = false
+		n.hasForeignVirtualServers = false
 	}, spec.ProxyIPVSDesiredState)
 
 	restoreRealServers = rule.New("proxy-sync-repairs-real-servers", func(n *Node, _, _ *Objects) {
