@@ -31,7 +31,7 @@ func collectEntries(v reflect.Value) (entries []Entry) {
 			entries = append(entries, collectEntries(v.Index(i))...)
 		}
 	case v.Kind() != reflect.Struct || v.Type() == reflect.TypeFor[Pure]():
-	case isRule(v.Type()):
+	case isRuleType(v.Type()):
 		entry := Entry{Name: v.FieldByName("Name").String()}
 		for i, cites := 0, v.FieldByName("Cites"); i < cites.Len(); i++ {
 			entry.Cites = append(entry.Cites, spec.ID(cites.Index(i).String()))
@@ -45,22 +45,22 @@ func collectEntries(v reflect.Value) (entries []Entry) {
 	return entries
 }
 
-// declaredType is a slice type too, so code must test for it before it treats a slice as a list of rules.
+// declaredType is the type of Declared. Code must rule out this slice type before it treats a slice as a list of rules.
 var declaredType = reflect.TypeFor[Declared]()
 
 // declaredElement returns the value that v[i] points to. v must be of type Declared.
 func declaredElement(v reflect.Value, i int) reflect.Value { return v.Index(i).Elem().Elem() }
 
-// isRule reports whether a type is Rule[F] for some F.
-func isRule(t reflect.Type) bool {
-	is, known := isRuleCache.Load(t)
+// isRuleType reports whether a type is Rule[F] for some F.
+func isRuleType(t reflect.Type) bool {
+	is, known := isRuleTypeCache.Load(t)
 	if !known {
 		_, do := t.FieldByName("Do")
 		is = do && t.PkgPath() == reflect.TypeFor[Entry]().PkgPath()
-		isRuleCache.Store(t, is)
+		isRuleTypeCache.Store(t, is)
 	}
 	return is.(bool)
 }
 
-// isRuleCache maps a reflect.Type to the result of isRule, which is called often.
-var isRuleCache sync.Map
+// isRuleTypeCache maps a reflect.Type to the result of isRuleType, which is called often.
+var isRuleTypeCache sync.Map

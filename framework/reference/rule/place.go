@@ -31,7 +31,7 @@ type placeCollector struct {
 func (w *placeCollector) visit(v reflect.Value, list int) {
 	switch {
 	case v.Type() == declaredType:
-		entries := settable(v)
+		entries := settableAlias(v)
 		w.places = slices.Grow(w.places, 2*v.Len()) // an entry may be a list of several rules
 		for i := range v.Len() {
 			w.visit(declaredElement(entries, i), 0)
@@ -43,8 +43,8 @@ func (w *placeCollector) visit(v reflect.Value, list int) {
 			w.visit(v.Index(i), in)
 		}
 	case v.Kind() != reflect.Struct || v.Type() == reflect.TypeFor[Pure]():
-	case isRule(v.Type()):
-		w.places = append(w.places, Place{v.Field(nameFieldIndex).String(), list, settable(v.Field(doFieldIndex))})
+	case isRuleType(v.Type()):
+		w.places = append(w.places, Place{v.Field(nameFieldIndex).String(), list, settableAlias(v.Field(doFieldIndex))})
 	default:
 		for _, field := range v.Fields() {
 			w.visit(field, 0)
@@ -52,11 +52,11 @@ func (w *placeCollector) visit(v reflect.Value, list int) {
 	}
 }
 
-// These are the indexes of Rule.Name and Rule.Do. They avoid reflect's FieldByName, which is too slow for how often they are read.
+// These are the field indexes of Rule.Name and Rule.Do. The fields are read so often that reflect's FieldByName would be too slow.
 const nameFieldIndex, doFieldIndex = 0, 2
 
-// settable returns an alias of v that can be set even if v, or a field that contains it, is unexported.
-func settable(v reflect.Value) reflect.Value {
+// settableAlias returns an alias of v that can be set even if v, or a field that contains it, is unexported.
+func settableAlias(v reflect.Value) reflect.Value {
 	if v.CanSet() {
 		return v
 	}
@@ -72,7 +72,7 @@ func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.do.Ca
 // Identity returns a value that is equal for two rules only if they hold the same closure.
 func (p *Place) Identity() uintptr { return *(*uintptr)(p.do.Addr().UnsafePointer()) }
 
-// Watch replaces the rule's function with do. Each call of do receives the original function and the call's arguments.
+// Watch intercepts calls to the rule. The callback receives the original function and the call's arguments.
 func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, arguments []reflect.Value) []reflect.Value) {
 	right := reflect.ValueOf(p.do.Interface()).Call
 	p.do.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))
@@ -81,30 +81,30 @@ func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, argum
 // Copy returns a copy of book (a struct of rules) with its slices cloned, so that editing the copy does not change the original.
 func Copy[B any](book *B) *B {
 	c := *book
-	cloneLists(reflect.ValueOf(&c).Elem())
+	cloneRuleSlices(reflect.ValueOf(&c).Elem())
 	return &c
 }
 
-func cloneLists(v reflect.Value) {
+func cloneRuleSlices(v reflect.Value) {
 	switch {
 	case v.Type() == declaredType:
-		entries, own := settable(v), make(Declared, v.Len())
+		entries, own := settableAlias(v), make(Declared, v.Len())
 		for i := range own {
 			entry := declaredElement(entries, i)
 			c := reflect.New(entry.Type())
 			c.Elem().Set(entry)
-			cloneLists(c.Elem())
+			cloneRuleSlices(c.Elem())
 			own[i] = c.Interface()
 		}
 		entries.Set(reflect.ValueOf(own))
 	case v.Kind() == reflect.Slice:
-		list := settable(v)
+		list := settableAlias(v)
 		own := reflect.MakeSlice(list.Type(), list.Len(), list.Len())
 		reflect.Copy(own, list)
 		list.Set(own)
-	case v.Kind() == reflect.Struct && !isRule(v.Type()) && v.Type() != reflect.TypeFor[Pure]():
+	case v.Kind() == reflect.Struct && !isRuleType(v.Type()) && v.Type() != reflect.TypeFor[Pure]():
 		for _, field := range v.Fields() {
-			cloneLists(field)
+			cloneRuleSlices(field)
 		}
 	}
 }

@@ -5,9 +5,9 @@ import "reflect"
 // Pure lists the function types of the rules whose behavior depends only on their arguments. It is safe to call both the correct
 // and a faulty version of such a rule, to compare them. A book (a struct of rules) declares these types in a field of type Pure.
 type Pure struct {
-	// Answers are the function types of the rules that return results and modify nothing.
+	// Answers lists the function types of the rules that return results and modify nothing.
 	Answers []reflect.Type
-	// Changes are the types of rules that modify the objects passed to them, and have no other side effect.
+	// Changes lists the function types of the rules that modify the objects passed to them, and have no other side effect.
 	Changes []reflect.Type
 }
 
@@ -19,18 +19,18 @@ func Kinds(book any) (kinds Pure) {
 
 func findPureTypes(v reflect.Value, kinds *Pure) {
 	if v.Type() == reflect.TypeFor[Pure]() {
-		*kinds = settable(v).Interface().(Pure)
+		*kinds = settableAlias(v).Interface().(Pure)
 		return
 	}
 	for _, field := range v.Fields() {
 		if field.Type() == declaredType {
-			for _, entry := range settable(field).Interface().(Declared) {
+			for _, entry := range settableAlias(field).Interface().(Declared) {
 				if pure, ok := entry.(*Pure); ok {
 					*kinds = *pure
 				}
 			}
 		}
-		if field.Kind() == reflect.Struct && !isRule(field.Type()) {
+		if field.Kind() == reflect.Struct && !isRuleType(field.Type()) {
 			findPureTypes(field, kinds)
 		}
 	}

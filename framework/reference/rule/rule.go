@@ -1,4 +1,4 @@
-// Package rule defines the unit that the reference is built from: a named function that cites the requirements it
+// Package rule defines the unit that the reference implementation is built from: a named function that cites the requirements it
 // implements. Start at Rule.
 //
 // Each package of the reference keeps its rules in a struct called a book. A fault edits the book before use: it replaces, wraps or
@@ -20,13 +20,13 @@ import (
 type Rule[F any] struct {
 	// Name says what the rule does, in kebab-case, such as "port-names-unique". It is unique among the rules of a package.
 	Name string
-	// Cites are the requirements that the rule follows; never empty.
+	// Cites lists the requirements that the rule implements. It is never empty.
 	Cites []spec.ID
 	// Do applies the rule.
 	Do F
 }
 
-// New returns a rule that implements the cited requirements with do.
+// New returns a rule whose function implements the cited requirements.
 func New[F any](name string, do F, cites ...spec.ID) Rule[F] {
 	return Rule[F]{Name: name, Cites: cites, Do: do}
 }
@@ -34,7 +34,7 @@ func New[F any](name string, do F, cites ...spec.ID) Rule[F] {
 // Replace sets the rule's function.
 func (r *Rule[F]) Replace(do F) { r.Do = do }
 
-// Wrap replaces the rule's function with the result of around, which receives the current function.
+// Wrap replaces the rule's function with the callback's result. The callback receives the current function.
 func (r *Rule[F]) Wrap(around func(right F) F) { r.Do = around(r.Do) }
 
 // Off makes the rule do nothing and return zero values.
@@ -47,12 +47,12 @@ func (r *Rule[F]) Off() {
 	r.Do = reflect.MakeFunc(t, func([]reflect.Value) []reflect.Value { return nothing }).Interface().(F)
 }
 
-// Before returns a copy of list with other inserted before the named rule. It panics if there is no such rule.
+// Before returns a copy of list with a rule inserted before the named rule. It panics if the name is not in the list.
 func Before[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
 	return slices.Insert(slices.Clone(list), mustFindIndex(list, name), other)
 }
 
-// After returns a copy of list with other inserted after the named rule. It panics if there is no such rule.
+// After returns a copy of list with a rule inserted after the named rule. It panics if the name is not in the list.
 func After[F any](list []Rule[F], name string, other Rule[F]) []Rule[F] {
 	return slices.Insert(slices.Clone(list), mustFindIndex(list, name)+1, other)
 }
@@ -72,6 +72,6 @@ func mustFindIndex[F any](list []Rule[F], name string) int {
 type Entry struct {
 	// Name of the rule.
 	Name string
-	// Cites are the requirements that the rule implements.
+	// Cites lists the requirements that the rule implements.
 	Cites []spec.ID
 }
