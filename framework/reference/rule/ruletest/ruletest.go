@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Book tests the rules that newBook returns, and tests that each of edits changes a rule and can be combined with the others.
+// Book tests the rules that newBook returns, and tests that each fault edit changes a rule and can be combined with the other edits.
 func Book[B any, E ~struct {
 	Fault *fault.Fault
 	Do    func(book *B)
@@ -75,7 +75,7 @@ func Entries(t *testing.T, entries []rule.Entry) {
 	}
 }
 
-// testRuleFilesImportNoFaults fails if a file not named faults*.go imports package fault. Those files must show only correct behavior.
+// testRuleFilesImportNoFaults fails if a file not named faults*.go imports package fault. Other files must contain only correct rules.
 func testRuleFilesImportNoFaults(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil || len(files) == 0 {
