@@ -13,10 +13,10 @@ import (
 
 // Function types of rules. In all of them, old is the stored Service, or nil on create.
 type (
-	// defaulting sets the default value of a Service field. portDefaultRule does the same for a field of spec.ports[i].
+	// defaulting is a rule that sets the default value of a Service field. portDefaultRule does the same for a field of spec.ports[i].
 	defaulting      = func(svc *corev1.Service)
 	portDefaultRule = func(svc *corev1.Service, i int)
-	// adjusting modifies svc before it is stored, for example to copy a field from old or to clear one.
+	// adjusting is a rule that modifies svc before it is stored, for example to keep a field of the stored Service or to clear a field.
 	adjusting = func(r *Rules, svc, old *corev1.Service)
 	// These rule types validate a Service or one part of it.
 	checking               = func(r *Rules, svc, old *corev1.Service) field.ErrorList
@@ -49,7 +49,7 @@ type (
 	// servicePredicate tests a condition on a Service. nodePortSharedRule reports whether spec.ports[i] shares an earlier port's node port.
 	servicePredicate   = func(svc *corev1.Service) bool
 	nodePortSharedRule = func(svc *corev1.Service, i int, isNew bool) bool
-	// These rule types add a Service CIDR, remove one, and allocate an address from the current ones.
+	// These rule types add a Service CIDR, remove a Service CIDR, and allocate an address from the current Service CIDRs.
 	addRangeRule           = func(a *addresses, name string, prefix netip.Prefix) (allocator.Allocator, error)
 	removeRangeRule        = func(a *addresses, name string)
 	allocateFromRangesRule = func(a *addresses, family corev1.IPFamily) (netip.Addr, error)
@@ -60,7 +60,7 @@ type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](pureRuleTypes)
 
-// These lists set the order in which rules from several files run. A list whose rules are all in one file is declared there.
+// These lists set the order in which rules from several files run. If all rules of a list are in one file, the list is declared in that file.
 var (
 	serviceDefaults = rulebook.List(registry,
 		affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,
@@ -71,7 +71,7 @@ var (
 	clusterIPChecks = rulebook.List(registry, clusterIPsBeginWithClusterIP, familiesKnown, policyKnown)
 	portsTaken      = rulebook.List(registry,
 		namedNodePortsTaken, namedHealthCheckPortTaken, missingNodePortsAssigned, missingHealthCheckPortAssigned)
-	// portsFreed releases the node ports that an update stops using.
+	// portsFreed lists the rules that release the node ports that an update stops using.
 	portsFreed      = rulebook.List(registry, droppedNodePortsFreed, uselessHealthCheckPortFreed)
 	clearedOnUpdate = rulebook.List(registry,
 		clusterIPsCleared, familiesCleared, nodePortsCleared, healthCheckPortCleared, balancerNodePortsCleared, balancerClassCleared,

@@ -25,26 +25,26 @@ const maxReleaseLag = 5 * time.Millisecond
 //
 // All other operations use the shared storage, so nothing is allocated twice. Rules.mu guards caches. A nil *caches has no lag.
 type caches struct {
-	random *rand.Rand
-	writes int
-	server int // the server that handles the current write
+	random        *rand.Rand
+	writeCount    int
+	currentServer int // the server that handles the current write
 
-	added    map[string]int // for each ServiceCIDR name, the value of writes when it was added
-	released []releasedAddress
-	// changedPorts holds, for each server, the node ports whose true state differs from its copy.
-	changedPorts [len(cacheLagByServer)]map[int]bool
+	writeCountAtCIDRAdd map[string]int // for each ServiceCIDR name, the write count at the time the ServiceCIDR was added
+	releasedAddresses   []releasedAddress
+	// stalePortsByServer holds, for each server, the node ports that were allocated or released since that server last refreshed its cache.
+	stalePortsByServer [len(cacheLagByServer)]map[int]bool
 }
 
 type releasedAddress struct {
-	ip   netip.Addr
-	at   int
-	when time.Time
+	ip          netip.Addr
+	writeNumber int
+	releaseTime time.Time
 }
 
 func newCaches(seed uint64) *caches {
-	c := &caches{random: rand.New(rand.NewPCG(seed, 0)), added: map[string]int{}}
-	for i := range c.changedPorts {
-		c.changedPorts[i] = map[int]bool{}
+	c := &caches{random: rand.New(rand.NewPCG(seed, 0)), writeCountAtCIDRAdd: map[string]int{}}
+	for i := range c.stalePortsByServer {
+		c.stalePortsByServer[i] = map[int]bool{}
 	}
 	return c
 }
@@ -52,27 +52,30 @@ func newCaches(seed uint64) *caches {
 // nextWrite counts a new write, and picks a random API server to handle it.
 func (c *caches) nextWrite() {
 	if c != nil {
-		c.writes, c.server = c.writes+1, c.random.IntN(len(cacheLagByServer))
-		c.released = slices.DeleteFunc(c.released, func(r releasedAddress) bool { return c.writes-r.at > slices.Max(cacheLagByServer[:]) })
+		c.writeCount, c.currentServer = c.writeCount+1, c.random.IntN(len(cacheLagByServer))
+		c.releasedAddresses = slices.DeleteFunc(c.releasedAddresses, func(r releasedAddress) bool { return c.writeCount-r.writeNumber > slices.Max(cacheLagByServer[:]) })
 	}
 }
 
-// hasSeenWrite reports whether the current server's cache includes the write with sequence number at. 0 stands for the state at startup.
-func (c *caches) hasSeenWrite(at int) bool {
-	return at == 0 || c.writes-at > cacheLagByServer[c.server]
+// cacheIncludesWrite reports whether the current server's cache includes the write with the given sequence number (0 means startup).
+func (c *caches) cacheIncludesWrite(writeNumber int) bool {
+	return writeNumber == 0 || c.writeCount-writeNumber > cacheLagByServer[c.currentServer]
 }
 
 func (c *caches) rangeAdded(name string) {
 	if c != nil {
-		c.added[name] = c.writes
+		c.writeCountAtCIDRAdd[name] = c.writeCount
 	}
 }
 
-func (c *caches) knows(r serviceRange) bool { return c == nil || c.hasSeenWrite(c.added[r.name]) }
+// knows reports whether the informer of the current API server has seen the ServiceCIDR r.
+func (c *caches) knows(r serviceRange) bool {
+	return c == nil || c.cacheIncludesWrite(c.writeCountAtCIDRAdd[r.name])
+}
 
 func (c *caches) addressReleased(ip netip.Addr) {
 	if c != nil {
-		c.released = append(c.released, releasedAddress{ip, c.writes, time.Now()})
+		c.releasedAddresses = append(c.releasedAddresses, releasedAddress{ip, c.writeCount, time.Now()})
 	}
 }
 
@@ -82,8 +85,8 @@ func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 		return netip.Addr{}, allocator.ErrFull
 	}
 	if c != nil {
-		for _, gone := range c.released {
-			if !c.hasSeenWrite(gone.at) && time.Since(gone.when) < maxReleaseLag && r.Allocate(gone.ip) == nil {
+		for _, gone := range c.releasedAddresses {
+			if !c.cacheIncludesWrite(gone.writeNumber) && time.Since(gone.releaseTime) < maxReleaseLag && r.Allocate(gone.ip) == nil {
 				defer r.Release(gone.ip)
 			}
 		}
@@ -91,17 +94,17 @@ func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 	return r.AllocateNext()
 }
 
-// portsChanged records that the current server allocated or released ports. That refreshes its copy, and makes the other servers' stale.
+// portsChanged records that the current server allocated or released ports. Its cache is then up to date, and the other caches are stale.
 func (c *caches) portsChanged(ports ...int) {
 	if c == nil || len(ports) == 0 {
 		return
 	}
-	for _, changed := range c.changedPorts {
+	for _, changed := range c.stalePortsByServer {
 		for _, port := range ports {
 			changed[port] = !changed[port]
 		}
 	}
-	clear(c.changedPorts[c.server])
+	clear(c.stalePortsByServer[c.currentServer])
 }
 
 func (c *caches) serviceDeleted(svc *corev1.Service) {
@@ -114,10 +117,10 @@ func (c *caches) serviceDeleted(svc *corev1.Service) {
 	}
 }
 
-// dryRunPort returns the result that a dry run gets from the server's stale copy. err is the true result of allocating the node port.
+// dryRunPort returns the error that a dry run gets for a node port from the server's stale cache. err is the up-to-date result.
 func (c *caches) dryRunPort(port int, err error) error {
 	switch {
-	case c == nil || !c.changedPorts[c.server][port]:
+	case c == nil || !c.stalePortsByServer[c.currentServer][port]:
 		return err
 	case err == nil:
 		return allocator.ErrAllocated

@@ -16,14 +16,14 @@ type Faults = fault.Set
 type faultEdit fault.Edit[book]
 
 func allFaults() []faultEdit {
-	return slices.Concat(optionalFieldFaults, objectFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalIPFaults,
-		trafficFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, concurrencyFaults, writeFaults)
+	return slices.Concat(optionalFieldFaults, metadataAndSelectorFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalIPFaults,
+		trafficPolicyFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, concurrencyFaults, narrowWriteFaults)
 }
 
 // edit modifies the rules in b for each enabled fault.
 func (b *book) edit(on Faults) { fault.Apply(b, allFaults(), on) }
 
-// withExtraValidation returns a wrapper that runs faulty before a validation rule. If faulty reports errors, the rule is not run.
+// withExtraValidation returns a wrapper that runs an additional validator before a rule. If that validator reports errors, the rule is skipped.
 func withExtraValidation(faulty checking) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {
@@ -35,7 +35,7 @@ func withExtraValidation(faulty checking) func(checking) checking {
 	}
 }
 
-// skipValidationIf returns a wrapper that skips a validation rule if condition returns true.
+// skipValidationIf returns a wrapper that skips a validation rule if the predicate returns true.
 func skipValidationIf(condition func(svc, old *corev1.Service) bool) func(checking) checking {
 	return func(right checking) checking {
 		return func(r *Rules, svc, old *corev1.Service) field.ErrorList {

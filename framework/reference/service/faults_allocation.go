@@ -55,7 +55,7 @@ var allocationFaults = []faultEdit{
 		spec.AllocExhaustedOthersUnaffected), rejectUpdateIf(func(r *Rules, svc *corev1.Service) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.ips.hasFullRange(r.families[0]) {
+		if r.ips.hasExhaustedCIDR(r.families[0]) {
 			return exhausted(svc, "cluster IP", allocator.ErrFull)
 		}
 		return nil
@@ -91,16 +91,20 @@ var allocationFaults = []faultEdit{
 	{rulebook.Fault("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
 		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
 		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse),
-		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressErrorIf(isInUse(err), err) })},
 	{rulebook.Fault("dry-run-duplicate-accepted", "A dry run accepts an already allocated cluster IP.",
 		spec.AllocDryRunDuplicateRefused),
-		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && isInUse(err), err) })},
+		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error {
+			return suppressErrorIf(t.dryRun && isInUse(err), err)
+		})},
 	{rulebook.Fault("static-out-of-range", "A request for a cluster IP outside the Service CIDR is accepted.",
 		spec.AllocStaticOutOfRange, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132),
-		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressIf(!isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressErrorIf(!isInUse(err), err) })},
 	{rulebook.Fault("dry-run-out-of-range-accepted", "A dry run accepts a cluster IP outside the Service CIDR.",
 		spec.AllocDryRunOutOfRangeRefused),
-		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error { return suppressIf(t.dryRun && !isInUse(err), err) })},
+		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error {
+			return suppressErrorIf(t.dryRun && !isInUse(err), err)
+		})},
 
 	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
@@ -143,7 +147,7 @@ var allocationFaults = []faultEdit{
 		spec.AllocDualStackEachFamily), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
-				if t.rules.ips.hasFullRange(otherFamily(family)) {
+				if t.rules.ips.hasExhaustedCIDR(otherFamily(family)) {
 					return netip.Addr{}, allocator.ErrFull
 				}
 				return right(t, family)
@@ -267,7 +271,7 @@ func allocateExtraOnCreate(take func(*Transaction, *corev1.Service) error) func(
 	}
 }
 
-// rejectUpdateIf returns an edit that rejects an update if refuse returns an error. It skips updates to or from type ExternalName.
+// rejectUpdateIf returns an edit that rejects an update if the callback returns an error. It skips updates to or from type ExternalName.
 func rejectUpdateIf(refuse func(*Rules, *corev1.Service) error) func(*book) {
 	return func(b *book) {
 		clearBeforeValidation.In(b).Wrap(func(right updateRule) updateRule {
@@ -295,7 +299,7 @@ func rejectTwoRequestedClusterIPs(b *book) {
 	})
 }
 
-// onClusterIPUnavailable returns an edit that passes the error for an unavailable cluster IP to the callback, and returns its result instead.
+// onClusterIPUnavailable returns an edit that replaces the error for an unavailable cluster IP with the callback's result.
 func onClusterIPUnavailable(then func(*Transaction, netip.Addr, error) error) func(*book) {
 	return func(b *book) {
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
@@ -309,7 +313,7 @@ func onClusterIPUnavailable(then func(*Transaction, netip.Addr, error) error) fu
 	}
 }
 
-func suppressIf(overlooked bool, err error) error {
+func suppressErrorIf(overlooked bool, err error) error {
 	if overlooked {
 		return nil
 	}
@@ -321,7 +325,7 @@ func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
-				return suppressIf(err != nil && overlooked(t, err), err)
+				return suppressErrorIf(err != nil && overlooked(t, err), err)
 			}
 		})
 	}
@@ -362,8 +366,7 @@ func skipRollbackIf(condition func(*Transaction) bool) func(rollbackRule) rollba
 	}
 }
 
-// hasFullRange reports whether any Service CIDR of the given IP family is exhausted.
-func (a *addresses) hasFullRange(family corev1.IPFamily) bool {
+func (a *addresses) hasExhaustedCIDR(family corev1.IPFamily) bool {
 	return slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return familyOf(r.Prefix().Addr()) == family && r.Free() == 0 })
 }
 

@@ -217,7 +217,6 @@ func hideErrorCause(right allocating) allocating {
 	}
 }
 
-// familyFaults affect ipFamilies and ipFamilyPolicy.
 var familyFaults = []faultEdit{
 	// These faults silently fix ipFamilies that validation should reject.
 	{rulebook.Fault("ip-families-ignored", "The requested IP family is ignored.",
@@ -288,7 +287,7 @@ var familyFaults = []faultEdit{
 		familiesFollowAddresses.In(b).Wrap(func(right inferFamiliesRule) inferFamiliesRule {
 			return func(r *Rules, svc *corev1.Service) field.ErrorList {
 				known := len(svc.Spec.IPFamilies)
-				for known < len(svc.Spec.ClusterIPs) && r.hasFamilyOf(svc.Spec.ClusterIPs[known]) {
+				for known < len(svc.Spec.ClusterIPs) && r.supportsFamilyOf(svc.Spec.ClusterIPs[known]) {
 					known++
 				}
 				if isHeadless(svc) || known >= len(svc.Spec.ClusterIPs) {
@@ -358,8 +357,7 @@ func changeBeforeFamilyDefaulting(modify adjusting) func(*book) {
 	return func(b *book) { policyDefaults.InsertBefore(b, policyKept, modify) }
 }
 
-// hasFamilyOf reports whether the cluster is configured with the IP family of address.
-func (r *Rules) hasFamilyOf(address string) bool {
+func (r *Rules) supportsFamilyOf(address string) bool {
 	ip, _ := parseIP(address)
 	return slices.Contains(r.families, familyOf(ip))
 }

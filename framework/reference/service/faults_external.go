@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// externalIPFaults affect the validation of externalIPs.
 var externalIPFaults = []faultEdit{
 	{rulebook.Fault("external-ips-sloppy", "externalIPs accepts leading zeros.", spec.APIExternalIPsStrict), func(b *book) { externalIPsStrict.In(b).Off() }},
 	{rulebook.Fault("external-ips-special", "externalIPs accepts loopback and other non-routable addresses.",
@@ -42,7 +41,7 @@ var externalIPFaults = []faultEdit{
 		spec.APIExternalIPsValues, spec.APIExternalIPsStrict), func(b *book) { serviceChecks.Find(b, externalIPsValid).Off() }},
 }
 
-// rejectExternalIPsIf returns an edit that adds faulty as an extra validation of each external IP.
+// rejectExternalIPsIf returns an edit that runs an additional validator on each external IP.
 func rejectExternalIPsIf(faulty validateExternalIPRule) func(*book) {
 	return func(b *book) {
 		externalIPReachable.In(b).Wrap(func(right validateExternalIPRule) validateExternalIPRule {
@@ -63,8 +62,8 @@ func (r *Rules) isClusterIPAllocated(ip netip.Addr) bool {
 	return inUse
 }
 
-// trafficFaults affect the traffic policies and trafficDistribution.
-var trafficFaults = []faultEdit{
+// trafficPolicyFaults affect the traffic policies and trafficDistribution.
+var trafficPolicyFaults = []faultEdit{
 	{rulebook.Fault("external-policy-everywhere", "externalTrafficPolicy defaults to Cluster even on Services that are not externally accessible.",
 		spec.APIExternalTrafficPolicyExternal, spec.APIExternalTrafficPolicyValues), func(b *book) {
 		serviceDefaults.Find(b, externalPolicyDefault).Replace(defaultExternalPolicyOf(alwaysTrue))

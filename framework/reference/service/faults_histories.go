@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// raceWindow is long enough for other clients to complete a few requests. staleCacheDuration ends before a check retries its request.
+// raceWindow is long enough for other clients to complete a few requests. staleCacheDuration is shorter than a check's retry delay.
 const raceWindow, staleCacheDuration = 3 * time.Millisecond, 60 * time.Millisecond
 
 // concurrencyFaults simulate races and stale caches that only concurrent clients notice. Each API server has its own fault state.
@@ -140,8 +140,8 @@ var concurrencyFaults = []faultEdit{
 	}},
 }
 
-// yieldToNextWrite unlocks r.mu until another create or update has started, for at most staleCacheDuration. A short fixed sleep would not
-// do: on a busy machine, it could end before the other clients are even scheduled.
+// yieldToNextWrite unlocks r.mu until another create or update has started, for at most staleCacheDuration. A short fixed sleep is not
+// enough: on a busy machine, it could end before the other clients are even scheduled.
 func (r *Rules) yieldToNextWrite() {
 	for before, left := r.transactions, staleCacheDuration; r.transactions == before && left > 0; left -= raceWindow {
 		r.mu.Unlock()
@@ -150,7 +150,7 @@ func (r *Rules) yieldToNextWrite() {
 	}
 }
 
-// runLater returns immediately, and calls do with r.mu held after raceWindow has passed.
+// runLater returns immediately, and runs the callback with r.mu held after raceWindow has passed.
 func (r *Rules) runLater(do func()) {
 	time.AfterFunc(raceWindow, func() {
 		r.mu.Lock()

@@ -169,7 +169,7 @@ func acceptUnavailableNodePortIf(reason func(error) bool) func(*book) {
 	}
 }
 
-// nodePortInternalError wraps err in a 500 Internal Error. The message is correct, but the status code should be that of a client error.
+// nodePortInternalError wraps err in a 500 Internal Error. The message is correct, but a correct server would return a 4xx status code.
 func nodePortInternalError(err error) error {
 	return apierrors.NewInternalError(fmt.Errorf("failed to allocate the node port: %w", err))
 }
@@ -243,7 +243,7 @@ var healthCheckFaults = []faultEdit{
 }
 
 // allocateNodePortsInListOrder makes updates allocate node ports in list order, instead of the requested ones first. If dryRuns is
-// true, only dry runs are affected. draw assigns a node port to spec.ports[i]; highest is the highest node port of the earlier entries.
+// true, only dry runs are affected. The callback assigns a node port to spec.ports[i], given the highest node port of the earlier entries.
 func allocateNodePortsInListOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {

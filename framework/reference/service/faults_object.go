@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// objectFaults affect the validation of metadata, the selector and the topology annotations.
-var objectFaults = []faultEdit{
+// metadataAndSelectorFaults affect the validation of metadata, the selector and the topology annotations.
+var metadataAndSelectorFaults = []faultEdit{
 	{rulebook.Fault("not-ratcheted", "An update is rejected if unchanged, stored addresses fail the current validation rules.",
 		spec.APIRatcheting), func(b *book) { storedStays.In(b).Off() }},
 
@@ -31,12 +31,12 @@ var objectFaults = []faultEdit{
 			return nil
 		})
 	}},
-	{rulebook.Fault("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), validateMetadataAs(func(m *metav1.ObjectMeta) { m.Labels = nil })},
-	{rulebook.Fault("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), validateMetadataAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("labels-unchecked", "Labels are not validated.", spec.APILabelSyntax), validateModifiedMetadata(func(m *metav1.ObjectMeta) { m.Labels = nil })},
+	{rulebook.Fault("annotations-unchecked", "Annotation keys are not validated.", spec.APIAnnotationSyntax), validateModifiedMetadata(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		maps.DeleteFunc(m.Annotations, func(key, _ string) bool { return len(validation.IsQualifiedName(strings.ToLower(key))) > 0 })
 	})},
-	{rulebook.Fault("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), validateMetadataAs(func(m *metav1.ObjectMeta) {
+	{rulebook.Fault("annotations-unlimited", "Annotations have no size limit.", spec.APIAnnotationsSize), validateModifiedMetadata(func(m *metav1.ObjectMeta) {
 		m.Annotations = maps.Clone(m.Annotations)
 		for key := range m.Annotations {
 			m.Annotations[key] = ""
@@ -53,7 +53,7 @@ var objectFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("owners-unchecked", "A Service can have several controller owner references.",
-		spec.APIOwnerOneController), validateMetadataAs(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
+		spec.APIOwnerOneController), validateModifiedMetadata(func(m *metav1.ObjectMeta) { m.OwnerReferences = nil })},
 	{rulebook.Fault("finalizers-unqualified", "Finalizers without a domain prefix are accepted.",
 		spec.APIFinalizerQualified), func(b *book) { createChecks.Find(b, finalizersQualified).Off() }},
 
@@ -99,8 +99,8 @@ var objectFaults = []faultEdit{
 	}},
 }
 
-// validateMetadataAs returns an edit that validates a modified copy of a new Service's metadata.
-func validateMetadataAs(change func(*metav1.ObjectMeta)) func(*book) {
+// validateModifiedMetadata returns an edit that validates a modified copy of a new Service's metadata.
+func validateModifiedMetadata(change func(*metav1.ObjectMeta)) func(*book) {
 	return func(b *book) {
 		createChecks.Find(b, metadataValid).Wrap(func(right checking) checking {
 			return func(r *Rules, svc, old *corev1.Service) field.ErrorList {

@@ -23,19 +23,19 @@ var statusFaults = []faultEdit{
 	{rulebook.Fault("status-takes-spec", "The status subresource stores the spec that is sent with it.",
 		spec.APIStatusKeepsSpec), func(b *book) { statusKeeps.Find(b, statusUpdateKeepsSpec).Off() }},
 	{rulebook.Fault("status-not-stored", "The status subresource stores no status.",
-		spec.APIStatusStored), changeStatus(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
+		spec.APIStatusStored), changeStatusUpdate(func(svc, old *corev1.Service) { svc.Status = *old.Status.DeepCopy() })},
 	{rulebook.Fault("status-keeps-metadata", "The status subresource ignores changes to labels and annotations.",
-		spec.APIStatusMetadata), changeStatus(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
+		spec.APIStatusMetadata), changeStatusUpdate(func(svc, old *corev1.Service) { svc.Labels, svc.Annotations = old.Labels, old.Annotations })},
 	{rulebook.Fault("conditions-dropped", "Conditions are not stored.",
-		spec.APIStatusConditions), changeStatus(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
+		spec.APIStatusConditions), changeStatusUpdate(func(svc, old *corev1.Service) { svc.Status.Conditions = old.Status.Conditions })},
 	{rulebook.Fault("ingress-first-only", "Only the first entry in status.loadBalancer.ingress is stored.",
-		spec.APIStatusIngress), changeStatus(func(svc, _ *corev1.Service) {
+		spec.APIStatusIngress), changeStatusUpdate(func(svc, _ *corev1.Service) {
 		if ingress := svc.Status.LoadBalancer.Ingress; len(ingress) > 1 {
 			svc.Status.LoadBalancer.Ingress = ingress[:1]
 		}
 	})},
 	{rulebook.Fault("port-status-dropped", "status.loadBalancer.ingress[].ports is not stored.",
-		spec.APIStatusIngressPorts, spec.APIStatusIngressPortError), changeStatus(func(svc, _ *corev1.Service) {
+		spec.APIStatusIngressPorts, spec.APIStatusIngressPortError), changeStatusUpdate(func(svc, _ *corev1.Service) {
 		for i := range svc.Status.LoadBalancer.Ingress {
 			svc.Status.LoadBalancer.Ingress[i].Ports = nil
 		}
@@ -108,8 +108,8 @@ var statusFaults = []faultEdit{
 		spec.APIStatusConditionFields, spec.APIStatusConditionTypes), func(b *book) { statusChecks.Find(b, conditionsValid).Off() }},
 }
 
-// changeStatus returns an edit that modifies a status update before it is validated.
-func changeStatus(modify func(svc, old *corev1.Service)) func(*book) {
+// changeStatusUpdate returns an edit that modifies a status update before it is validated.
+func changeStatusUpdate(modify func(svc, old *corev1.Service)) func(*book) {
 	return func(b *book) {
 		statusKeeps.Append(b, func(_ *Rules, svc, old *corev1.Service) { modify(svc, old) })
 	}

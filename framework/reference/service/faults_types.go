@@ -10,7 +10,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// typeFaults affect spec.type and type changes.
 var typeFaults = []faultEdit{
 	{rulebook.Fault("type-default-nodeport", "spec.type defaults to NodePort.",
 		spec.APITypeDefault), func(b *book) { serviceDefaults.Find(b, typeDefault).Replace(defaultTypeOf(corev1.ServiceTypeNodePort)) }},
@@ -83,26 +82,26 @@ var typeFaults = []faultEdit{
 // optionalFieldFaults set, drop or overwrite optional fields that should be stored as the client sent them.
 var optionalFieldFaults = []faultEdit{
 	{rulebook.Fault("publish-not-ready-always", "publishNotReadyAddresses is always true.",
-		spec.APIPublishNotReadyAddresses), addDefault(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
+		spec.APIPublishNotReadyAddresses), addDefaultingStep(func(svc *corev1.Service) { svc.Spec.PublishNotReadyAddresses = true })},
 	{rulebook.Fault("distribution-defaulted", "trafficDistribution is PreferClose by default.",
-		spec.APITrafficDistributionOptional, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), addDefault(func(svc *corev1.Service) {
+		spec.APITrafficDistributionOptional, spec.ProxyAffinityNone, spec.ProxyInternalClusterAllEndpoints), addDefaultingStep(func(svc *corev1.Service) {
 		if svc.Spec.TrafficDistribution == nil {
 			svc.Spec.TrafficDistribution = new(corev1.ServiceTrafficDistributionPreferClose)
 		}
 	})},
 	{rulebook.Fault("balancer-class-dropped", "loadBalancerClass is dropped.",
-		spec.APILoadBalancerClassMeaning), addDefault(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
-	{rulebook.Fault("balancer-class-defaulted", "loadBalancerClass has a default.", spec.APILoadBalancerClassMeaning), addDefault(func(svc *corev1.Service) {
+		spec.APILoadBalancerClassMeaning), addDefaultingStep(func(svc *corev1.Service) { svc.Spec.LoadBalancerClass = nil })},
+	{rulebook.Fault("balancer-class-defaulted", "loadBalancerClass has a default.", spec.APILoadBalancerClassMeaning), addDefaultingStep(func(svc *corev1.Service) {
 		if svc.Spec.LoadBalancerClass == nil && isLoadBalancer(svc) {
 			svc.Spec.LoadBalancerClass = new("example.com/default")
 		}
 	})},
 	{rulebook.Fault("balancer-ip-dropped", "loadBalancerIP is dropped.",
-		spec.APILoadBalancerIP), addDefault(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
+		spec.APILoadBalancerIP), addDefaultingStep(func(svc *corev1.Service) { svc.Spec.LoadBalancerIP = "" })},
 }
 
-// addDefault returns an edit that adds a defaulting step after all others.
-func addDefault(modify defaulting) func(*book) {
+// addDefaultingStep returns an edit that adds a defaulting step after all others.
+func addDefaultingStep(modify defaulting) func(*book) {
 	return func(b *book) { serviceDefaults.Append(b, modify) }
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Each fault in writeFaults affects one narrow kind of API write. They test that the invariant checks and generated checks catch such bugs.
-var writeFaults = []faultEdit{
+// Each fault in narrowWriteFaults affects one narrow kind of API write. These faults test the invariant checks and the generated checks.
+var narrowWriteFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/rule"
 )
 
-// pureRuleTypes lists the function types of the rules that depend only on their arguments. Faults must preserve that (see rule.Pure).
+// pureRuleTypes lists the function types of the rules that depend only on their arguments. Faulty versions must also be pure.
 var pureRuleTypes = rule.Pure{
 	Answers: []reflect.Type{
 		reflect.TypeFor[checking](), reflect.TypeFor[portChecking](), reflect.TypeFor[validateNumberRule](), reflect.TypeFor[validateProtocolRule](),
