@@ -17,45 +17,45 @@ type Activity struct {
 	Started time.Time
 
 	lastProgress       check.Step
-	waitFrom, waitEnds time.Time
+	waitStart, waitEnd time.Time
 }
 
 // Note records a progress step of the check.
 func (a *Activity) Note(s check.Step, now time.Time) {
 	if s.Wait > 0 {
-		a.waitFrom, a.waitEnds = now, now.Add(s.Wait)
+		a.waitStart, a.waitEnd = now, now.Add(s.Wait)
 	} else {
 		a.lastProgress = s
 	}
 }
 
 // WaitLeft returns how much longer the check will sleep, or 0 if it is not sleeping.
-func (a *Activity) WaitLeft(now time.Time) time.Duration { return max(0, a.waitEnds.Sub(now)) }
+func (a *Activity) WaitLeft(now time.Time) time.Duration { return max(0, a.waitEnd.Sub(now)) }
 
 func (a *Activity) progressText(now time.Time) string {
 	switch {
 	case a.WaitLeft(now) > 0:
-		return fmt.Sprintf("waited %.0f of %.0f s", now.Sub(a.waitFrom).Seconds(), a.waitEnds.Sub(a.waitFrom).Seconds())
+		return fmt.Sprintf("waited %.0f of %.0f s", now.Sub(a.waitStart).Seconds(), a.waitEnd.Sub(a.waitStart).Seconds())
 	case a.lastProgress.Done < a.lastProgress.Total:
-		return fmt.Sprintf("%s of %s %s", withCommas(a.lastProgress.Done), withCommas(a.lastProgress.Total), a.lastProgress.Unit)
+		return fmt.Sprintf("%s of %s %s", formatWithCommas(a.lastProgress.Done), formatWithCommas(a.lastProgress.Total), a.lastProgress.Unit)
 	}
 	return ""
 }
 
-func withCommas(n int) string {
+func formatWithCommas(n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)
 	}
-	return fmt.Sprintf("%s,%03d", withCommas(n/1000), n%1000)
+	return fmt.Sprintf("%s,%03d", formatWithCommas(n/1000), n%1000)
 }
 
 // ProgressLine holds the values that a progress line shows. It is not a stable API.
 type ProgressLine struct {
 	Prefix, Suffix                      string
 	Done, Total, Failed, Known, Unknown int
-	// Left is the estimated time left. It is shown only if it is positive, and so disappears when the run takes longer than estimated.
+	// Left is the estimated time left. It is shown only while positive, so it disappears when the run takes longer than estimated.
 	Elapsed, Left time.Duration
-	// Running maps the title of each running check to its activity. The line shows the oldest check that reports progress, or else the oldest.
+	// Running maps the title of each running check to its activity. The line shows the oldest check, preferring checks that report progress.
 	Running map[string]*Activity
 }
 

@@ -19,12 +19,12 @@ type Supervisor interface {
 	Crashed() error
 	// Latency is how long it can take from storing an object until Crashed reports the crash that it caused.
 	Latency() time.Duration
-	// Recover deletes the objects that a run's checks created, restarts what crashed, and waits until it serves. No check runs meanwhile.
+	// Recover deletes the objects that a run's checks created, restarts what crashed, and waits until it is ready. No check may be running.
 	Recover(ctx context.Context, runID string) error
 }
 
-// maxCrashCauses is how many separate crashes a run tolerates. Beyond that, the component is assumed to crash whatever the checks do.
-const maxCrashCauses = 3
+// maxToleratedCrashes is how many separate crashes a run tolerates. Beyond that, the component is assumed to crash whatever the checks do.
+const maxToleratedCrashes = 3
 
 // batch selects checks by check.DisplayName.
 type batch struct {
@@ -36,23 +36,23 @@ func (b batch) has(name string) bool {
 	return (len(b.Only) == 0 || slices.Contains(b.Only, name)) && !slices.Contains(b.Except, name)
 }
 
-// supervision runs checks. After a component crashes, it bisects the checks that were running until one reproduces the crash alone.
+// supervision runs checks. After a component crashes, it bisects the checks that were running until a single check reproduces the crash.
 type supervision struct {
 	Options
-	// execute runs a batch. It does not call sink after it has returned.
+	// execute runs a batch. It sends no events to the sink after it returns.
 	execute func(ctx context.Context, b batch, sink check.Sink) error
 
-	crashingChecks     []check.Event
-	unexplainedCrashes int
+	crashingCheckResults  []check.Event
+	unexplainedCrashCount int
 }
 
-var errUnstable = errors.New("the component cannot be kept running")
+var errComponentKeepsCrashing = errors.New("the component cannot be kept running")
 
 func (s *supervision) run(ctx context.Context) error {
 	err := s.runToCompletion(ctx, batch{})
-	unstable := errors.Is(err, errUnstable)
-	for _, e := range s.crashingChecks {
-		if r := e.Result; unstable || s.unexplainedCrashes > 0 { // the component also crashes without this check
+	unstable := errors.Is(err, errComponentKeepsCrashing)
+	for _, e := range s.crashingCheckResults {
+		if r := e.Result; unstable || s.unexplainedCrashCount > 0 { // the component also crashes without this check
 			outcomes := slices.Clone(r.Outcomes)
 			for i, o := range outcomes {
 				outcomes[i] = check.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
@@ -76,37 +76,37 @@ func (s *supervision) runToCompletion(ctx context.Context, b batch) error {
 			return err
 		}
 		if err := s.Supervisor.Recover(ctx, s.RunID); err != nil {
-			return fmt.Errorf("%w: %w; restarting it failed: %w", errUnstable, r.crash, err)
+			return fmt.Errorf("%w: %w; restarting it failed: %w", errComponentKeepsCrashing, r.crash, err)
 		}
 		if err := s.findCrashCause(ctx, b, r); err != nil || ctx.Err() != nil {
 			return err
 		}
-		if len(s.crashingChecks)+s.unexplainedCrashes > maxCrashCauses {
-			return fmt.Errorf("%w: %w", errUnstable, r.crash)
+		if len(s.crashingCheckResults)+s.unexplainedCrashCount > maxToleratedCrashes {
+			return fmt.Errorf("%w: %w", errComponentKeepsCrashing, r.crash)
 		}
-		b.Except = slices.Concat(b.Except, r.started)
+		b.Except = slices.Concat(b.Except, r.startedChecks)
 		if len(b.Only) > 0 && !slices.ContainsFunc(b.Only, b.has) {
 			return nil
 		}
 	}
 }
 
-// findCrashCause reruns, in halves, the checks that were running when round r crashed, so that each of them gets a result.
+// findCrashCause reruns, in halves, the checks that were running when the crash in r happened, so that each of those checks gets a result.
 func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) error {
-	suspects := slices.DeleteFunc(slices.Clone(r.started), func(name string) bool { return r.reported[name] })
+	suspects := slices.DeleteFunc(slices.Clone(r.startedChecks), func(name string) bool { return r.reportedChecks[name] })
 	if len(b.Only) == 1 && len(suspects) == 1 {
-		s.crashingChecks = append(s.crashingChecks, r.crashResult())
+		s.crashingCheckResults = append(s.crashingCheckResults, r.crashResult())
 		return nil
 	}
 	s.Sink(check.Event{Check: fmt.Sprintf("%d checks", len(suspects)), Time: time.Now(), Postponed: "running them again to find the cause of a crash: " + r.crash.Error()})
-	before := len(s.crashingChecks) + s.unexplainedCrashes
+	before := len(s.crashingCheckResults) + s.unexplainedCrashCount
 	for half := range slices.Chunk(suspects, max(1, (len(suspects)+1)/2)) {
 		if err := s.runToCompletion(ctx, batch{Only: half}); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
-	if len(s.crashingChecks)+s.unexplainedCrashes == before {
-		s.unexplainedCrashes++
+	if len(s.crashingCheckResults)+s.unexplainedCrashCount == before {
+		s.unexplainedCrashCount++
 		s.Unexplained(r.crash)
 	}
 	return nil
@@ -114,16 +114,16 @@ func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) 
 
 // batchRun is one execution of a batch.
 type batchRun struct {
-	first          check.Event     // the start event of its first check
-	started        []string        // names of the checks that began
-	pendingResults []check.Event   // results that a crash may still invalidate
-	reported       map[string]bool // checks that finished well before any crash, and whose results went to the sink
-	crash          error
+	firstStartEvent check.Event     // the start event of its first check
+	startedChecks   []string        // names of the checks that began
+	pendingResults  []check.Event   // results that a crash may still invalidate
+	reportedChecks  map[string]bool // checks that finished well before any crash, and whose results went to the sink
+	crash           error
 }
 
 // runUntilCrash executes a batch until it is complete or a component crashes.
 func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, error) {
-	r := &batchRun{reported: map[string]bool{}}
+	r := &batchRun{reportedChecks: map[string]bool{}}
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	events, done := make(chan check.Event), make(chan error)
@@ -139,9 +139,9 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 				break
 			}
 			if e.Step == nil {
-				r.started = append(r.started, e.DisplayName())
-				if len(r.started) == 1 {
-					r.first = e
+				r.startedChecks = append(r.startedChecks, e.DisplayName())
+				if len(r.startedChecks) == 1 {
+					r.firstStartEvent = e
 				}
 			}
 			s.Sink(e)
@@ -157,7 +157,7 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 			continue
 		}
 		for len(r.pendingResults) > 0 && (ctx.Err() != nil || time.Since(r.pendingResults[0].Time) >= s.Supervisor.Latency()) {
-			r.reported[r.pendingResults[0].DisplayName()] = true
+			r.reportedChecks[r.pendingResults[0].DisplayName()] = true
 			s.Sink(r.pendingResults[0])
 			r.pendingResults = r.pendingResults[1:]
 		}
@@ -167,7 +167,7 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 
 // crashResult returns the result event for a check that crashed a component while running alone. Only its first requirement fails.
 func (r *batchRun) crashResult() check.Event {
-	e := r.first
+	e := r.firstStartEvent
 	e.Result = &check.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
 	if len(r.pendingResults) > 0 {
 		e.Result = r.pendingResults[0].Result
@@ -184,7 +184,7 @@ func (r *batchRun) crashResult() check.Event {
 }
 
 // recordCrash records in r that the check crashed a component in two attempts, which fails its first requirement. Other violations
-// are kept, and the remaining requirements count as not reached. commands are the offending requests, if they are known.
+// are kept, and the remaining requirements count as not reached. The last argument lists the offending requests, if known.
 func recordCrash(r *check.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}

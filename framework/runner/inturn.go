@@ -11,13 +11,13 @@ import (
 // Turn configures one of the runs that InTurn executes one after another.
 type Turn struct {
 	Options
-	// Only limits the checks that Options select to these names (check.DisplayName). nil runs them all.
+	// Only, if not nil, restricts the run to the selected checks whose check.DisplayName is in this set.
 	Only map[string]bool
 	// Take, if set, is called before each check. The check is skipped if it returns false.
 	Take func() bool
 }
 
-// InTurn tests several candidates in this process, one after another, until all are done or ctx ends. Of Options, it uses Selection,
+// InTurn tests several candidates in this process, one after another, until all are done or ctx ends. Of each turn's Options, it uses Selection,
 // Candidate, RunID, Version and Sink, and the first turn's Seed. It may be called once per process, and not together with Run.
 func InTurn(ctx context.Context, turns []Turn) {
 	silence()

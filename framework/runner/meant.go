@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// meant returns a " (did you mean ...?)" hint with the behaviors and requirements whose names are closest to id, or "" if none is close.
+// meant returns a " (did you mean ...?)" hint for a misspelled behavior name or requirement ID, or "" if no known name is similar.
 func meant(id string) string {
 	if strings.ContainsAny(id, "*?") {
 		return ""

@@ -16,9 +16,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// replicaPrefix, at the start of the workerVariable environment variable, tells a worker to build its own copy
+// replicaWorkerPrefix, at the start of the workerVariable environment variable, tells a worker to build its own copy
 // (replica) of the candidate. The rest of the value is a replicaConfig in JSON.
-const replicaPrefix = "replica:"
+const replicaWorkerPrefix = "replica:"
 
 type replicaConfig[T any] struct {
 	Replica     T                     `json:"replica"`
@@ -42,7 +42,7 @@ func runReplicated(ctx context.Context, o Options) error {
 	if err != nil {
 		return fmt.Errorf("encode the settings for parallel workers: %w", err)
 	}
-	tickets, err := issueTickets()
+	tickets, err := newTicketPipe()
 	if err != nil {
 		return fmt.Errorf("create a pipe for parallel workers: %w", err)
 	}
@@ -63,19 +63,19 @@ func runReplicated(ctx context.Context, o Options) error {
 			}
 		})
 	}
-	runHere(ctx, &o, takeByTicket(tickets))
+	runHere(ctx, &o, newTicketTaker(tickets))
 	workers.Wait()
 	return errors.Join(failures...)
 }
 
-// startReplica starts a worker, which is killed when ctx ends. Its candidate is in the same process, so killing it leaves nothing behind.
+// startReplica starts a worker, which is killed when ctx ends. The worker hosts its candidate in-process, so nothing is left behind.
 func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, nil, err
 	}
 	cmd := exec.CommandContext(ctx, self)
-	cmd.Env = append(os.Environ(), workerVariable+"="+replicaPrefix+string(config))
+	cmd.Env = append(os.Environ(), workerVariable+"="+replicaWorkerPrefix+string(config))
 	cmd.Stdin, cmd.Stderr = tickets, os.Stderr
 	processgroup.Own(cmd)
 	messages, err := cmd.StdoutPipe()
@@ -104,7 +104,7 @@ func (o *Options) forwardMessages(messages io.ReadCloser) error {
 }
 
 // IsReplicaWorker reports whether this process is a worker that must call WorkOnReplica instead of Work.
-func IsReplicaWorker() bool { return strings.HasPrefix(os.Getenv(workerVariable), replicaPrefix) }
+func IsReplicaWorker() bool { return strings.HasPrefix(os.Getenv(workerVariable), replicaWorkerPrefix) }
 
 // WorkOnReplica builds a candidate from the parent's Options.Replica, runs a share of the checks and returns the exit code.
 func WorkOnReplica[T any](build func(T) (candidate.Candidate, error)) int {
@@ -117,7 +117,7 @@ func WorkOnReplica[T any](build func(T) (candidate.Candidate, error)) int {
 
 func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	var config replicaConfig[T]
-	if err := json.Unmarshal([]byte(strings.TrimPrefix(os.Getenv(workerVariable), replicaPrefix)), &config); err != nil {
+	if err := json.Unmarshal([]byte(strings.TrimPrefix(os.Getenv(workerVariable), replicaWorkerPrefix)), &config); err != nil {
 		return fmt.Errorf("read the settings: %w", err)
 	}
 	replica, err := build(config.Replica)
@@ -137,7 +137,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	runHere(ctx, &Options{
 		Selection: config.Selection, RunID: config.RunID, Version: config.Version, Seed: config.Seed,
 		Candidate: candidateWithDescription{replica, config.Description}, Sink: func(e check.Event) { send(replicaMessage{Event: &e}) },
-	}, takeByTicket(os.Stdin))
+	}, newTicketTaker(os.Stdin))
 	if accountable, ok := replica.(candidate.Accountable); ok {
 		leaked, err := accountable.CloseAndAccount(ctx, config.RunID)
 		if err != nil {

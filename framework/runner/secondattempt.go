@@ -10,30 +10,31 @@ import (
 )
 
 const (
-	// maxUnexplainedRetries limits how many checks are retried without evidence of outside interference. More suggest a broken environment.
+	// maxUnexplainedRetries limits how many checks are retried without evidence of outside interference. Needing more suggests a broken environment.
 	maxUnexplainedRetries = 10
-	// maxRetries is the most times that one check is retried.
+	// maxRetries is the maximum number of retries for one check.
 	maxRetries = 3
 )
 
 // FirstAttempt is the name of the evidence that describes each earlier attempt of a check.
 const FirstAttempt = check.EarlierAttempt
 
-// attempts holds back the results that a retry may change: inconclusive ones, and passes that an API server outage
-// followed. It forwards all other events to sink, including failures, which are final. It is safe for concurrent use.
+// attempts tracks retries. It holds back the results that a retry may change: inconclusive results, and passes followed by an API server
+// outage. It forwards all other events to the sink, including failures, which are final. It is safe for concurrent use.
 type attempts struct {
 	sink check.Sink
-	// earlier holds the attempts that each check made before this run was resumed, by display name.
+	// earlier maps a check's display name to the attempts that the check made before this run was resumed.
 	earlier map[string][]verdict.Attempt
 
-	mu                 sync.Mutex
-	heldResults        map[string]check.Event // results that wait for a retry, by display name
-	round              int
-	unexplainedRetries int
-	// crashingRequests is the set of digests of the requests that have taken the API server down twice.
-	crashingRequests map[string]bool
+	mu                    sync.Mutex
+	heldResults           map[string]check.Event // results that wait for a retry, keyed by the check's display name
+	round                 int
+	unexplainedRetryCount int
+	// crashingRequestDigests is the set of digests of the requests that have taken the API server down twice.
+	crashingRequestDigests map[string]bool
 }
 
+// pass forwards an event to the sink, or holds it back if the event is a result that a retry may change.
 func (a *attempts) pass(e check.Event) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -42,13 +43,13 @@ func (a *attempts) pass(e check.Event) {
 	case e.Result == nil:
 		a.sink(e)
 		return
-	case repeated && e.Result.Interrupted(): // keep the earlier result, which says more than an interrupted retry
+	case repeated && e.Result.Interrupted(): // keep the earlier result, which is more informative than an interrupted retry
 		return
 	case repeated:
-		addAttempts(e.Result, before.Result.AllAttempts())
+		recordEarlierAttempts(e.Result, before.Result.AllAttempts())
 		delete(a.heldResults, e.DisplayName())
 	default:
-		addAttempts(e.Result, a.earlier[e.DisplayName()])
+		recordEarlierAttempts(e.Result, a.earlier[e.DisplayName()])
 	}
 	r, why := e.Result, e.Result.Reason
 	switch {
@@ -58,8 +59,8 @@ func (a *attempts) pass(e check.Event) {
 	case e.Disturbed:
 	case r.Outage != nil && r.Verdict == check.Conformant:
 		why = "the API server went down right after it"
-	case e.Transient && a.round == 0 && a.unexplainedRetries < maxUnexplainedRetries:
-		a.unexplainedRetries++
+	case e.Transient && a.round == 0 && a.unexplainedRetryCount < maxUnexplainedRetries:
+		a.unexplainedRetryCount++
 	default:
 		a.sink(e)
 		return
@@ -71,7 +72,7 @@ func (a *attempts) pass(e check.Event) {
 	a.sink(check.Event{Check: e.Check, ServiceCIDR: e.ServiceCIDR, Time: e.Time, Postponed: why})
 }
 
-func addAttempts(r *check.Result, earlier []verdict.Attempt) {
+func recordEarlierAttempts(r *check.Result, earlier []verdict.Attempt) {
 	var evidence []check.Evidence
 	for _, x := range earlier {
 		text := "unknown: " + x.Evidence
@@ -94,10 +95,10 @@ func (a *attempts) failIfRequestCrashesServer(r *check.Result) bool {
 		var commands []string
 		for _, q := range requests {
 			commands = append(commands, q.Command)
-			if a.crashingRequests == nil {
-				a.crashingRequests = map[string]bool{}
+			if a.crashingRequestDigests == nil {
+				a.crashingRequestDigests = map[string]bool{}
 			}
-			a.crashingRequests[q.Digest] = true
+			a.crashingRequestDigests[q.Digest] = true
 		}
 		recordCrash(r, "the API server", "it went down right after this request, in two attempts", commands)
 		return true
@@ -133,7 +134,7 @@ func (a *attempts) harmful(name string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	e, ok := a.heldResults[name]
-	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.crashingRequests[q.Digest] })
+	return ok && e.Result.Outage != nil && slices.ContainsFunc(e.Result.Outage.Requests, func(q verdict.Request) bool { return a.crashingRequestDigests[q.Digest] })
 }
 
 // settle ends the retries, and forwards the results that are still held back.

@@ -8,9 +8,9 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Divide assigns each check, with all its Service CIDRs, to one of n shards, and returns the shard by check name,
+// Divide assigns each check, with all its Service CIDRs, to one of n shards, and returns a map from check name to shard number,
 // counting from 1. The result depends only on the checks and n, so all processes agree. For checks of similar cost
-// (check.Declaration.Alike), the counts of any two shards differ by at most one.
+// (check.Declaration.Alike), the numbers assigned to any two shards differ by at most one.
 func Divide(declarations []check.Declaration, n int) map[string]int {
 	ordered := slices.Clone(declarations)
 	slices.SortStableFunc(ordered, func(a, b check.Declaration) int {
@@ -69,7 +69,7 @@ func (s *Selection) selectedChecks(declarations []check.Declaration) []check.Dec
 }
 
 // elsewhere returns the names of the checks that other shards run. It omits checks that no shard runs because
-// they need other Service CIDRs, so that every shard reports those as left out.
+// they need other Service CIDRs, so that every shard reports those checks as left out.
 func (s *Selection) elsewhere(whole check.Setup) map[string]bool {
 	all := s.selectedChecks(whole.Plan())
 	shards, names := Divide(all, s.Shard.Of), map[string]bool{}

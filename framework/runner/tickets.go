@@ -11,12 +11,12 @@ import (
 
 const (
 	ticketSize = 4
-	// atomicPipeWriteSize is the most bytes that POSIX guarantees to write to a pipe atomically, so that no reader gets part of a ticket.
+	// atomicPipeWriteSize is the largest pipe write that POSIX guarantees to be atomic. Atomic writes ensure that no reader gets part of a ticket.
 	atomicPipeWriteSize = 512
 )
 
-// issueTickets returns the read end of a pipe that a goroutine fills with consecutive numbers until every process has closed that end.
-func issueTickets() (*os.File, error) {
+// newTicketPipe returns the read end of a pipe that a goroutine fills with consecutive numbers until every process has closed that end.
+func newTicketPipe() (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -38,8 +38,8 @@ func issueTickets() (*os.File, error) {
 	return r, nil
 }
 
-// takeByTicket returns a function for check.Setup.Take. Its nth call returns true if this process has read the number n from tickets.
-func takeByTicket(tickets io.Reader) func() bool {
+// newTicketTaker returns a function for check.Setup.Take. Its nth call returns true if this process has read the number n from tickets.
+func newTicketTaker(tickets io.Reader) func() bool {
 	position, held := int64(-1), int64(-1)
 	return func() bool {
 		position++

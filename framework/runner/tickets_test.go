@@ -7,7 +7,7 @@ import (
 )
 
 func TestEachCheckIsTakenOnce(t *testing.T) {
-	tickets, err := issueTickets()
+	tickets, err := newTicketPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -16,7 +16,7 @@ func TestEachCheckIsTakenOnce(t *testing.T) {
 	var takers sync.WaitGroup
 	for range 3 {
 		takers.Go(func() {
-			take := takeByTicket(tickets)
+			take := newTicketTaker(tickets)
 			for i := range taken {
 				if take() {
 					taken[i].Add(1)

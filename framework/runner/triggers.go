@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// triggers collects, from all processes, the conditions that checks have found to trigger failures, so that other checks can use them.
+// triggers collects, from all processes, the conditions known to trigger failures. Checks use them to minimize failing cases faster.
 type triggers struct {
 	mu  sync.Mutex
 	all []verdict.Trigger
@@ -24,7 +24,7 @@ func (t *triggers) share(add []verdict.Trigger) []verdict.Trigger {
 	return slices.Clone(t.all)
 }
 
-// Share is the server side of remote.Client.Share: it adds a worker's triggers, and returns all that are known.
+// Share is the server side of remote.Client.Share: it adds a worker's triggers, and returns all known triggers.
 func (s settings) Share(body io.Reader) (any, error) {
 	var add []verdict.Trigger
 	if err := json.NewDecoder(body).Decode(&add); err != nil {
@@ -36,7 +36,7 @@ func (s settings) Share(body io.Reader) (any, error) {
 // triggersThrough returns a function for check.Setup.Triggers that exchanges a worker's triggers with the parent process.
 func triggersThrough(client *remote.Client) func([]verdict.Trigger) []verdict.Trigger {
 	return func(add []verdict.Trigger) (all []verdict.Trigger) {
-		_ = client.Share(add, &all) // on an error, checks only take longer to minimize their failing cases
+		_ = client.Share(add, &all) // an error is harmless: checks just take longer to minimize their failing cases
 		return all
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unserved returns the optional features that the proxy ignores. It probes only those that are claimed without being listed explicitly.
+// Unserved returns the optional features that the proxy ignores. It probes only features that the claim implies but does not list.
 func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]string, error) {
 	what := c.Describe()
 	var forbidden []string
