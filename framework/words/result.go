@@ -1,10 +1,10 @@
 package words
 
-// Results are the message keys of the six results that reports show, from best to worst.
+// Results lists the message keys of the six results that reports show, from best to worst.
 var Results = []string{"passed", "known-deviation", "not-applicable", "not-tested", "inconclusive", "failed"}
 
-// resultKeyOfVerdict maps each verdict, as report.json spells it, to the message key of the result that is shown for it.
-var resultKeyOfVerdict = map[string]string{
+// resultKeyByVerdict maps each verdict, as report.json spells it, to the message key of the result that is shown for it.
+var resultKeyByVerdict = map[string]string{
 	"conformant": "passed", "conformant-in-part": "passed",
 	"non-conformant": "failed", "unexpected-pass": "failed",
 	"known deviation": "known-deviation", "fails-as-expected": "known-deviation",
@@ -13,15 +13,15 @@ var resultKeyOfVerdict = map[string]string{
 }
 
 // Result returns the message to show for the verdict of a check, requirement, behavior or profile. "blocked" is shown as
-// inconclusive, although report.Report.Results may list it as failed. Text that is not such a verdict is passed to Named.
+// inconclusive, although report.Report.Results may list it as failed. Any other text is passed to Named.
 func Result[V ~string](verdict V) Phrase {
-	if key, ok := resultKeyOfVerdict[string(verdict)]; ok {
+	if key, ok := resultKeyByVerdict[string(verdict)]; ok {
 		return Say(key)
 	}
 	return Named(string(verdict))
 }
 
-// runVerdictKeys has the message key for each verdict that is worded differently for a whole run.
+// runVerdictKeys maps the verdict of a whole run to its message key, where the wording differs from that for a single check.
 var runVerdictKeys = map[string]string{
 	"conformant": "conformant", "conformant-in-part": "conformant-in-part", "non-conformant": "non-conformant", "fails-as-expected": "non-conformant-as-expected",
 }

@@ -16,8 +16,8 @@ import (
 var languageSwitchScript string
 
 var (
-	textAttribute  = regexp.MustCompile(`data-w="([a-z-]+)"[^>]*>`)
-	labelAttribute = regexp.MustCompile(`data-l="([a-z-]+)"`)
+	textAttributePattern  = regexp.MustCompile(`data-w="([a-z-]+)"[^>]*>`)
+	labelAttributePattern = regexp.MustCompile(`data-l="([a-z-]+)"`)
 )
 
 // Fill inserts English messages into a template: data-w="KEY" sets the text of an empty element, and data-l="KEY" its
@@ -31,15 +31,17 @@ func Fill(text string) (string, error) {
 		}
 		return html.EscapeString(In(spec.Languages[0], key))
 	}
-	text = textAttribute.ReplaceAllStringFunc(text, func(found string) string { return found + english(found, textAttribute.FindStringSubmatch(found)[1]) })
-	text = labelAttribute.ReplaceAllStringFunc(text, func(found string) string {
-		return fmt.Sprintf(`%s aria-label="%s"`, found, english(found, labelAttribute.FindStringSubmatch(found)[1]))
+	text = textAttributePattern.ReplaceAllStringFunc(text, func(found string) string {
+		return found + english(found, textAttributePattern.FindStringSubmatch(found)[1])
+	})
+	text = labelAttributePattern.ReplaceAllStringFunc(text, func(found string) string {
+		return fmt.Sprintf(`%s aria-label="%s"`, found, english(found, labelAttributePattern.FindStringSubmatch(found)[1]))
 	})
 	return text, err
 }
 
 // InAll renders a text in every language. The page shows the language in the data-language attribute of its root
-// element. The enclosing element must have the class t.
+// element. The enclosing element must have the CSS class "t".
 func InAll(text func(language string) string) template.HTML {
 	var b strings.Builder
 	hidden := "" // without a style sheet, only English shows

@@ -1,4 +1,4 @@
-// Package words has the translations of the messages on pages and in commands, in each of spec.Languages: verdicts, headings, labels,
+// Package words holds the translations of the messages in HTML pages and CLI output, in each of spec.Languages: verdicts, headings, labels,
 // and sentences with numbers. Start with [Say]. The values that programs read from reports are always English.
 //
 // Deprecated: This package is an implementation detail, exported only for compatibility.
@@ -25,7 +25,7 @@ import (
 // Section is the group of messages that one kind of page needs.
 type Section string
 
-// The sections. Keys are unique across all of them. In Verdicts, the key is the English text with hyphens instead of spaces.
+// The sections. Keys are unique across all of them. In the section Verdicts, the key is the English text with hyphens instead of spaces.
 const (
 	Verdicts Section = "verdicts"
 	Shared   Section = "shared"
@@ -35,9 +35,9 @@ const (
 	Explain  Section = "explain"
 )
 
-var sections = []Section{Verdicts, Shared, Page, Site, Phrases, Explain}
+var allSections = []Section{Verdicts, Shared, Page, Site, Phrases, Explain}
 
-// Table has all messages, by language, section and key.
+// Table holds all messages, keyed by language, section and message key.
 type Table map[string]map[Section]map[string]string
 
 // Load reads the messages of every language from files such as words/ja.yaml. Its error joins all problems, such as
@@ -59,7 +59,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 		all[language] = messages
 		sectionOf := map[string]Section{}
 		for section, texts := range messages {
-			if !slices.Contains(sections, section) {
+			if !slices.Contains(allSections, section) {
 				bad("%s: unknown section %q", name, section)
 			}
 			for key, text := range texts {
@@ -73,8 +73,8 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 					bad("%s: %s has no text", name, key)
 				case !there:
 					bad("%s: %s is not in %s.yaml", name, key, spec.Languages[0])
-				case !slices.Equal(placeholders(text), placeholders(english)):
-					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, placeholders(text), placeholders(english))
+				case !slices.Equal(placeholderNumbers(text), placeholderNumbers(english)):
+					bad("%s: %s has the placeholders %v, but the English text has %v", name, key, placeholderNumbers(text), placeholderNumbers(english))
 				case section == Verdicts && language == spec.Languages[0] && Key(text) != key:
 					bad("%s: the key of verdict %q must be %s", name, text, Key(text))
 				}
@@ -93,7 +93,7 @@ func Load(fsys fs.FS, dir string) (Table, error) {
 
 var placeholderPattern = regexp.MustCompile(`\{(\d+)\}`)
 
-func placeholders(text string) (all []string) {
+func placeholderNumbers(text string) (all []string) {
 	for _, m := range placeholderPattern.FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
@@ -130,7 +130,7 @@ func Has(key string) bool {
 	return false
 }
 
-// Of returns the messages of the given sections by language and key, for the script of a page.
+// Of returns the messages of the given sections for a page's JavaScript, keyed by language and message key.
 func Of(some ...Section) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, language := range spec.Languages {
@@ -165,7 +165,7 @@ func Count(key string, n int) Phrase {
 // Named returns the translatable message for the verdict of a whole run, or for a kind of change between runs.
 // Any other text is left untranslated. For the verdict of a check, requirement, behavior or profile, use Result.
 func Named(english string) Phrase {
-	if key := cmp.Or(runVerdictKeys[english], resultKeyOfVerdict[english]); key != "" {
+	if key := cmp.Or(runVerdictKeys[english], resultKeyByVerdict[english]); key != "" {
 		return Say(key)
 	}
 	if _, ok := embeddedMessages()[spec.Languages[0]][Verdicts][Key(english)]; ok && english == strings.ToLower(english) {
