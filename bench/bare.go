@@ -33,11 +33,11 @@ type Servers struct {
 	Programs []Program `json:"programs"`
 	// Start is the CPU time that a kube-apiserver needs to become ready.
 	Start float64 `json:"start"`
-	// Requests has an entry for each kind of request, the most expensive first.
+	// Requests lists the count and cost of each kind of request, the most expensive first.
 	Requests []Requests `json:"requests"`
 }
 
-// Program is the CPU time of all processes of one program.
+// Program holds the CPU time of all processes of one program.
 type Program struct {
 	Program          string  `json:"program"`
 	Processes        int     `json:"processes"`
@@ -123,7 +123,7 @@ func measureServers(bin string, out io.Writer) error {
 	return nil
 }
 
-// runChecksIn runs the checks with their report in dir, and returns the CPU time of the run and its child processes.
+// runChecksIn runs the checks and writes their report to dir. It returns the CPU time of the run and its child processes.
 func runChecksIn(bin, dir string, flags ...string) (float64, error) {
 	cmd := exec.Command(bin, append(append(slices.Clone(comparedRunArgs), "--report-dir", dir), flags...)...)
 	said, err := cmd.CombinedOutput()
@@ -196,7 +196,7 @@ func requestKind(verb string, code int) string {
 // Service CIDR, as do those of the checks that send the most requests.
 const bareRequests, bareClients = 4000, 4
 
-// measureBareClient starts an API server. It returns the CPU seconds that one request of each kind costs, and those of the startup.
+// measureBareClient starts an API server. It returns the CPU seconds that one request of each kind costs, and the CPU seconds of the startup.
 func measureBareClient(bin, dir string, out io.Writer) (each map[string]float64, start float64, err error) {
 	const name = "bench-servers"
 	kubeconfig := filepath.Join(dir, "kubeconfig")

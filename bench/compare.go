@@ -18,7 +18,7 @@ import (
 // errVerdicts means that the two binaries gave different verdicts, so their times are not comparable.
 var errVerdicts = errors.New("the verdicts differ from those of the base")
 
-// compareRuns builds a base commit, runs the named cases with it and with bin, and prints the ratios.
+// compareRuns builds a base commit, runs the named cases with that build and with the binary bin, and prints the ratios of their costs.
 func compareRuns(bin, base string, count int, named []string, out io.Writer) error {
 	if slices.ContainsFunc(named, func(n string) bool { return find(n).Build }) {
 		return fmt.Errorf("%w: builds cannot be compared; use bench runs build", errUsage)

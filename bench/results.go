@@ -25,7 +25,7 @@ func spreadOf(values []float64) Spread {
 	return Spread{Median: median(values), Min: slices.Min(values), Max: slices.Max(values)}
 }
 
-// Measurement has the time and memory that a command used.
+// Measurement holds the time and memory that a command used.
 type Measurement struct {
 	Name    string `json:"name"`
 	Command string `json:"command"`
@@ -49,14 +49,14 @@ type Measurement struct {
 	P99     float64 `json:"p99,omitempty"`
 }
 
-// Allocator has the time of one allocation and one release, in nanoseconds, in a range that is Full percent full.
+// Allocator holds the nanoseconds that one allocation and one release take. Full is the percentage of the range that is in use.
 type Allocator struct {
 	Full       int     `json:"full"`
 	Reference  float64 `json:"reference"`
 	Kubernetes float64 `json:"kubernetes"`
 }
 
-// File has all measurements of one version on one machine.
+// File holds all measurements of one version on one machine.
 type File struct {
 	Version    string        `json:"version"`
 	Machine    Machine       `json:"machine"`

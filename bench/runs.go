@@ -22,11 +22,11 @@ type Case struct {
 	// What describes the case on the documentation page.
 	What string
 	Args []string
-	// Judged means that the command writes a report.
+	// Judged is true if the command runs checks and writes a report of their verdicts.
 	Judged bool
 	// Build means that Args are arguments of make, which runs with an empty build cache and the modules already downloaded.
 	Build bool
-	// Containers is true if the command starts containers, whose CPU time is not counted as that of its child processes.
+	// Containers is true if the command starts containers, whose CPU time is missing from the CPU time of the command's child processes.
 	Containers bool
 }
 
@@ -71,7 +71,7 @@ func caseIndex(name string) int {
 	return len(cases)
 }
 
-// measureRuns runs the named cases, or by default the shorter ones that need no Docker. It saves the results after each.
+// measureRuns runs the named cases, or by default the shorter ones that need no Docker. It saves the results after each case.
 func measureRuns(bin string, count int, named []string, out io.Writer) error {
 	if len(named) == 0 {
 		named = []string{"build", "reference", "lab-control-plane", "lab-iptables", "lab-nftables"}
@@ -134,7 +134,7 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 		if err != nil {
 			return nil, err
 		}
-		if !c.Build { // a build starts no containers
+		if !c.Build { // use the whole machine's CPU time, to include containers; a build starts none
 			took.cpu = took.machineCPU
 		}
 		wall, processor, memory = append(wall, took.wall), append(processor, took.cpu), append(memory, took.memory)
@@ -149,10 +149,10 @@ func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, erro
 	return m, nil
 }
 
-// runCost has the cost of one run, in seconds and MiB. cpu covers the command and its children, and machineCPU the whole machine.
+// runCost holds the cost of one run, in seconds and MiB. cpu covers the command and its children, and machineCPU the whole machine.
 type runCost struct{ wall, cpu, machineCPU, memory float64 }
 
-// runOnce runs the case's command in dir, which also receives the report. It appends more to the command's arguments.
+// runOnce runs the case's command in dir, which also receives the report. The parameter more holds extra arguments.
 func (c *Case) runOnce(bin, dir string, more ...string) (s runCost, err error) {
 	args := slices.Concat(c.Args, more)
 	if c.Judged {
@@ -239,7 +239,7 @@ func versionOf(bin string) (version, commit string, err error) {
 	return version, commit, nil
 }
 
-// parseVersion parses a version. An invalid one sorts lowest.
+// parseVersion parses a semantic version. It returns 0.0.0, which sorts lowest, for invalid text.
 func parseVersion(text string) blang.Version {
 	v, err := blang.ParseTolerant(text)
 	if err != nil {
