@@ -1,4 +1,4 @@
-// Package catches stores the cheapest check that catches each fault of the reference, for each setup (a way to run, such as --quick).
+// Package catches stores the cheapest check that catches each deliberate bug (fault) of the reference implementation, in each setup, such as --quick.
 package catches
 
 import (
@@ -14,10 +14,10 @@ import (
 // Key names a fault and the setup in which it is tested, such as "kind" or "quick".
 type Key struct{ Fault, Setup string }
 
-// Entry has either Check, the ID of the check that catches the fault plus any Service CIDR, or Escape, the reason why no check does.
+// Entry sets one of two fields. Check is the ID and any Service CIDR of the check that catches the fault. Escape says why no check does.
 type Entry struct{ Check, Escape string }
 
-// Table has an entry for each fault that a setup should catch.
+// Table maps each setup, and each fault that the setup should catch, to the check that catches the fault.
 type Table map[Key]Entry
 
 //go:embed catches.tsv
