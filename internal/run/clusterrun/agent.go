@@ -23,11 +23,11 @@ import (
 
 // agent holds the files of the test agent, the program that sends and answers test traffic on kind clusters.
 type agent struct {
-	program      string                 // static binary for the external client; empty if no traffic is sent
+	binaryPath   string                 // static binary for the external client; empty if no traffic is sent
 	imageArchive func() (string, error) // writes the image archive once and returns its path; nil if no image is to be loaded
 }
 
-// prepare gets the agent binary if any check sends traffic. Unless the user chose an image, it also arranges to build one from it.
+// prepare gets the agent binary if any check sends traffic. Unless the user chose an image, it also arranges to build an image from the binary.
 func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if !r.Traffic {
 		return nil
@@ -44,7 +44,7 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	a.program = program
+	a.binaryPath = program
 	if r.AgentImage != "" {
 		return nil
 	}

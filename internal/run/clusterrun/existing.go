@@ -14,7 +14,7 @@ func Existing(ctx context.Context, o Options, name, serviceCIDR string) (*Run, e
 	if err != nil {
 		return nil, err
 	}
-	r.onKind, r.preexisting, r.discoverCIDR = true, true, serviceCIDR == ""
+	r.onKind, r.usesExistingCluster, r.discoverCIDR = true, true, serviceCIDR == ""
 	if err := r.lockExistingCluster(ctx, name); err != nil {
 		r.Close()
 		return nil, err
@@ -37,7 +37,7 @@ func (r *Run) lockExistingCluster(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	r.end = end
+	r.unlockCluster = end
 	r.create = func(ctx context.Context, i int) (*readyCluster, error) {
 		var err error
 		if r.discoverCIDR {

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// runClusters creates, tests and removes a cluster for each unit, in order, starting each as soon as m has free cores and a cluster slot. It calls
-// test for every unit, even if create failed, and removes every created cluster, even if ctx is canceled.
+// runClusters creates, tests and removes a cluster for each unit, in order, starting each as soon as m has free cores and a cluster slot. The callback
+// test runs for every unit, even if creation failed. Every created cluster is removed, even if ctx is canceled.
 func runClusters[T any](ctx context.Context, units []schedule.Unit, m schedule.Machine, create func(context.Context, int) (T, error),
 	test func(context.Context, int, T, error, *serialPhase), remove func(context.Context, T)) {
 	uncancelable := context.WithoutCancel(ctx)
@@ -35,25 +35,25 @@ func runClusters[T any](ctx context.Context, units []schedule.Unit, m schedule.M
 	all.Wait()
 }
 
-// serialPhase detects when a cluster has at most one parallel check left, and then calls begin. From then on, one core is enough.
+// serialPhase detects when a cluster has at most one parallel check left, and then calls onBegin. From then on, the cluster needs only one core.
 type serialPhase struct {
 	pendingParallel map[string]bool // keys of the unfinished checks that run in parallel
-	begin           func()
+	onBegin         func()
 }
 
 func newSerialPhase(u *schedule.Unit, begin func()) *serialPhase {
-	t := &serialPhase{map[string]bool{}, begin}
+	s := &serialPhase{map[string]bool{}, begin}
 	for _, item := range u.Items {
 		if !item.Serial {
-			t.pendingParallel[item.Key()] = true
+			s.pendingParallel[item.Key()] = true
 		}
 	}
-	return t
+	return s
 }
 
-func (t *serialPhase) finished(key string) {
-	delete(t.pendingParallel, key)
-	if key != "" && len(t.pendingParallel) <= 1 {
-		t.begin()
+func (s *serialPhase) markFinished(key string) {
+	delete(s.pendingParallel, key)
+	if key != "" && len(s.pendingParallel) <= 1 {
+		s.onBegin()
 	}
 }

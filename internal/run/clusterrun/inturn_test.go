@@ -16,13 +16,13 @@ import (
 
 // fakeClusters provides the create, test and remove callbacks of runClusters, with integers in place of clusters.
 type fakeClusters struct {
-	mu              sync.Mutex
-	alive, maxAlive int
-	tested          []int
-	failed          []int
-	created         int
-	onTest          func(i int)
-	failingIndex    int // index of the cluster whose creation fails
+	mu                      sync.Mutex
+	liveCount, maxLiveCount int
+	testedClusters          []int
+	failedIndexes           []int
+	createdCount            int
+	onTest                  func(i int)
+	failingIndex            int // index of the cluster whose creation fails
 }
 
 func (s *fakeClusters) create(ctx context.Context, i int) (int, error) {
@@ -34,9 +34,9 @@ func (s *fakeClusters) create(ctx context.Context, i int) (int, error) {
 	if i == s.failingIndex {
 		return 0, errors.New("no room")
 	}
-	s.created++
-	s.alive++
-	s.maxAlive = max(s.maxAlive, s.alive)
+	s.createdCount++
+	s.liveCount++
+	s.maxLiveCount = max(s.maxLiveCount, s.liveCount)
 	return i, nil
 }
 
@@ -47,17 +47,17 @@ func (s *fakeClusters) testCluster(_ context.Context, i, thing int, err error, _
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
-		s.failed = append(s.failed, i)
+		s.failedIndexes = append(s.failedIndexes, i)
 		return
 	}
-	s.tested = append(s.tested, thing)
+	s.testedClusters = append(s.testedClusters, thing)
 }
 
 func (s *fakeClusters) remove(ctx context.Context, _ int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() == nil {
-		s.alive--
+		s.liveCount--
 	}
 }
 
@@ -65,11 +65,11 @@ func TestInTurnJudgesAllInOrderAndLeavesNone(t *testing.T) {
 	for _, alive := range []int{1, 2, 3} {
 		s := &fakeClusters{failingIndex: 2}
 		runClusters(t.Context(), make([]schedule.Unit, 5), schedule.Machine{Clusters: alive, Cores: 1}, s.create, s.testCluster, s.remove)
-		if !slices.Equal(s.tested, []int{0, 1, 3, 4}) || !slices.Equal(s.failed, []int{2}) {
-			t.Errorf("judged %v, failed %v", s.tested, s.failed)
+		if !slices.Equal(s.testedClusters, []int{0, 1, 3, 4}) || !slices.Equal(s.failedIndexes, []int{2}) {
+			t.Errorf("judged %v, failed %v", s.testedClusters, s.failedIndexes)
 		}
-		if s.alive != 0 || s.maxAlive > alive {
-			t.Errorf("%d are left, there were %d at a time, want at most %d", s.alive, s.maxAlive, alive)
+		if s.liveCount != 0 || s.maxLiveCount > alive {
+			t.Errorf("%d are left, there were %d at a time, want at most %d", s.liveCount, s.maxLiveCount, alive)
 		}
 	}
 }
@@ -89,9 +89,9 @@ func TestInTurnCreatesTheNextWhileOneIsJudged(t *testing.T) {
 		}
 	}
 	runClusters(t.Context(), make([]schedule.Unit, 2), schedule.Machine{Clusters: 2, Cores: 2}, create, s.testCluster, s.remove)
-	slices.Sort(s.tested)
-	if !slices.Equal(s.tested, []int{0, 1}) {
-		t.Errorf("judged %v", s.tested)
+	slices.Sort(s.testedClusters)
+	if !slices.Equal(s.testedClusters, []int{0, 1}) {
+		t.Errorf("judged %v", s.testedClusters)
 	}
 }
 
@@ -104,11 +104,11 @@ func TestInTurnRemovesWhatThereIsWhenInterrupted(t *testing.T) {
 		}
 	}}
 	runClusters(ctx, make([]schedule.Unit, 4), schedule.Machine{Clusters: 2, Cores: 1}, s.create, s.testCluster, s.remove)
-	if s.alive != 0 || s.created == 4 {
-		t.Errorf("%d are left of %d", s.alive, s.created)
+	if s.liveCount != 0 || s.createdCount == 4 {
+		t.Errorf("%d are left of %d", s.liveCount, s.createdCount)
 	}
-	if len(s.tested)+len(s.failed) != 4 {
-		t.Errorf("judged %v, failed %v: each must be told of", s.tested, s.failed)
+	if len(s.testedClusters)+len(s.failedIndexes) != 4 {
+		t.Errorf("judged %v, failed %v: each must be told of", s.testedClusters, s.failedIndexes)
 	}
 }
 
@@ -123,8 +123,8 @@ func TestInTurnJudgesTheNextWhileOneIsRemoved(t *testing.T) {
 		<-second // this would hang if testing waited for the removal
 		s.remove(ctx, i)
 	})
-	if s.alive != 0 {
-		t.Errorf("%d are left", s.alive)
+	if s.liveCount != 0 {
+		t.Errorf("%d are left", s.liveCount)
 	}
 }
 
@@ -166,7 +166,7 @@ func TestTheNextClusterStartsOnceChecksRunOneAtATime(t *testing.T) {
 					}
 					for _, item := range units[i].Items {
 						time.Sleep(time.Minute)
-						phase.finished(item.Key())
+						phase.markFinished(item.Key())
 					}
 				}, func(context.Context, time.Duration) {})
 		})

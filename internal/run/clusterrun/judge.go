@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// testCluster tests the i-th cluster and returns its report. If creation (err) or testing failed, every check in the report is inconclusive.
+// testCluster tests the i-th cluster and returns its report. If err, the creation error, is set or testing fails, all checks are inconclusive.
 func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) *report.Report {
 	if ctx.Err() != nil {
 		if err != nil && !errors.Is(err, context.Canceled) {
@@ -27,17 +27,17 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 		on := r.cidrs[i]
 		if r.discoverCIDR {
 			on = r.clusterName(i)
-			if r.preexisting {
+			if r.usesExistingCluster {
 				on = c.Name
 			}
 		}
 		fmt.Fprintf(r.Out, "\nno checks ran on %s: %v\n", on, err)
 		return r.inconclusiveReport(i, "no cluster: "+err.Error())
 	}
-	if c.took == 0 {
+	if c.creationTime == 0 {
 		fmt.Fprintf(r.Out, "using cluster %s with Service CIDR %s\n", c.Name, r.cidrs[i])
 	} else if i == 0 {
-		fmt.Fprintf(r.Out, "cluster %s with Service CIDR %s is ready after %.0f s\n", c.Name, r.cidrs[i], c.took.Seconds())
+		fmt.Fprintf(r.Out, "cluster %s with Service CIDR %s is ready after %.0f s\n", c.Name, r.cidrs[i], c.creationTime.Seconds())
 	}
 	var preparing sync.WaitGroup
 	outside, remove, unfence := "", func() {}, func() {}
@@ -54,7 +54,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	r.cleanUp(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
-		if ctx.Err() == nil || r.preexisting || r.Keep { // otherwise the egress filter is deleted with the nodes
+		if ctx.Err() == nil || r.usesExistingCluster || r.Keep { // otherwise the egress filter is deleted with the nodes
 			undoing.Go(unfence)
 		}
 		undoing.Wait()
@@ -72,7 +72,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	return result
 }
 
-// exportLogsForError saves the cluster's logs, which deletion would lose, and returns cause with their location appended.
+// exportLogsForError saves the cluster's logs, which deletion would lose, and returns the error cause with the logs' location appended.
 func (r *Run) exportLogsForError(ctx context.Context, i int, c *kindcluster.Cluster, cause error) error {
 	if err := c.ExportLogs(ctx, r.logsDir(i)); err != nil {
 		return fmt.Errorf("%w; its logs could not be exported: %w", cause, err)

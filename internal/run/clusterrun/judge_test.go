@@ -47,8 +47,8 @@ func runAsChild(dir string, verdict check.Verdict) int {
 
 // fakeProvider is a fake cluster provider that records where it exported logs and whether it was destroyed.
 type fakeProvider struct {
-	kubeconfig, logs string
-	destroyed        bool
+	kubeconfig, logsDir string
+	destroyed           bool
 }
 
 func (p *fakeProvider) CreateWithConfig(context.Context, string) (string, error) {
@@ -58,7 +58,7 @@ func (p *fakeProvider) CreateWithConfig(context.Context, string) (string, error)
 func (p *fakeProvider) LoadImageArchive(context.Context, string, ...string) error { return nil }
 
 func (p *fakeProvider) ExportLogs(_ context.Context, folder string) error {
-	p.logs = folder
+	p.logsDir = folder
 	return nil
 }
 
@@ -109,8 +109,8 @@ func TestAClusterIsJudgedAndRemoved(t *testing.T) {
 			if err != nil || (merged.ExitCode() == report.ExitConformant) != conformant {
 				t.Fatalf("verdict %v, error %v\n%s", merged, err, &out)
 			}
-			if mentionsLogs := strings.Contains(out.String(), "its logs are in "+r.logsDir(0)); mentionsLogs == conformant || (p.logs == r.logsDir(0)) == conformant || !p.destroyed {
-				t.Errorf("logs in %q, told %t, destroyed %t\n%s", p.logs, mentionsLogs, p.destroyed, &out)
+			if mentionsLogs := strings.Contains(out.String(), "its logs are in "+r.logsDir(0)); mentionsLogs == conformant || (p.logsDir == r.logsDir(0)) == conformant || !p.destroyed {
+				t.Errorf("logs in %q, told %t, destroyed %t\n%s", p.logsDir, mentionsLogs, p.destroyed, &out)
 			}
 		})
 	}

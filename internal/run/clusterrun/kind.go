@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// Kind prepares a run that creates a kind cluster for each unit. Set matrix if the whole run, across all shards, has several Service CIDRs. Each
+// Kind prepares a run that creates a kind cluster for each unit. Pass true for matrix if all shards together have several Service CIDRs. Each
 // result is then labeled with its Service CIDR. An error is a usage error or a *BrokenError.
 func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Machine, matrix bool) (*Run, error) {
 	if err := kindcluster.Available(); err != nil {
@@ -60,12 +60,12 @@ func (r *Run) assignUnit(i int, u schedule.Unit) error {
 	for _, item := range u.Items {
 		delete(others, item.Key())
 	}
-	r.units[i], r.othersFiles[i] = u, filepath.Join(r.tempDir.Path, r.clusterName(i)+".others.json")
+	r.units[i], r.skipListFiles[i] = u, filepath.Join(r.tempDir.Path, r.clusterName(i)+".others.json")
 	text, err := json.Marshal(others)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(r.othersFiles[i], text, 0o600)
+	return os.WriteFile(r.skipListFiles[i], text, 0o600)
 }
 
 // createKind creates the i-th cluster, and loads the agent image if the cluster carries traffic.

@@ -27,8 +27,8 @@ const (
 
 // childSettings returns those settings of the i-th cluster's child process that are known before the cluster is created.
 func (r *Run) childSettings(i int) Judged {
-	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.clusterReportDir(i), AgentImage: r.AgentImage, Others: r.othersFiles[i]}
-	if r.onKind && !r.preexisting {
+	j := Judged{ServiceCIDR: r.cidrs[i], ReportDir: r.clusterReportDir(i), AgentImage: r.AgentImage, Others: r.skipListFiles[i]}
+	if r.onKind && !r.usesExistingCluster {
 		j.Cores = r.machine.Share(r.units, i)
 	}
 	if !r.units[i].CarriesTraffic { // the agent image is loaded only into clusters that carry traffic
@@ -51,9 +51,9 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	arguments := r.Arguments(settings)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var stderr bytes.Buffer
-	stdout := &recordFilter{out: r.clusterOutput(i), record: func(step record) {
+	stdout := &recordFilter{out: r.clusterOutput(i), onRecord: func(step record) {
 		r.progress.record(i, step)
-		phase.finished(step.Result.Key)
+		phase.markFinished(step.Result.Key)
 	}}
 	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &stderr)
 	setProcessGroup(cmd) // otherwise the child would get Ctrl-C twice: from the terminal and from cmd.Cancel
@@ -64,7 +64,7 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	}
 	defer stdin.Close()
 	cmd.Cancel = func() error { return interrupt(cmd.Process) }
-	stays := r.preexisting || r.Keep
+	stays := r.usesExistingCluster || r.Keep
 	cmd.WaitDelay = reportTimeout
 	if stays {
 		cmd.WaitDelay = cleanupTimeout

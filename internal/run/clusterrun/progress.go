@@ -17,47 +17,47 @@ import (
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// pendingChecks has the expected duration of each check that has yet to finish on a cluster, keyed by check.DisplayName.
+// pendingChecks maps the check.DisplayName of each unfinished check of a cluster to the check's expected duration.
 type pendingChecks map[string]time.Duration
 
 const (
 	terminalRedrawInterval = 200 * time.Millisecond
-	logInterval            = time.Minute // when the output is not a terminal
-	logWidth               = 160
+	logInterval            = time.Minute // time between progress lines when the output is not a terminal
+	logLineWidth           = 160
 	// clusterOverhead is the time that each cluster is expected to take in addition to its checks.
 	clusterOverhead = 40 * time.Second
 )
 
 // progress displays how many checks have finished on all clusters, and estimates the time left. It is safe for concurrent use.
 type progress struct {
-	out      io.Writer
-	terminal bool
-	now      func() time.Time
-	start    time.Time
+	out        io.Writer
+	isTerminal bool
+	now        func() time.Time
+	start      time.Time
 
-	mu              sync.Mutex
-	left            []pendingChecks
-	begun, ended    int                        // numbers of clusters whose tests have begun and ended
-	testingSince    time.Time                  // start of the current period in which some cluster is under test; zero if none is
-	running         map[int]*durations.Running // by cluster
-	section         string                     // heading of the cluster that wrote last
-	milestones      milestones.Log
-	done            int
-	outcomes        map[check.Verdict]int
-	knownDeviations int // number of checks with a known deviation; outcomes does not count them
-	// spent is the time spent testing before testingSince. expected is the time that the finished checks were predicted to take.
-	spent, expected time.Duration
-	drawn, midLine  bool
+	mu                           sync.Mutex
+	pendingByCluster             []pendingChecks
+	clustersBegun, clustersEnded int                        // numbers of clusters whose tests have begun and ended
+	testingSince                 time.Time                  // start of the current period in which some cluster is under test; zero if none is
+	runningByCluster             map[int]*durations.Running // running checks, keyed by cluster index
+	section                      string                     // heading of the cluster that wrote last
+	milestones                   milestones.Log
+	finishedCount                int
+	verdictCounts                map[check.Verdict]int
+	knownDeviationCount          int // number of checks with a known deviation; verdictCounts does not include them
+	// timeSpent is the time spent testing before testingSince. predictedTime is the time that the finished checks were predicted to take.
+	timeSpent, predictedTime       time.Duration
+	lineIsDrawn, outputEndsMidLine bool
 }
 
 func newProgress(out io.Writer, terminal bool, planned []pendingChecks, now func() time.Time) *progress {
-	return &progress{out: out, terminal: terminal, now: now, start: now(), left: planned, running: map[int]*durations.Running{}, outcomes: map[check.Verdict]int{}}
+	return &progress{out: out, isTerminal: terminal, now: now, start: now(), pendingByCluster: planned, runningByCluster: map[int]*durations.Running{}, verdictCounts: map[check.Verdict]int{}}
 }
 
 // show displays the progress until the returned function is called.
 func (p *progress) show() (hide func()) {
 	every := logInterval
-	if p.terminal {
+	if p.isTerminal {
 		every = terminalRedrawInterval
 	}
 	ticker, stop := time.NewTicker(every), make(chan struct{})
@@ -84,56 +84,56 @@ func (p *progress) show() (hide func()) {
 func (p *progress) begin(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.begun == p.ended {
+	if p.clustersBegun == p.clustersEnded {
 		p.testingSince = p.now()
 	}
-	p.begun, p.running[i] = p.begun+1, &durations.Running{}
+	p.clustersBegun, p.runningByCluster[i] = p.clustersBegun+1, &durations.Running{}
 }
 
 // end records that the tests of the i-th cluster have ended, even if results are missing.
 func (p *progress) end(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ended++
-	if p.begun == p.ended {
-		p.spent, p.testingSince = p.spent+p.now().Sub(p.testingSince), time.Time{}
+	p.clustersEnded++
+	if p.clustersBegun == p.clustersEnded {
+		p.timeSpent, p.testingSince = p.timeSpent+p.now().Sub(p.testingSince), time.Time{}
 	}
-	p.left[i] = pendingChecks{}
-	delete(p.running, i)
+	p.pendingByCluster[i] = pendingChecks{}
+	delete(p.runningByCluster, i)
 }
 
 // record applies a progress record from the i-th cluster.
 func (p *progress) record(i int, r record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch expected, planned := p.left[i][r.Check]; {
+	switch expected, planned := p.pendingByCluster[i][r.Check]; {
 	case r.Planned != nil:
-		p.left[i] = r.Planned
+		p.pendingByCluster[i] = r.Planned
 	case r.Step != nil:
-		p.running[i].Step(r.Started, *r.Step, p.now())
+		p.runningByCluster[i].Step(r.Started, *r.Step, p.now())
 	case r.Started != "":
-		if p.begun == 1 && p.running[i].Activities == nil { // the first check starts: leave cluster setup out of the time estimate
+		if p.clustersBegun == 1 && p.runningByCluster[i].Activities == nil { // the first check starts: leave cluster setup out of the time estimate
 			p.testingSince = p.now()
 		}
-		p.running[i].Start(r.Started, expected, p.now())
+		p.runningByCluster[i].Start(r.Started, expected, p.now())
 	case r.Stopped != "":
-		p.running[i].Stop(r.Stopped, p.now())
+		p.runningByCluster[i].Stop(r.Stopped, p.now())
 	case r.Check != "":
-		delete(p.left[i], r.Check)
+		delete(p.pendingByCluster[i], r.Check)
 		if planned {
-			p.done++
+			p.finishedCount++
 		}
 		if lines := p.milestones.Add(r.Result); lines != "" {
 			p.erase()
 			fmt.Fprint(p.out, lines)
 		}
 		if r.Verdict != check.NotJudged && r.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
-			p.expected += expected
+			p.predictedTime += expected
 		}
 		if r.Known {
-			p.knownDeviations++
+			p.knownDeviationCount++
 		} else {
-			p.outcomes[r.Verdict]++
+			p.verdictCounts[r.Verdict]++
 		}
 	}
 }
@@ -141,36 +141,36 @@ func (p *progress) record(i int, r record) {
 // timeLeft returns the expected time of the remaining checks, scaled by how fast the run has been so far, plus cluster overhead.
 func (p *progress) timeLeft() time.Duration {
 	var checks time.Duration
-	for _, w := range p.left {
+	for _, w := range p.pendingByCluster {
 		for _, expected := range w {
 			checks += expected
 		}
 	}
-	spent, clusters := p.spent, len(p.left)-p.begun
+	spent, clusters := p.timeSpent, len(p.pendingByCluster)-p.clustersBegun
 	if !p.testingSince.IsZero() {
 		spent += p.now().Sub(p.testingSince)
 	}
-	return durations.TimeLeft(checks, p.expected, spent, p.now(), slices.Collect(maps.Values(p.running))...) + time.Duration(clusters)*clusterOverhead
+	return durations.TimeLeft(checks, p.predictedTime, spent, p.now(), slices.Collect(maps.Values(p.runningByCluster))...) + time.Duration(clusters)*clusterOverhead
 }
 
 func (p *progress) line(width int) string {
 	line := runner.ProgressLine{
-		Done: p.done, Total: p.done, Failed: p.outcomes[check.NonConformant], Known: p.knownDeviations, Unknown: p.outcomes[check.Unknown],
+		Done: p.finishedCount, Total: p.finishedCount, Failed: p.verdictCounts[check.NonConformant], Known: p.knownDeviationCount, Unknown: p.verdictCounts[check.Unknown],
 		Elapsed: p.now().Sub(p.start), Left: p.timeLeft(), Running: map[string]*runner.Activity{},
 	}
-	for _, w := range p.left {
+	for _, w := range p.pendingByCluster {
 		line.Total += len(w)
 	}
-	if len(p.left) > 1 {
-		line.Prefix = fmt.Sprintf("cluster %d/%d, ", min(max(p.begun, p.ended+1), len(p.left)), len(p.left))
+	if len(p.pendingByCluster) > 1 {
+		line.Prefix = fmt.Sprintf("cluster %d/%d, ", min(max(p.clustersBegun, p.clustersEnded+1), len(p.pendingByCluster)), len(p.pendingByCluster))
 	}
-	for _, checks := range p.running {
+	for _, checks := range p.runningByCluster {
 		maps.Copy(line.Running, checks.Activities)
 	}
 	switch {
-	case p.ended == len(p.left):
+	case p.clustersEnded == len(p.pendingByCluster):
 		line.Suffix = "; cleaning up"
-	case p.begun == 0 && line.Elapsed > clusterOverhead: // the user's cluster command can take any amount of time
+	case p.clustersBegun == 0 && line.Elapsed > clusterOverhead: // the user's cluster command can take any amount of time
 		line.Suffix = " once the cluster is ready"
 	case p.testingSince.IsZero():
 		line.Suffix = "; waiting for the cluster"
@@ -182,12 +182,12 @@ func (p *progress) draw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case p.midLine:
-	case p.terminal:
+	case p.outputEndsMidLine:
+	case p.isTerminal:
 		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(terminalWidth(p.out)-1)) // some terminals wrap at the last column
-		p.drawn = true
+		p.lineIsDrawn = true
 	default:
-		fmt.Fprintln(p.out, p.line(logWidth))
+		fmt.Fprintln(p.out, p.line(logLineWidth))
 	}
 }
 
@@ -201,9 +201,9 @@ func terminalWidth(out io.Writer) int {
 }
 
 func (p *progress) erase() {
-	if p.drawn {
+	if p.lineIsDrawn {
 		fmt.Fprint(p.out, "\r\x1b[K")
-		p.drawn = false
+		p.lineIsDrawn = false
 	}
 }
 
@@ -225,7 +225,7 @@ func (a aboveProgressWriter) Write(b []byte) (int, error) {
 			a.p.section = a.section
 			fmt.Fprintf(a.w, "\n%s\n", a.section)
 		}
-		a.p.midLine = b[len(b)-1] != '\n'
+		a.p.outputEndsMidLine = b[len(b)-1] != '\n'
 	}
 	return a.w.Write(b)
 }

@@ -20,7 +20,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	const each = 2 * time.Minute
 	p := newProgress(&out, false, []pendingChecks{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
 	cluster := 0
-	child := Relay{Out: &recordFilter{out: p.writerAbove(&out), record: func(r record) { p.record(cluster, r) }}}
+	child := Relay{Out: &recordFilter{out: p.writerAbove(&out), onRecord: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
 		t.Helper()
 		p.draw()
@@ -98,11 +98,11 @@ func TestOnlyClustersThatCarryTrafficGetTheAgentImage(t *testing.T) {
 // FuzzRecordFilter checks that records and text survive unchanged, wherever the stream is split.
 func FuzzRecordFilter(f *testing.F) {
 	f.Add("one\ntwo", uint(3))
-	f.Add(recordMark+"no record", uint(20))
-	f.Add(recordMark+`{"truncated":`, uint(20))
+	f.Add(recordPrefix+"no record", uint(20))
+	f.Add(recordPrefix+`{"truncated":`, uint(20))
 	f.Fuzz(func(t *testing.T, text string, cut uint) {
 		for line := range strings.Lines(text) {
-			if data, marked := strings.CutPrefix(line, recordMark); marked && json.Unmarshal([]byte(data), &record{}) == nil {
+			if data, marked := strings.CutPrefix(line, recordPrefix); marked && json.Unmarshal([]byte(data), &record{}) == nil {
 				t.Skip("the text contains a record")
 			}
 		}
@@ -112,7 +112,7 @@ func FuzzRecordFilter(f *testing.F) {
 		Relay{&stream}.Planned(pendingChecks{"a": 8})
 		stream.WriteString("last")
 		var planned []int
-		filter := &recordFilter{out: &out, record: func(r record) { planned = append(planned, int(r.Planned["a"])) }}
+		filter := &recordFilter{out: &out, onRecord: func(r record) { planned = append(planned, int(r.Planned["a"])) }}
 		at := cut % uint(stream.Len())
 		io.WriteString(filter, stream.String()[:at])
 		io.WriteString(filter, stream.String()[at:])

@@ -12,28 +12,27 @@ import (
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// record is a progress message from a child process to its parent. The child prints it to standard output as one line, which is recordMark followed
-// by JSON.
+// record is a progress message from a child process to its parent. The child prints it to standard output as one line: recordPrefix, then JSON.
 type record struct {
 	Planned pendingChecks `json:"planned,omitzero"`
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Step is the progress of the check that Started names.
+	// Step is the progress of the check whose name is in the field Started.
 	Step *check.Step `json:"step,omitempty"`
-	// Check is the check.DisplayName of a check that has started or has its verdict.
+	// Check is the check.DisplayName of the check whose start, progress or verdict this record reports.
 	Check   string            `json:"check,omitempty"`
 	Verdict check.Verdict     `json:"verdict,omitempty"`
 	Known   bool              `json:"known,omitempty"`
 	Result  milestones.Result `json:"result,omitzero"`
 }
 
-const recordMark = "\x1e" // the ASCII record separator
+const recordPrefix = "\x1e" // the ASCII record separator
 
 // Relay sends progress records from a child process that tests one cluster to its parent, which displays the progress of all clusters.
 type Relay struct{ Out io.Writer }
 
-// Planned sends the checks that will run.
+// Planned tells the parent which checks will run, and how long each is expected to take.
 func (r Relay) Planned(checks map[string]time.Duration) { r.send(record{Planned: checks}) }
 
 // Event tells the parent that a check has started, made progress or stopped.
@@ -52,30 +51,30 @@ func (r Relay) Verdict(v *report.CheckVerdict) {
 
 func (r Relay) send(step record) {
 	text, _ := json.Marshal(step) // cannot fail: a record holds only plain data
-	fmt.Fprintf(r.Out, "%s%s\n", recordMark, text)
+	fmt.Fprintf(r.Out, "%s%s\n", recordPrefix, text)
 }
 
-// recordFilter is an io.Writer for a child's output. It passes progress records to record, and all other complete lines to out.
+// recordFilter is an io.Writer for a child's output. It passes progress records to onRecord, and writes all other complete lines to out.
 type recordFilter struct {
-	out     io.Writer
-	record  func(record)
-	pending []byte
+	out            io.Writer
+	onRecord       func(record)
+	incompleteLine []byte
 }
 
 // Write never fails: the child must be able to finish even if nobody reads the parent's output.
 func (f *recordFilter) Write(b []byte) (int, error) {
-	f.pending = append(f.pending, b...)
+	f.incompleteLine = append(f.incompleteLine, b...)
 	var text []byte // written in one call, so that the output of another child cannot split a multi-line message
 	for {
-		line, rest, whole := bytes.Cut(f.pending, []byte("\n"))
+		line, rest, whole := bytes.Cut(f.incompleteLine, []byte("\n"))
 		if !whole {
 			_, _ = f.out.Write(text)
 			return len(b), nil
 		}
-		f.pending = rest
+		f.incompleteLine = rest
 		var step record
-		if data, marked := bytes.CutPrefix(line, []byte(recordMark)); marked && json.Unmarshal(data, &step) == nil {
-			f.record(step)
+		if data, marked := bytes.CutPrefix(line, []byte(recordPrefix)); marked && json.Unmarshal(data, &step) == nil {
+			f.onRecord(step)
 		} else {
 			text = append(append(text, line...), '\n')
 		}
@@ -84,7 +83,7 @@ func (f *recordFilter) Write(b []byte) (int, error) {
 
 // flush passes on a final line that lacks a newline.
 func (f *recordFilter) flush() {
-	if len(f.pending) > 0 {
+	if len(f.incompleteLine) > 0 {
 		_, _ = f.Write([]byte("\n"))
 	}
 }

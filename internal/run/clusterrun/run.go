@@ -30,9 +30,8 @@ import (
 
 // Options configure a Run.
 type Options struct {
-	// Keep keeps the clusters, and prints how to reach them.
-	Keep bool
-	// Selection selects the checks.
+	// Keep makes the run print how to reach its clusters instead of deleting them.
+	Keep      bool
 	Selection runner.Selection
 	// Runnable, if set, predicts which selected checks a kind cluster can run, to show progress before the cluster is ready.
 	Runnable func(*schedule.Unit) check.Plan
@@ -50,7 +49,7 @@ type Options struct {
 	Expectations func(*candidate.Description) (report.Expectations, error)
 	// FailFast skips the remaining clusters once a MUST requirement has failed.
 	FailFast bool
-	// Out receives progress messages. Err receives cleanup failures and the error output of child processes. Both are written to from
+	// Out receives progress messages. Err receives cleanup failures and the error output of child processes. Both writers are used by
 	// several goroutines.
 	Out, Err io.Writer
 	// Terminal is true if Out is a terminal. Progress is then shown as a single line that is redrawn.
@@ -85,32 +84,32 @@ func (e *BrokenError) Unwrap() error { return e.err }
 // Run is a run on clusters, as returned by Kind, Existing or Command. Call its methods from one goroutine.
 type Run struct {
 	Options
-	// Leaves tells the user what would be left behind if the process exited at once. It is empty if nothing would be.
+	// Leaves is a message that lists the resources that would leak if the process exited at once. It is empty if there are none.
 	Leaves string
 
-	id               string   // random part of the cluster names
-	cidrs            []string // Service CIDRs, one entry for each cluster
-	discoverCIDR     bool     // discover the Service CIDR of the only cluster
-	tempDir          *scratch.Folder
-	machine          schedule.Machine
-	units            []schedule.Unit
-	othersFiles      map[int]string // the Judged.Others file of each cluster, by index
-	multiCIDR        bool           // there are several Service CIDRs, so each result is labeled with its cluster's
-	create           func(ctx context.Context, i int) (*readyCluster, error)
-	preexisting      bool     // the run did not create the clusters, so it deletes none
-	onKind           bool     // the clusters are kind clusters
-	agent            agent    // for kind clusters
-	end              func()   // releases the lock on an existing cluster
-	deferredCleanups []func() // cleanup that an interrupted run does after reporting
-	harnessErr       error    // failures of the harness, such as a crashed child
+	id                  string   // random part of the cluster names
+	cidrs               []string // Service CIDRs, one entry for each cluster
+	discoverCIDR        bool     // discover the Service CIDR of the only cluster
+	tempDir             *scratch.Folder
+	machine             schedule.Machine
+	units               []schedule.Unit
+	skipListFiles       map[int]string // the Judged.Others file of each cluster, by index
+	multiCIDR           bool           // there are several Service CIDRs, so each result is labeled with its cluster's CIDR
+	create              func(ctx context.Context, i int) (*readyCluster, error)
+	usesExistingCluster bool     // the run did not create the clusters, so it deletes none
+	onKind              bool     // the clusters are kind clusters
+	agent               agent    // test agent files; used only for kind clusters
+	unlockCluster       func()   // releases the lock on an existing cluster
+	deferredCleanups    []func() // cleanup that an interrupted run does after reporting
+	harnessErr          error    // failures of the harness, such as a crashed child
 
-	mu       sync.Mutex // guards later and broken
+	mu       sync.Mutex // guards deferredCleanups and harnessErr
 	progress *progress
 }
 
 type readyCluster struct {
 	*kindcluster.Cluster
-	took time.Duration // creation time; 0 for an existing cluster
+	creationTime time.Duration // creation time; 0 for an existing cluster
 }
 
 // newRun returns a Run with one cluster for each Service CIDR, and creates a temporary directory for their files.
@@ -120,8 +119,8 @@ func newRun(o Options, serviceCIDRs ...string) (*Run, error) {
 		return nil, &BrokenError{err}
 	}
 	r := &Run{
-		Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), tempDir: folder, end: func() {},
-		machine: schedule.Machine{Cores: 1, Clusters: 1}, othersFiles: map[int]string{}, multiCIDR: len(serviceCIDRs) > 1,
+		Options: o, cidrs: slices.Clone(serviceCIDRs), id: strings.ToLower(rand.Text()[:6]), tempDir: folder, unlockCluster: func() {},
+		machine: schedule.Machine{Cores: 1, Clusters: 1}, skipListFiles: map[int]string{}, multiCIDR: len(serviceCIDRs) > 1,
 	}
 	for _, cidr := range serviceCIDRs {
 		if cidr != "" {
@@ -132,14 +131,14 @@ func newRun(o Options, serviceCIDRs ...string) (*Run, error) {
 	return r, nil
 }
 
-// Judge creates, tests and deletes all clusters, and merges their reports. run supplies the metadata of the merged report. The error is set if a
+// Judge creates, tests and deletes all clusters, and merges their reports. The parameter run holds the report's metadata. The error is set if a
 // child process crashed, or if the known deviations could not be read. Only in the latter case is the report nil. If ctx is canceled, Judge returns
 // the report first, and leaves the remaining cleanup to Close.
 func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error) {
 	parts := make([]report.Part, len(r.cidrs))
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	r.progress = newProgress(r.Out, r.Terminal, r.plannedWork(), time.Now)
+	r.progress = newProgress(r.Out, r.Terminal, r.plannedChecks(), time.Now)
 	r.Out, r.Err = r.progress.writerAbove(r.Out), r.progress.writerAbove(r.Err)
 	var items [][]durations.Item
 	for _, u := range r.units {
@@ -175,7 +174,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	if err := r.loadExpectations(&run, parts); err != nil {
 		return nil, err
 	}
-	if ctx.Err() == nil && !r.Keep && !r.preexisting {
+	if ctx.Err() == nil && !r.Keep && !r.usesExistingCluster {
 		run.Residue = r.leftoverClusters()
 	}
 	if len(parts) > 1 {
@@ -184,7 +183,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	return report.Merge(run, parts), r.harnessErr
 }
 
-func (r *Run) plannedWork() []pendingChecks {
+func (r *Run) plannedChecks() []pendingChecks {
 	all := make([]pendingChecks, len(r.cidrs))
 	for i, cidr := range r.cidrs {
 		var items []durations.Item
@@ -247,7 +246,7 @@ func (r *Run) Close() {
 		all.Go(f)
 	}
 	all.Wait()
-	r.end()
+	r.unlockCluster()
 	if r.Keep {
 		_ = r.tempDir.Keep()
 		return
@@ -281,7 +280,7 @@ func (r *Run) recordHarnessError(err error) {
 // remove deletes a cluster that the run created. With Keep, it prints how to reach the cluster instead.
 func (r *Run) remove(ctx context.Context, c *readyCluster) {
 	switch {
-	case r.preexisting:
+	case r.usesExistingCluster:
 	case r.Keep:
 		if err := c.AllowEgress(ctx); err != nil {
 			r.printCleanupError(err)
@@ -303,7 +302,7 @@ func (r *Run) printCleanupError(err error) { fmt.Fprintln(r.Err, "conformance: c
 // clusterName returns the name of the i-th cluster. Its prefix lets users recognize leftover clusters in `kind get clusters`.
 func (r *Run) clusterName(i int) string { return fmt.Sprintf("conformance-%s-%d", r.id, i+1) }
 
-// clusterReportDir holds the i-th cluster's results until they are merged. It is inside ReportDir, so that they survive a crash.
+// clusterReportDir returns the directory for the i-th cluster's unmerged results. It is inside ReportDir, so that the results survive a crash.
 func (r *Run) clusterReportDir(i int) string { return filepath.Join(r.ReportDir, r.clusterName(i)) }
 
 func (r *Run) logsDir(i int) string { return filepath.Join(r.ReportDir, "logs", r.clusterName(i)) }

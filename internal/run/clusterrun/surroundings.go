@@ -19,10 +19,10 @@ import (
 // function that removes them.
 func (r *Run) startExternalClients(ctx context.Context, c *readyCluster) (file string, remove func()) {
 	remove = func() {}
-	if r.agent.program == "" {
+	if r.agent.binaryPath == "" {
 		return "", remove
 	}
-	o, err := c.StartOutside(ctx, r.agent.program)
+	o, err := c.StartOutside(ctx, r.agent.binaryPath)
 	if err != nil {
 		return r.writeExternalClientError(c, err), remove
 	}
@@ -51,7 +51,7 @@ func (r *Run) awaitExternalClient(ctx context.Context, c *readyCluster, serviceC
 	}
 }
 
-// writeExternalClientError prints why the cluster has no external client, writes that to a file for the child process, and returns its path.
+// writeExternalClientError prints why the cluster has no external client, saves the reason in a file for the child, and returns the file's path.
 func (r *Run) writeExternalClientError(c *readyCluster, why error) string {
 	fmt.Fprintf(r.Out, "cannot send traffic from outside the cluster, so checks of external traffic are inconclusive: %v\n", why)
 	return r.writeExternalClientFile(c, &cluster.Outside{Failed: why.Error()})

@@ -10,9 +10,9 @@ import (
 )
 
 func TestAReusedClusterHasAnEstimate(t *testing.T) {
-	p := newProgress(io.Discard, false, (&Run{cidrs: []string{""}}).plannedWork(), time.Now)
-	if len(p.left[0]) < 100 || p.timeLeft() < 3*time.Minute {
-		t.Error(p.line(logWidth))
+	p := newProgress(io.Discard, false, (&Run{cidrs: []string{""}}).plannedChecks(), time.Now)
+	if len(p.pendingByCluster[0]) < 100 || p.timeLeft() < 3*time.Minute {
+		t.Error(p.line(logLineWidth))
 	}
 }
 
@@ -20,7 +20,7 @@ func TestTheEstimateLeavesOutALateCluster(t *testing.T) {
 	now := time.Now()
 	p := newProgress(io.Discard, false, []pendingChecks{{"a": 0}}, func() time.Time { return now })
 	now = now.Add(5 * time.Minute)
-	if !strings.HasSuffix(p.line(logWidth), "about 1 min left once the cluster is ready") {
-		t.Error(p.line(logWidth))
+	if !strings.HasSuffix(p.line(logLineWidth), "about 1 min left once the cluster is ready") {
+		t.Error(p.line(logLineWidth))
 	}
 }
