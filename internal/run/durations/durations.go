@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Records are durations on kind in milliseconds, by check name and Service CIDR. `make durations` records them.
+// Records holds the durations of checks on kind in milliseconds, keyed by check name and then by Service CIDR. `make durations` records them.
 type Records map[string]map[string]int64
 
 // Milliseconds returns the named check's duration on cidr or, if none is recorded, its longest duration. It returns 0 for an unknown check.
@@ -40,7 +40,7 @@ var recordedDurations = sync.OnceValue(func() (all Records) {
 
 const (
 	// These are the average numbers of traffic checks and of API checks that run concurrently on one cluster.
-	trafficOverlap, apiOverlap = 7, 5
+	trafficCheckConcurrency, apiCheckConcurrency = 7, 5
 	// The expected durations of checks that have no record.
 	defaultTrafficDuration, defaultAPIDuration = 20 * time.Second, time.Second
 )
@@ -53,15 +53,15 @@ type Item struct {
 	*check.Declaration
 	// ServiceCIDR is empty for a check that does not ask for a specific one.
 	ServiceCIDR string
-	// Time is how much longer the item is expected to make its cluster's run, given that checks run concurrently.
+	// Time is the time that the item is expected to add to its cluster's run, given that checks run concurrently.
 	Time time.Duration
 	// Alone is the expected time from the item's start to its end.
 	Alone time.Duration
-	// First marks a check to run early: it tests a requirement that defines a spec.Behavior, and needs at most a small extra API server.
+	// First is true if the check should run early. It then tests a key requirement of a spec.Behavior, and needs no large extra API server.
 	First bool
 	// Serial means that no other check runs at the same time.
 	Serial bool
-	// Server has the Service CIDR and node port range of the extra API server that the item needs. It is empty if none is needed.
+	// Server identifies the extra API server that the item needs, by its Service CIDR and node port range. It is empty if none is needed.
 	Server string
 }
 
@@ -79,9 +79,9 @@ func (i Item) ID() string {
 // serverStartCost is the time that starting an extra API server adds to a run, because the startup takes CPU from the checks.
 const serverStartCost = 20 * time.Second
 
-// Cost returns the worker time that the item uses. That includes starting its extra API server, and the workers that a serial item idles.
+// Cost returns the worker time that the item uses. That includes starting its extra API server, and the time that other workers wait for a serial item.
 func (i Item) Cost() time.Duration {
-	return i.Alone*time.Duration(1+(apiOverlap-1)*boolToInt(i.Serial)) + serverStartCost*time.Duration(boolToInt(i.Server != ""))
+	return i.Alone*time.Duration(1+(apiCheckConcurrency-1)*boolToInt(i.Serial)) + serverStartCost*time.Duration(boolToInt(i.Server != ""))
 }
 
 // Items returns the checks that s selects for one cluster. s.ServiceCIDRs must have at most one entry, the cluster's Service CIDR.
@@ -107,9 +107,9 @@ func Items(s runner.Selection) (items []Item) {
 }
 
 func expectedDurations(d *check.Declaration, cidr, own string, slow, essential bool) (alone, added time.Duration) {
-	took, overlap := defaultAPIDuration, time.Duration(apiOverlap)
+	took, overlap := defaultAPIDuration, time.Duration(apiCheckConcurrency)
 	if d.Traffic {
-		took, overlap = defaultTrafficDuration, trafficOverlap
+		took, overlap = defaultTrafficDuration, trafficCheckConcurrency
 	}
 	name := recordedDurations().Key(d.Name, slow, essential)
 	took = cmp.Or(time.Duration(recordedDurations().Milliseconds(name, cmp.Or(cidr, own)))*time.Millisecond, took)
@@ -119,7 +119,7 @@ func expectedDurations(d *check.Declaration, cidr, own string, slow, essential b
 	return took, took / overlap
 }
 
-// EssentialSuffix is like SlowSuffix, for the --essential runs that certification uses. They take smaller samples than --slow.
+// EssentialSuffix is like SlowSuffix, for the --essential runs that certification uses. Those runs take smaller samples than --slow runs.
 const EssentialSuffix = " --essential"
 
 // Key returns the key of the named check's durations. It has the suffix for an --essential or --slow run only if such a record exists.

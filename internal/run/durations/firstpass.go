@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// firstPassBudget limits the total Cost of the first pass, and longestInFirstPass limits the duration of each of its checks.
-	firstPassBudget    = 720 * time.Second
-	longestInFirstPass = time.Minute
-	// baseCatchCredit is added to the number of faults that a check catches, because it may catch real bugs that no fault imitates.
-	baseCatchCredit = 0.25
-	// firstSliceCatchCredit replaces baseCatchCredit for the first check of a generated series, which has hundreds of cases.
-	firstSliceCatchCredit = 10
+	// firstPassBudget limits the total Cost of the first pass, and maxFirstPassCheckDuration limits the duration of each check in it.
+	firstPassBudget           = 720 * time.Second
+	maxFirstPassCheckDuration = time.Minute
+	// baseScoreBonus is added to the number of faults that a check catches, because it may catch real bugs that no fault imitates.
+	baseScoreBonus = 0.25
+	// firstGeneratedCheckBonus replaces baseScoreBonus for the first check of a generated series, which has hundreds of cases.
+	firstGeneratedCheckBonus = 10
 )
 
 // FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks that catch the most
@@ -28,7 +28,7 @@ const (
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
-		return i.Slow || i.Alone > longestInFirstPass || !slices.Contains(ofQuick, i.Name)
+		return i.Slow || i.Alone > maxFirstPassCheckDuration || !slices.Contains(ofQuick, i.Name)
 	})
 	worth, startedServers := scoreChecks(items), map[string]bool{}
 	cost := func(i Item) time.Duration {
@@ -57,7 +57,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// scoreChecks scores each check, by name, with the number of faults that it is the cheapest to catch, on kind or on an existing cluster. The scores
+// scoreChecks maps each check's name to a score, based on the number of faults that no cheaper check catches on kind or an existing cluster. The scores
 // within each spec.Behavior add up to 1, so that a behavior gains no weight from having more faults.
 func scoreChecks(items []Item) map[string]float64 {
 	caught := map[[2]string]float64{}
@@ -72,7 +72,7 @@ func scoreChecks(items []Item) map[string]float64 {
 		id := spec.DefaultCheckNames().ID(i.Name)
 		n := max(caught[[2]string{"quick", id}], caught[[2]string{"in-use", id}])
 		if k := slices.IndexFunc(i.CanFail(), quick.OfBehavior); k >= 0 && behaviors[i.Name] == "" {
-			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(baseCatchCredit, firstSliceCatchCredit*float64(boolToInt(i.IsFirstSlice())))
+			behaviors[i.Name], worth[i.Name] = spec.BehaviorOf(i.CanFail()[k]), n+max(baseScoreBonus, firstGeneratedCheckBonus*float64(boolToInt(i.IsFirstSlice())))
 			totals[behaviors[i.Name]] += worth[i.Name]
 		}
 	}

@@ -28,14 +28,14 @@ const longCheckDuration = 150 * time.Second
 
 // queue holds the checks that share one extra API server, or that share the spare nodes. Any other check has a queue to itself.
 type queue struct {
-	items    []Item
-	freeAt   []time.Duration // when each server or node becomes free, in ascending order
-	timeLeft time.Duration   // shortest possible time until its last check ends
-	urgency  int
-	begun    bool
+	items      []Item
+	freeAt     []time.Duration // when each server or node becomes free, in ascending order
+	timeLeft   time.Duration   // shortest possible time until its last check ends
+	urgency    int
+	hasStarted bool
 }
 
-// Priorities returns the start priority of each item by its key, for check.Setup.Priorities.
+// Priorities maps the key of each item to its start priority, for check.Setup.Priorities.
 func (o Order) Priorities(items []Item) map[string]int {
 	priorities := map[string]int{}
 	for _, first := range []bool{true, false} {
@@ -49,7 +49,7 @@ func (o Order) Priorities(items []Item) map[string]int {
 	return priorities
 }
 
-// simulate simulates the workers running the queues, and adds each check to priorities, below all checks that started before it.
+// simulate simulates the workers running the queues. It adds each check to priorities, with a lower priority than all checks that started earlier.
 func (o Order) simulate(queues []*queue, priorities map[string]int) {
 	workers := make([]time.Duration, max(1, o.Workers))
 	var work time.Duration
@@ -59,10 +59,10 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		}
 	}
 	for len(queues) > 0 {
-		// A queue with more than the critical time left could finish last. The factor 3 allows for fast machines, where waits do not shrink.
+		// A queue whose time left exceeds the threshold critical could finish last. The factor 3 allows for fast machines, where waits do not shrink.
 		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
-			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.begun)-boolToInt(a.begun),
+			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.hasStarted)-boolToInt(a.hasStarted),
 				cmp.Compare(max(b.timeLeft, critical), max(a.timeLeft, critical)), b.urgency-a.urgency)
 		})
 		item := q.items[0]
@@ -73,7 +73,7 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		}
 		slices.Sort(workers)
 		slices.Sort(q.freeAt)
-		q.items, q.timeLeft, q.begun = q.items[1:], q.timeLeft-q.addedTime(item), true
+		q.items, q.timeLeft, q.hasStarted = q.items[1:], q.timeLeft-q.addedTime(item), true
 		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.items) == 0 })
 	}
 }

@@ -9,21 +9,21 @@ import (
 
 // Running tracks the checks that are running. It divides elapsed time equally among concurrent checks. The zero value is ready to use.
 type Running struct {
-	// Activities has the running checks by display name.
+	// Activities holds the running checks, keyed by display name.
 	Activities map[string]*runner.Activity
 
 	checks map[string]*runningCheck
-	// timeShare is the sum, until the time in updated, of each interval divided by the number of checks that ran in it.
+	// timeShare is the elapsed time up to updatedAt, with each interval divided by the number of checks that were running in it.
 	timeShare time.Duration
-	updated   time.Time
+	updatedAt time.Time
 }
 
 type runningCheck struct {
-	timeShare, expected time.Duration
-	// first and last are the first and the latest progress report of the check's current counter. firstAt is when first arrived.
-	first, last check.Step
-	firstAt     time.Time
-	reports     int
+	timeShare, expectedTime time.Duration
+	// firstStep and lastStep are the first and latest progress reports of the check's current counter. firstStepAt is when firstStep arrived.
+	firstStep, lastStep check.Step
+	firstStepAt         time.Time
+	reportCount         int
 }
 
 // minReportsForRate is how many progress reports a check must send before its rate is trusted, because single steps vary widely in length.
@@ -31,10 +31,10 @@ const minReportsForRate = 10
 
 // projectedTimeLeft returns how long the check needs to finish its remaining steps at its rate so far, or 0 if that is unknown.
 func (c *runningCheck) projectedTimeLeft(now time.Time) time.Duration {
-	if c.reports < minReportsForRate || c.last.Done == c.first.Done {
+	if c.reportCount < minReportsForRate || c.lastStep.Done == c.firstStep.Done {
 		return 0
 	}
-	return time.Duration(float64(now.Sub(c.firstAt)) * float64(max(0, c.last.Total-c.last.Done)) / float64(c.last.Done-c.first.Done))
+	return time.Duration(float64(now.Sub(c.firstStepAt)) * float64(max(0, c.lastStep.Total-c.lastStep.Done)) / float64(c.lastStep.Done-c.firstStep.Done))
 }
 
 // Start records that a check has started. expected is the time that it should add to its cluster's run.
@@ -43,7 +43,7 @@ func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*runningCheck{}
 	}
 	r.updateTimeShare(now)
-	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &runningCheck{timeShare: r.timeShare, expected: expected}
+	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &runningCheck{timeShare: r.timeShare, expectedTime: expected}
 }
 
 // Step records the progress of a running check.
@@ -56,10 +56,10 @@ func (r *Running) Step(name string, s check.Step, now time.Time) {
 	if s.Wait > 0 {
 		return
 	}
-	if s.Total != c.last.Total || s.Unit != c.last.Unit || s.Done < c.last.Done {
-		c.first, c.firstAt, c.reports = s, now, 0
+	if s.Total != c.lastStep.Total || s.Unit != c.lastStep.Unit || s.Done < c.lastStep.Done {
+		c.firstStep, c.firstStepAt, c.reportCount = s, now, 0
 	}
-	c.last, c.reports = s, c.reports+1
+	c.lastStep, c.reportCount = s, c.reportCount+1
 }
 
 // Stop records that a check has ended.
@@ -71,13 +71,13 @@ func (r *Running) Stop(name string, now time.Time) {
 
 func (r *Running) updateTimeShare(now time.Time) {
 	if len(r.checks) > 0 {
-		r.timeShare += now.Sub(r.updated) / time.Duration(len(r.checks))
+		r.timeShare += now.Sub(r.updatedAt) / time.Duration(len(r.checks))
 	}
-	r.updated = now
+	r.updatedAt = now
 }
 
-// TimeLeft estimates the time left in a run. remaining and done are the predicted times of the unfinished and the finished checks, and spent is the
-// actual time so far. The estimate is remaining, scaled by the pace: roughly spent/done.
+// TimeLeft estimates the time left in a run. The parameters remaining and done are the predicted times of the unfinished and finished checks.
+// The parameter spent is the actual time so far. The estimate is remaining * pace, where the pace is roughly spent / done.
 //
 // A check that reports steady progress is projected from its rate instead, and is left out of the pace. Otherwise a slow check would inflate the
 // estimate for all others. The result is never less than any running check's projected time or announced wait.
@@ -90,9 +90,9 @@ func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*
 			used, own := r.timeShare-c.timeShare, c.projectedTimeLeft(now)
 			longest = max(longest, own, r.Activities[name].WaitLeft(now))
 			if own > 0 {
-				remaining, spent, counted = remaining-c.expected, max(0, spent-used), counted+own/time.Duration(len(r.checks))
+				remaining, spent, counted = remaining-c.expectedTime, max(0, spent-used), counted+own/time.Duration(len(r.checks))
 			} else {
-				remaining, done = remaining-min(used, c.expected), done+min(used, c.expected)
+				remaining, done = remaining-min(used, c.expectedTime), done+min(used, c.expectedTime)
 			}
 		}
 	}
