@@ -19,7 +19,7 @@ type Result struct {
 	Failed       []spec.ID `json:"failed,omitempty"`
 	Tested       bool      `json:"tested,omitempty"`
 	Inconclusive bool      `json:"inconclusive,omitempty"`
-	// NotPassed are the check's requirements that failed or have no verdict.
+	// NotPassed lists the check's requirements that failed or have no verdict.
 	NotPassed []spec.ID `json:"notPassed,omitempty"`
 }
 
@@ -35,30 +35,30 @@ func ResultOf(v *report.CheckVerdict) Result {
 // Log tracks the progress of each behavior during a run. It is not safe for concurrent use.
 type Log struct {
 	behaviors []*behaviorProgress
-	// firstPass has the keys of the unfinished checks of durations.FirstPass. It is empty if the run has no other checks.
-	firstPass map[string]bool
+	// pendingFirstPass is the set of keys of the unfinished checks of durations.FirstPass. It is empty if the run has no other checks.
+	pendingFirstPass map[string]bool
 }
 
 type behaviorProgress struct {
 	spec.Behavior
-	pending              map[string]int  // unfinished runs of each check, by Item.Key; several clusters may run one check
-	isDefiningCheck      map[string]bool // by Item.Key; unless such a check runs, the behavior counts as not tested
+	pendingRuns          map[string]int  // number of unfinished runs of each check, keyed by Item.Key; several clusters may run one check
+	isDefiningCheck      map[string]bool // keyed by Item.Key; the behavior counts as tested only if a check of its DefinedBy requirements runs
 	definingCheckRan     bool
-	testedChecks         int
+	testedCheckCount     int
 	failed, inconclusive bool
 }
 
 // New returns a Log for the given checks of each cluster. Only the first cluster's first pass is announced, as the others start much later.
 func New(clusters ...[]durations.Item) (l Log) {
 	items := slices.Concat(clusters...)
-	l.firstPass = map[string]bool{}
+	l.pendingFirstPass = map[string]bool{}
 	for _, item := range slices.Concat(clusters[:min(1, len(clusters))]...) {
 		if !item.Serial && slices.Contains(durations.FirstPass(), item.Name) { // serial checks run last, so they would delay the announcement
-			l.firstPass[item.Key()] = true
+			l.pendingFirstPass[item.Key()] = true
 		}
 	}
 	if !slices.ContainsFunc(items, func(i durations.Item) bool { return !slices.Contains(durations.FirstPass(), i.Name) }) {
-		clear(l.firstPass)
+		clear(l.pendingFirstPass)
 	}
 	for _, b := range spec.Behaviors() {
 		pending, defining := map[string]int{}, map[string]bool{}
@@ -68,7 +68,7 @@ func New(clusters ...[]durations.Item) (l Log) {
 				defining[item.Key()] = slices.ContainsFunc(item.Requirements, func(id spec.ID) bool { return slices.Contains(b.DefinedBy, id) })
 			}
 		}
-		l.behaviors = append(l.behaviors, &behaviorProgress{Behavior: b, pending: pending, isDefiningCheck: defining})
+		l.behaviors = append(l.behaviors, &behaviorProgress{Behavior: b, pendingRuns: pending, isDefiningCheck: defining})
 	}
 	return l
 }
@@ -80,13 +80,13 @@ func (l Log) Add(r Result) (lines string) {
 			lines += fmt.Sprintf("%s: %s\n", words.Say(b.Name), text)
 		}
 	}
-	if len(l.firstPass) == 1 && l.firstPass[r.Key] {
+	if len(l.pendingFirstPass) == 1 && l.pendingFirstPass[r.Key] {
 		lines += "first pass finished; the run goes on with the longer checks\n"
 		for _, b := range l.behaviors {
 			lines += fmt.Sprintf("  %-18s %s\n", words.Say(b.Name), b.statusSoFar())
 		}
 	}
-	delete(l.firstPass, r.Key)
+	delete(l.pendingFirstPass, r.Key)
 	return lines
 }
 
@@ -96,7 +96,7 @@ func (b *behaviorProgress) statusSoFar() string {
 		return "failed"
 	case b.inconclusive:
 		return "inconclusive so far"
-	case b.testedChecks == 0:
+	case b.testedCheckCount == 0:
 		return "not tested so far"
 	}
 	return "no failure so far"
@@ -107,25 +107,25 @@ func (b *behaviorProgress) add(r Result) string {
 		b.failed = true
 		return "failed"
 	}
-	if b.failed || b.pending[r.Key] == 0 {
+	if b.failed || b.pendingRuns[r.Key] == 0 {
 		return ""
 	}
-	b.pending[r.Key]--
-	if b.pending[r.Key] == 0 {
-		delete(b.pending, r.Key)
+	b.pendingRuns[r.Key]--
+	if b.pendingRuns[r.Key] == 0 {
+		delete(b.pendingRuns, r.Key)
 	}
 	// A check that failed another requirement may have stopped before it tested this behavior.
 	b.inconclusive = b.inconclusive || r.Inconclusive || len(r.Failed) > 0 && slices.ContainsFunc(r.NotPassed, b.Includes)
 	if r.Tested {
-		b.testedChecks, b.definingCheckRan = b.testedChecks+1, b.definingCheckRan || b.isDefiningCheck[r.Key]
+		b.testedCheckCount, b.definingCheckRan = b.testedCheckCount+1, b.definingCheckRan || b.isDefiningCheck[r.Key]
 	}
 	switch {
-	case len(b.pending) > 0 || !b.definingCheckRan:
+	case len(b.pendingRuns) > 0 || !b.definingCheckRan:
 		return ""
 	case b.inconclusive:
 		return "finished with problems; see the summary"
-	case b.testedChecks == 1:
+	case b.testedCheckCount == 1:
 		return "ok (1 check)"
 	}
-	return fmt.Sprintf("ok (%d checks)", b.testedChecks)
+	return fmt.Sprintf("ok (%d checks)", b.testedCheckCount)
 }

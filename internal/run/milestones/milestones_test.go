@@ -36,7 +36,7 @@ func TestABehaviorIsAnnouncedOnceForAllClusters(t *testing.T) {
 
 func TestABehaviorIsNotOKWithoutACheckThatDefinesIt(t *testing.T) {
 	l := New([]durations.Item{{Declaration: &check.Declaration{Name: "a", Requirements: []spec.ID{spec.AllocDynamicSkipsStatic}}}})
-	if !slices.ContainsFunc(l.behaviors, func(b *behaviorProgress) bool { return len(b.pending) > 0 }) {
+	if !slices.ContainsFunc(l.behaviors, func(b *behaviorProgress) bool { return len(b.pendingRuns) > 0 }) {
 		t.Fatal("the requirement belongs to no behavior")
 	}
 	if got := l.Add(Result{Key: "a", Tested: true}); got != "" {
@@ -46,7 +46,7 @@ func TestABehaviorIsNotOKWithoutACheckThatDefinesIt(t *testing.T) {
 
 func TestAllBehaviorsAreListedOnceWhenTheFirstPassEnds(t *testing.T) {
 	l := New(nil)
-	l.firstPass = map[string]bool{"a": true, "b": true}
+	l.pendingFirstPass = map[string]bool{"a": true, "b": true}
 	for i, key := range []string{"a", "later", "b", "b"} {
 		got := l.Add(Result{Key: key, Failed: []spec.ID{spec.AllocUnique}})
 		if listed := strings.Count(got, "not tested so far") == 5 && strings.Contains(got, "conflicts          failed"); listed != (i == 2) {
