@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// affinityTrials is how many times in a row a client must reach the same of two pods to rule out chance and show session affinity.
+// affinityTrials is how many connections in a row must reach the same pod, out of two, to prove session affinity rather than chance.
 var affinityTrials = check.TrialsUntil(0.5)
 
 func withClientIPAffinity(timeout time.Duration) check.ServiceOption {

@@ -23,8 +23,7 @@ const fileHeader = `# Written by "conformance init" from what it observed. Revie
 
 `
 
-// File returns the findings as a commented implementation file. featureOf has the feature, if any, that the file must claim before it may contain a
-// given declaration.
+// File returns the findings as a commented implementation file. featureOf maps a declaration to any feature that the file must claim for it.
 func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	var b strings.Builder
 	b.WriteString(fileHeader)
@@ -73,8 +72,8 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 			comment("  ", "%s: %s  # observed, but it fails a MUST; if that is intended, declare it and do not claim distribution", d, f.Declarations[d])
 		case f.Declarations[d] != "":
 			comment("  ", "%s: %s  # requires the profile %s", d, f.Declarations[d], featureOf[d])
-		case f.detected[d] != "":
-			comment("  ", "%s: %s  # from the configuration; %s", d, f.detected[d], f.Unobserved[d])
+		case f.configuredDeclarations[d] != "":
+			comment("  ", "%s: %s  # from the configuration; %s", d, f.configuredDeclarations[d], f.Unobserved[d])
 		default:
 			comment("  ", "%s:  # %s", d, f.Unobserved[d])
 		}

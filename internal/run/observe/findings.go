@@ -16,9 +16,9 @@ import (
 
 // Findings are the observations from a run of the checks that Focus selects.
 type Findings struct {
-	// Declarations has the observed value of each declaration. Unobserved has the reason for each one that could not be observed.
+	// Declarations maps each declaration to its observed value. Unobserved maps each other declaration to the reason why it was not observed.
 	Declarations, Unobserved map[spec.Declarable]string
-	// Working lists the profiles whose basic requirements passed, sorted. Missing has the reason why each other profile is left out.
+	// Working lists the profiles whose basic requirements passed, sorted. Missing maps each other profile to the reason why it is left out.
 	Working []spec.Profile
 	Missing map[spec.Profile]string
 	// ServiceCIDRs are the Service CIDRs of the run, if known.
@@ -26,15 +26,15 @@ type Findings struct {
 	// Proxy is the name and version of the service proxy, if the run could identify it.
 	Proxy candidate.Implementation
 
-	detected map[spec.Declarable]string // from the proxy's configuration
-	// omitProxyName is true if there is no service proxy, or if it is kube-proxy, which every run identifies by itself.
+	configuredDeclarations map[spec.Declarable]string // declaration values read from the proxy's configuration
+	// omitProxyName is true if there is no service proxy, or if it is kube-proxy, which every run detects automatically.
 	omitProxyName bool
 }
 
 // Read extracts the findings from the report of a run.
 func Read(r *report.Report) *Findings {
 	f := &Findings{
-		Declarations: map[spec.Declarable]string{}, Unobserved: map[spec.Declarable]string{}, Missing: map[spec.Profile]string{}, detected: r.Candidate.Declarations,
+		Declarations: map[spec.Declarable]string{}, Unobserved: map[spec.Declarable]string{}, Missing: map[spec.Profile]string{}, configuredDeclarations: r.Candidate.Declarations,
 	}
 	f.Proxy = r.Candidate.DataPlane
 	if r.Candidate.Has(spec.KubeProxy) || !r.Candidate.Has(spec.DataPlane) {
@@ -46,7 +46,7 @@ func Read(r *report.Report) *Findings {
 	for _, o := range observers {
 		f.readObserver(&o, filterResults(r, func(name string) bool { return name == o.name() }))
 	}
-	if explainedByNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
+	if isExplainedByNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
 		f.Declarations[spec.UnusedPort] = "network"
 	}
 	enter := func(p spec.Profile, missing string) {
@@ -88,14 +88,14 @@ func Read(r *report.Report) *Findings {
 	if mode := spec.ProfileProxy + "-" + spec.Profile(r.Candidate.ProxyMode); isKubeProxy && slices.Contains(spec.Default().Profiles(), mode) {
 		enter(mode, "")
 	}
-	f.dropMissing()
+	f.dropMissingProfiles()
 	return f
 }
 
 // KeepCertifiable moves profiles from Working to Missing if this cluster cannot run all their checks, as a certificate requires. Parts of the
 // distribution profile always stay. gaps returns the claimed profiles that cannot be tested in full, with the reasons.
 func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Profile]string) {
-	for before := 0; before != len(f.Working); f.dropMissing() { // repeat, because dropping one profile can make another untestable
+	for before := 0; before != len(f.Working); f.dropMissingProfiles() { // repeat, because dropping one profile can make another untestable
 		before = len(f.Working)
 		for p, why := range gaps(f.Profiles()) {
 			if slices.Contains(f.Working, p) && !slices.Contains(spec.ProfileDistribution.Parts(), p) {
@@ -105,7 +105,7 @@ func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Prof
 	}
 }
 
-// LeftOut has a line for each profile that is missing, with the reason.
+// LeftOut returns a line for each profile that is missing, with the reason.
 func (f *Findings) LeftOut() (lines []string) {
 	for _, p := range slices.SortedFunc(maps.Keys(f.Missing), spec.CompareProfiles) {
 		part := ifElse(slices.Contains(spec.ProfileDistribution.Parts(), p), " (a part of distribution)", "")
@@ -114,8 +114,8 @@ func (f *Findings) LeftOut() (lines []string) {
 	return lines
 }
 
-// dropMissing removes from f.Working the profiles in f.Missing, and the optional features that depend on them.
-func (f *Findings) dropMissing() {
+// dropMissingProfiles removes from f.Working the profiles in f.Missing, and the optional features that depend on them.
+func (f *Findings) dropMissingProfiles() {
 	var absent []string
 	for p := range f.Missing {
 		absent = append(absent, string(p))
@@ -181,16 +181,16 @@ func whyNotWorking(results []report.CheckVerdict) string {
 	return "not observed: " + cmp.Or(results[0].Reason, "a known deviation")
 }
 
-// explainedByNetwork reports whether observed ("drop" or "reject") is also how the network treats a pod's TCP traffic to unused addresses. If so,
-// the behavior of an unused Service port cannot be attributed to the proxy.
-func explainedByNetwork(observed string, around []candidate.Surrounding) bool {
+// isExplainedByNetwork reports whether the observed value ("drop" or "reject") is also how the network treats a pod's TCP traffic to unused addresses.
+// If so, the behavior of an unused Service port cannot be attributed to the proxy.
+func isExplainedByNetwork(observed string, around []candidate.Surrounding) bool {
 	response := map[string]string{"drop": "silence", "reject": string(candidate.Refused)}[observed]
 	return response != "" && slices.ContainsFunc(around, func(s candidate.Surrounding) bool {
 		return s.Clients == "pods" && s.Protocol == corev1.ProtocolTCP && s.Says == response
 	})
 }
 
-// Profiles returns the profiles to claim: core, and all that work. If all parts of the distribution profile work, it is listed in their place.
+// Profiles returns the profiles to claim: core and all working profiles. If all parts of the distribution profile work, that profile replaces them.
 func (f *Findings) Profiles() []spec.Profile {
 	parts := spec.ProfileDistribution.Parts()
 	others := slices.DeleteFunc(slices.Clone(f.Working), func(p spec.Profile) bool { return slices.Contains(parts, p) })

@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// enableVariable is the environment variable that registers the observers as checks.
-const enableVariable = "CONFORMANCE_OBSERVE"
+// enableEnvVar is the environment variable that registers the observers as checks.
+const enableEnvVar = "CONFORMANCE_OBSERVE"
 
 // Enable adds the observers to the checks of this process and of the workers that it starts. Call it before any check
 // is listed.
-func Enable() error { return os.Setenv(enableVariable, "1") }
+func Enable() error { return os.Setenv(enableEnvVar, "1") }
 
 // An observer is a check that determines the values of some declarations. Its body passes each value to recordDeclaration.
 type observer struct {
@@ -42,7 +42,7 @@ var observers = []observer{
 	{[]spec.Declarable{spec.LoadBalancers}, observeLoadBalancers},
 }
 
-// observerRequirement is the requirement that the observers are registered under. Every check needs one, and they all rely on this one.
+// observerRequirement is the requirement that the observers are registered under. Every check needs a requirement, and all observers rely on this one.
 const observerRequirement = spec.ProxyClusterIPReachable
 
 func (o *observer) title() string { return "observes " + string(o.declarations[0]) }
@@ -57,7 +57,7 @@ func (o *observer) loadBalancersNeeded() int {
 }
 
 var _ = ginkgo.Describe("the behavior of an implementation", func() {
-	if os.Getenv(enableVariable) == "" {
+	if os.Getenv(enableEnvVar) == "" {
 		return
 	}
 	for _, o := range observers {
@@ -65,11 +65,11 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 	}
 })
 
-// recordDeclaration records the value of a declaration. A later call for the same declaration replaces it.
+// recordDeclaration records the value of a declaration. A later call for the same declaration replaces the value.
 func recordDeclaration(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
 
-// basicRequirements has a few requirements of each profile. A profile works if each of them passes in at least one check. A failure in another check
-// then shows a bug in a supported feature, and leaving the feature unclaimed would hide that bug.
+// basicRequirements maps each profile to a few of its requirements. A profile works if each of those passes in at least one check. A failure in
+// another check then shows a bug in a supported feature, and leaving the feature unclaimed would hide that bug.
 var basicRequirements = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
 	spec.ProfileAPI:                 {spec.APIWatchFromVersion},
@@ -101,10 +101,10 @@ var fallbackRequirements = map[spec.ID]spec.ID{
 	spec.ProxyTrafficDistributionSameNode: spec.ProxyTrafficDistributionSameZone,
 }
 
-// declarationByProfile has the profiles that count as working if the given declaration was observed. That needs no external client.
+// declarationByProfile maps a profile to a declaration whose observation shows that the profile works. Observing it needs no external client.
 var declarationByProfile = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
 
-// Skip is a --skip pattern that excludes the generated checks from those that Focus selects. They take minutes if they fail.
+// Skip is a --skip pattern that removes the generated checks from the selection of Focus, because they take minutes if they fail.
 const Skip = "*: generated*"
 
 // Focus returns --focus patterns that select the observers and the checks of the basic requirements.

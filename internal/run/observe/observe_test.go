@@ -27,7 +27,7 @@ func (s undeclaredCandidate) Describe() candidate.Description {
 }
 
 func TestEveryValueOfEveryDeclarationIsObserved(t *testing.T) {
-	t.Setenv(enableVariable, "1")
+	t.Setenv(enableEnvVar, "1")
 	type trial struct {
 		name    string
 		want    map[spec.Declarable]string
@@ -80,7 +80,7 @@ func TestEveryOptionalFeatureIsSampled(t *testing.T) {
 
 func TestWhatTheNetworkDoesAnywayIsNotCreditedToTheProxy(t *testing.T) {
 	around := []candidate.Surrounding{{Clients: "pods", Protocol: corev1.ProtocolTCP, Says: "silence"}}
-	if !explainedByNetwork("drop", around) || explainedByNetwork("reject", around) || explainedByNetwork("", around) {
+	if !isExplainedByNetwork("drop", around) || isExplainedByNetwork("reject", around) || isExplainedByNetwork("", around) {
 		t.Error("in a silent network, only a drop is the network's doing")
 	}
 }

@@ -76,13 +76,13 @@ func (s *fixture) connect(ctx context.Context, from candidate.Client, to netip.A
 	return s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Timeout: connectTimeout})[0][0]
 }
 
-func (s *fixture) reaches(ctx context.Context, from candidate.Client, to netip.AddrPort) bool {
+func (s *fixture) reachesBackend(ctx context.Context, from candidate.Client, to netip.AddrPort) bool {
 	ginkgo.GinkgoHelper()
 	return s.connect(ctx, from, to).Pod == s.backend.PodName
 }
 
-// observeRejection records d as "reject" or "drop", depending on what happens to connections. If neither fits, it records other, if set.
-func (s *fixture) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, other string) {
+// observeRejection records d as "reject" or "drop", depending on what happens to connections. If neither fits, it records fallback, unless that is empty.
+func (s *fixture) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, fallback string) {
 	ginkgo.GinkgoHelper()
 	// Kernels rate-limit ICMP errors, so one refusal among several attempts is enough. As in the checks, "unreachable" counts as a refusal unless
 	// the network responds that way for every unused address.
@@ -97,8 +97,8 @@ func (s *fixture) observeRejection(ctx context.Context, d spec.Declarable, from 
 		recordDeclaration(d, "reject")
 	case check.Dropped().Met(outcomes):
 		recordDeclaration(d, "drop")
-	case other != "":
-		recordDeclaration(d, other)
+	case fallback != "":
+		recordDeclaration(d, fallback)
 	default:
 		check.LeaveUnjudged("", "connections were neither rejected nor dropped, but %s", outcomes[0].Result)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-var asNodePort = check.OfType(corev1.ServiceTypeNodePort)
+var withTypeNodePort = check.OfType(corev1.ServiceTypeNodePort)
 
 // pollUntil polls condition, and reports whether it became true within the given time bound.
 func (s *fixture) pollUntil(ctx context.Context, bound time.Duration, condition func() bool) bool {
@@ -58,14 +58,14 @@ func observeInternalLocal(ctx context.Context, s *fixture) {
 	s.UpdateSlice(ctx, nodeless.slice)
 	s.awaitProxySync(ctx)
 	s.observeRejection(ctx, spec.InternalLocalWithoutEndpoints, s.client, remote.addr, "")
-	recordDeclaration(spec.NodelessEndpoints, ifElse(s.reaches(ctx, s.client, nodeless.addr), "local", "remote"))
+	recordDeclaration(spec.NodelessEndpoints, ifElse(s.reachesBackend(ctx, s.client, nodeless.addr), "local", "remote"))
 }
 
 func observeExternalLocal(ctx context.Context, s *fixture) {
 	if !s.Has(spec.ExternalClient) {
 		check.LeaveUnjudged(check.ByOutside, "there is no external client")
 	}
-	svc := s.createReachableService(ctx, asNodePort)
+	svc := s.createReachableService(ctx, withTypeNodePort)
 	at := func(node int) netip.AddrPort { return s.nodeAddr(node, svc.Spec.Ports[0].NodePort) }
 	from := check.Outside(s.Node(0))
 	s.Expect(ctx, "the Service is created", check.Case{From: from, To: at(0), Want: check.AnsweredBy(s.backend)})
@@ -84,23 +84,23 @@ func observeNodePortLoopback(ctx context.Context, s *fixture) {
 	if s.PrimaryFamily() != corev1.IPv4Protocol {
 		check.LeaveUnjudged("", "it is about the IPv4 loopback address, and the primary IP family is IPv6")
 	}
-	port := s.createReachableService(ctx, asNodePort).Spec.Ports[0].NodePort
+	port := s.createReachableService(ctx, withTypeNodePort).Spec.Ports[0].NodePort
 	s.awaitProxySync(ctx)
 	loopback := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(port))
-	recordDeclaration(spec.NodePortLoopback, ifElse(s.reaches(ctx, check.Host(s.Node(0)), loopback), "served", "not-served"))
+	recordDeclaration(spec.NodePortLoopback, ifElse(s.reachesBackend(ctx, check.Host(s.Node(0)), loopback), "served", "not-served"))
 }
 
 func observeHairpin(ctx context.Context, s *fixture) {
 	self, neighbor := check.FromPod(s.backend), s.ClientPod(ctx, s.Node(1))
 	svc := s.createReachableService(ctx)
 	s.awaitProxySync(ctx, neighbor)
-	if !s.reaches(ctx, self, svc.addr) {
+	if !s.reachesBackend(ctx, self, svc.addr) {
 		recordDeclaration(spec.Hairpin, "not-served")
 		return
 	}
 	recordDeclaration(spec.Hairpin, "cluster-ip")
 	var others []netip.AddrPort
-	options := []check.ServiceOption{asNodePort}
+	options := []check.ServiceOption{withTypeNodePort}
 	if len(s.Plane().ExternalAddresses()) > 0 {
 		external := s.ExternalAddress()
 		others = append(others, netip.AddrPortFrom(external, servicePort))
@@ -109,7 +109,9 @@ func observeHairpin(ctx context.Context, s *fixture) {
 	port := s.createReachableService(ctx, options...).Spec.Ports[0].NodePort
 	s.awaitProxySync(ctx, neighbor)
 	others = append(others, s.nodeAddr(0, port), s.nodeAddr(1, port))
-	if !slices.ContainsFunc(others, func(to netip.AddrPort) bool { return !s.reaches(ctx, self, to) && s.reaches(ctx, neighbor, to) }) {
+	if !slices.ContainsFunc(others, func(to netip.AddrPort) bool {
+		return !s.reachesBackend(ctx, self, to) && s.reachesBackend(ctx, neighbor, to)
+	}) {
 		recordDeclaration(spec.Hairpin, "every-address")
 	}
 }
@@ -117,7 +119,7 @@ func observeHairpin(ctx context.Context, s *fixture) {
 func observeHostAccess(ctx context.Context, s *fixture) {
 	svc := s.createReachableService(ctx)
 	s.awaitProxySync(ctx)
-	recordDeclaration(spec.HostAccess, ifElse(s.reaches(ctx, check.Host(s.Node(0)), svc.addr), "served", "not-served"))
+	recordDeclaration(spec.HostAccess, ifElse(s.reachesBackend(ctx, check.Host(s.Node(0)), svc.addr), "served", "not-served"))
 }
 
 func observeProxyHealth(ctx context.Context, s *fixture) {
