@@ -30,7 +30,7 @@ func (p *Plan) readExpectations() (err error) {
 	return nil
 }
 
-// baselineRun describes the run that produced the baseline, and lists the selected checks that it did not run. It is nil without such a run.
+// baselineRun returns the run that produced the expectations file, and the selected checks that it left out. It returns nil if the file records no run.
 func (p *Plan) baselineRun() *report.BaselineRun {
 	run := p.expectations.Run
 	if run == nil {
@@ -38,9 +38,9 @@ func (p *Plan) baselineRun() *report.BaselineRun {
 	}
 	then := runner.Selection{Suites: run.Suites.List(), Focus: run.Focus.List(), Skip: run.Skip.List(), Slow: run.Slow}
 	if run.Smoke {
-		then.Skip = append(then.Skip, allChecksBut(durations.FirstPass())...)
+		then.Skip = append(then.Skip, allChecksExcept(durations.FirstPass())...)
 	} else if run.Quick {
-		then.Skip = append(then.Skip, allChecksBut(quick.Checks())...)
+		then.Skip = append(then.Skip, allChecksExcept(quick.Checks())...)
 	}
 	tried := map[string]bool{}
 	for _, d := range then.Plan().Selected() {

@@ -26,20 +26,20 @@ var ErrFailFast = errors.New("a check failed (--fail-fast)")
 // execution collects the results of a run as they arrive.
 type execution struct {
 	*Plan
-	reportDir *report.Folder
-	progress  *runner.Progress
-	runnable  map[string]bool // names of the checks that the progress display counts; the others are skipped at once
-	live      *report.Live
-	log       report.Log
-	stop      context.CancelCauseFunc
+	reportDir      *report.Folder
+	progress       *runner.Progress
+	runnableChecks map[string]bool // names of the checks that the progress display counts; the others are skipped at once
+	liveReport     *report.Live
+	log            report.Log
+	stop           context.CancelCauseFunc
 
 	mu               sync.Mutex
-	schedule         *runSchedule // nil unless the target is Scheduled
+	schedule         *runSchedule // nil unless Target.Scheduled is true
 	milestones       milestones.Log
 	results          []check.Result
 	failedMusts      []spec.ID // failed MUST requirements, except known deviations
 	failedComponents []report.EndedProgram
-	leaked           candidate.Residue // resources leaked in the workers' in-process copies of the implementation
+	leakedResources  candidate.Residue // resources leaked in the workers' in-process copies of the implementation
 	saveErr          error             // errors from saving results
 }
 
@@ -63,27 +63,27 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	}
 	runnable := p.Runnable(&run.Candidate)
 	e := &execution{
-		Plan: p, reportDir: folder, stop: stop, live: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: run.Candidate.Simulated() || p.FailFast || p.Checks == 1},
-		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnable: checkNameSet(runnable),
+		Plan: p, reportDir: folder, stop: stop, liveReport: report.NewLive(run), log: report.Log{Palette: p.Palette, ShowKnownDeviations: p.ShowKnown, Brief: run.Candidate.Simulated() || p.FailFast || p.Checks == 1},
+		progress: runner.NewProgress(progressOut, p.Terminal, runnable.Runs()), runnableChecks: checkNameSet(runnable),
 	}
 	o := runner.Options{
 		Selection: p.Selection, Candidate: describedCandidate{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
 		Parallel: p.workerCount(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
 		Replica: t.Replica, Leaked: e.addLeaked,
-		Sink: e.record, Supervisor: t.Supervisor, Unexplained: func(err error) { e.componentFailed("a shared component", err) },
+		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
 	o.ReportSteps = true
-	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // checks that share a worker also share its time
+	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // divide the exploration time among the checks that one worker runs in turn
 		o.Explore /= time.Duration(turns)
 	}
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
-	if !run.Candidate.Simulated() { // on the reference, failures cost no waiting, and results should not depend on check order
-		o.Failed = e.failedSoFar
+	if !run.Candidate.Simulated() { // not for the reference implementation: it fails without waiting, and its results must not depend on check order
+		o.Failed = e.failedMustsSoFar
 	}
 	if t.Scheduled {
 		e.schedule = newRunSchedule(p.Selection, &run)
@@ -121,7 +121,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	} else {
 		run.Residue = t.close(o.RunID)
 		if run.Residue != nil && t.Replica != nil {
-			*run.Residue = run.Residue.And(e.leaked)
+			*run.Residue = run.Residue.And(e.leakedResources)
 		}
 	}
 	result := report.Build(run, append(p.resumedResults, e.results...))
@@ -147,8 +147,8 @@ func (p *Plan) printHeader(run *report.Run) {
 		fmt.Fprintf(p.Out, "%s: %d %s, suite %s, seed %d%s\n", Title(&run.Candidate, p.Submitter), p.Checks, noun, run.SuiteVersion, p.Seed, more)
 		p.suggestNarrowerFocus()
 	}
-	if len(p.needOtherCIDR) > 0 {
-		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.needOtherCIDR))
+	if len(p.otherCIDRRequirements) > 0 {
+		fmt.Fprintf(p.Out, "skipped because they need a different --service-cidr: %s\n", joinIDs(p.otherCIDRRequirements))
 	}
 	if p.OnStart != nil {
 		p.OnStart(p.Checks)
@@ -169,14 +169,14 @@ func (p *Plan) workerCount(tierDefault int) int {
 	return min(wanted, p.Checks)
 }
 
-func (e *execution) record(event check.Event) {
+func (e *execution) recordEvent(event check.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.runnable[event.Check] {
+	if e.runnableChecks[event.Check] {
 		e.progress.Event(event)
 	}
 	if e.schedule != nil {
-		e.schedule.track(event)
+		e.schedule.trackEvent(event)
 	}
 	if e.OnProgress != nil {
 		e.OnProgress(event)
@@ -191,9 +191,9 @@ func (e *execution) record(event check.Event) {
 			e.saveErr = errors.Join(e.saveErr, e.reportDir.Add(r))
 		}
 		if !r.Interrupted() {
-			e.publishVerdict(&text, e.live.Judge(*r))
+			e.publishVerdict(&text, e.liveReport.Judge(*r))
 			if e.schedule != nil {
-				e.schedule.add(r)
+				e.schedule.markFinished(r)
 			}
 		}
 	}
@@ -214,11 +214,11 @@ func (e *execution) print(text string) {
 func (e *execution) addLeaked(r candidate.Residue) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.leaked = e.leaked.And(r)
+	e.leakedResources = e.leakedResources.And(r)
 }
 
 func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
-	if verdict.KnownDeviation != nil && e.runnable[verdict.Check] {
+	if verdict.KnownDeviation != nil && e.runnableChecks[verdict.Check] {
 		e.progress.Known()
 	}
 	e.log.Write(w, verdict)
@@ -227,12 +227,12 @@ func (e *execution) publishVerdict(w io.Writer, verdict *report.CheckVerdict) {
 		e.OnVerdict(verdict)
 	}
 	e.failedMusts = append(e.failedMusts, verdict.BrokenMusts()...)
-	if e.FailFast && verdict.Effect == check.NonConformant && !e.live.Provisional(verdict) {
+	if e.FailFast && verdict.Effect == check.NonConformant && !e.liveReport.Provisional(verdict) {
 		e.stop(ErrFailFast)
 	}
 }
 
-func (e *execution) failedSoFar() []spec.ID {
+func (e *execution) failedMustsSoFar() []spec.ID {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.Compact(slices.Sorted(slices.Values(e.failedMusts)))
@@ -244,7 +244,7 @@ func (e *execution) startMonitors(ctx context.Context, monitors []Monitor) (stop
 	for _, m := range monitors {
 		watching.Go(func() {
 			if err := m.Watch(ctx); err != nil && ctx.Err() == nil {
-				e.componentFailed(m.Name, fmt.Errorf("%w; running at the time: %s", err, cmp.Or(strings.Join(e.progress.Running(), "; "), "no check")))
+				e.recordComponentFailure(m.Name, fmt.Errorf("%w; running at the time: %s", err, cmp.Or(strings.Join(e.progress.Running(), "; "), "no check")))
 				e.stop(err)
 			}
 		})
@@ -255,8 +255,8 @@ func (e *execution) startMonitors(ctx context.Context, monitors []Monitor) (stop
 	}
 }
 
-// componentFailed records that a component failed in a way that cannot be attributed to a check. The run can then no longer pass.
-func (e *execution) componentFailed(name string, err error) {
+// recordComponentFailure records that a component failed in a way that cannot be attributed to a check. The run can then no longer pass.
+func (e *execution) recordComponentFailure(name string, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.failedComponents = append(e.failedComponents, report.EndedProgram{Program: name, How: err.Error()})

@@ -13,7 +13,7 @@ import (
 )
 
 // SetAside moves the results of an earlier run out of the way, so that they do not look current however this run ends.
-// It fails if a file that this program did not write is in the way of the reports.
+// It fails if a report would overwrite a file that this program did not write.
 func (o *Output) SetAside() error {
 	if info, err := os.Stat(o.ReportDir); err != nil || !info.IsDir() || o.KeepsEarlier {
 		return nil //nolint:nilerr // then it holds no results

@@ -30,7 +30,7 @@ func (p *Plan) emptySelectionErrors() (problems []error) {
 	return problems
 }
 
-// whyNoCheckRuns returns an error that names the option that excludes all checks of s. It is nil if one runs, or if --skip excludes all.
+// whyNoCheckRuns returns an error naming the option that excludes all checks of s. It returns nil if any of those checks runs, or if --skip excludes all.
 func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) error {
 	if slices.ContainsFunc(running, s.Selects) {
 		return nil
@@ -39,12 +39,12 @@ func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) e
 	if len(checks) == 0 {
 		return errors.New("has no check; remove it")
 	}
-	s.Skip = p.userSkip
+	s.Skip = p.userSkipPatterns
 	checks = s.Plan().Selected()
 	if len(checks) == 0 {
 		return nil
 	}
-	// emptiedBy keeps only the checks with an allowed value, and reports whether none is left. An empty list allows everything.
+	// emptiedBy keeps only the checks whose value is in the allowed list, and reports whether no check is left. An empty list allows every value.
 	emptiedBy := func(allowed []string, value func(check.Declaration) string) bool {
 		checks = slices.DeleteFunc(checks, func(d check.Declaration) bool { return len(allowed) > 0 && !slices.Contains(allowed, value(d)) })
 		return len(checks) == 0

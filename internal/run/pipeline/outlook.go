@@ -12,15 +12,15 @@ import (
 
 // runSchedule tracks a run's checks against their recorded durations, to choose which checks start first and to estimate the time left.
 type runSchedule struct {
-	items           []durations.Item // the checks that can run
-	began           time.Time        // when setup ended; setup time is left out of the estimate
-	pending         map[string]durations.Item
-	running         durations.Running
-	remaining, done time.Duration
+	items                        []durations.Item // the checks that can run
+	startedAt                    time.Time        // when setup ended; setup time is left out of the estimate
+	pendingItems                 map[string]durations.Item
+	running                      durations.Running
+	remainingTime, completedTime time.Duration
 }
 
 func newRunSchedule(s runner.Selection, run *report.Run) *runSchedule {
-	o := &runSchedule{began: time.Now(), pending: map[string]durations.Item{}}
+	o := &runSchedule{startedAt: time.Now(), pendingItems: map[string]durations.Item{}}
 	runnable := map[string]bool{}
 	for _, d := range s.Runnable(&run.Candidate) {
 		runnable[d.Name] = true
@@ -31,7 +31,7 @@ func newRunSchedule(s runner.Selection, run *report.Run) *runSchedule {
 		}
 		if runnable[item.Name] {
 			o.items = append(o.items, item)
-			o.pending[item.Key()], o.remaining = item, o.remaining+item.Time
+			o.pendingItems[item.Key()], o.remainingTime = item, o.remainingTime+item.Time
 		}
 	}
 	return o
@@ -39,22 +39,22 @@ func newRunSchedule(s runner.Selection, run *report.Run) *runSchedule {
 
 // keysToFinishFirst returns the checks that must finish before the others start, or nil if they make up most of the run anyway. It leaves out
 // traffic checks, because the other workers would be idle while the longest of those finishes.
-func (o *runSchedule) keysToFinishFirst() (keys []string) {
+func (s *runSchedule) keysToFinishFirst() (keys []string) {
 	var together time.Duration
-	for key, item := range o.pending {
+	for key, item := range s.pendingItems {
 		if item.First && !item.Traffic {
 			keys, together = append(keys, key), together+item.Time
 		}
 	}
-	if together > o.remaining/2 {
+	if together > s.remainingTime/2 {
 		return nil
 	}
 	return keys
 }
 
-// priorities returns the start priority, by key, of each check that is not in run.First.
-func (o *runSchedule) priorities(run *runner.Options, spareNodes int) map[string]int {
-	rest := slices.DeleteFunc(slices.Clone(o.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
+// priorities maps the key of each check that is not in run.First to its start priority.
+func (s *runSchedule) priorities(run *runner.Options, spareNodes int) map[string]int {
+	rest := slices.DeleteFunc(slices.Clone(s.items), func(i durations.Item) bool { return slices.Contains(run.First, i.Key()) })
 	var own []string // checks mainly about a --focus requirement, as opposed to generated checks that also cover it
 	for _, i := range rest {
 		if slices.Contains(run.Focus, string(i.Requirements[0])) {
@@ -67,29 +67,29 @@ func (o *runSchedule) priorities(run *runner.Options, spareNodes int) map[string
 	return durations.Order{FirstPass: own, Workers: run.Parallel, SpareNodes: spareNodes, Seed: run.Seed, ExpectedToFail: run.ExpectedToFail}.Priorities(rest)
 }
 
-// track records that a check has started, made progress or stopped.
-func (o *runSchedule) track(e check.Event) {
+// trackEvent records that a check has started, made progress or stopped.
+func (s *runSchedule) trackEvent(e check.Event) {
 	switch {
 	case e.Step != nil:
-		o.running.Step(e.Titled(), *e.Step, time.Now())
+		s.running.Step(e.Titled(), *e.Step, time.Now())
 	case e.Result == nil && e.Postponed == "":
-		o.running.Start(e.Titled(), o.pending[e.DisplayName()].Time, time.Now())
+		s.running.Start(e.Titled(), s.pendingItems[e.DisplayName()].Time, time.Now())
 	default:
-		o.running.Stop(e.Titled(), time.Now())
+		s.running.Stop(e.Titled(), time.Now())
 	}
 }
 
-// add moves a finished check from the remaining time to the completed time.
-func (o *runSchedule) add(last *check.Result) {
+// markFinished subtracts a finished check's expected time from remainingTime and, unless the check was skipped, adds it to completedTime.
+func (s *runSchedule) markFinished(last *check.Result) {
 	key := check.DisplayName(last.Check, last.ServiceCIDR)
-	item := o.pending[key]
-	delete(o.pending, key)
-	o.remaining -= item.Time
+	item := s.pendingItems[key]
+	delete(s.pendingItems, key)
+	s.remainingTime -= item.Time
 	if last.Verdict != check.NotJudged && last.Verdict != check.NotApplicable { // skipped checks say nothing about the speed of the run
-		o.done += item.Time
+		s.completedTime += item.Time
 	}
 }
 
-func (o *runSchedule) timeLeft() time.Duration {
-	return durations.TimeLeft(o.remaining, o.done, time.Since(o.began), time.Now(), &o.running)
+func (s *runSchedule) timeLeft() time.Duration {
+	return durations.TimeLeft(s.remainingTime, s.completedTime, time.Since(s.startedAt), time.Now(), &s.running)
 }

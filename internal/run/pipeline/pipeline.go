@@ -25,7 +25,7 @@ type Config struct {
 	DerivedFocus bool
 	// Tier is the tier to show in the report if the run fails before it reaches the implementation.
 	Tier string
-	// Seed makes random choices repeatable. Zero means the baseline's seed, or else a new one.
+	// Seed makes random choices repeatable. Zero means the seed in the expectations file, or else a new seed.
 	Seed int64
 	// Parallel overrides Target.Workers.
 	Parallel int
@@ -38,7 +38,7 @@ type Config struct {
 	// Certificate narrows the built-in known deviations to those of Kubernetes in its default configuration.
 	Certificate bool
 
-	// Submitter and Declare come from the implementation file. Both may be nil.
+	// Submitter comes from the implementation file. Declare applies that file's declarations to a candidate. Both may be nil.
 	Submitter *report.Submitter
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.
@@ -69,7 +69,7 @@ type Output struct {
 	PrintReport        bool
 	// KeepsEarlier leaves the existing results in ReportDir in place until the checks begin, because this run resumes or reruns them.
 	KeepsEarlier bool
-	// Part is true in a child process, whose parent merges this report with those of other clusters.
+	// Part is true if the run is one part of a larger run: a child process whose parent merges this report with those of other clusters.
 	Part bool
 	// Rerun returns the command that retests the given requirements or, if none is given, all that failed or were inconclusive.
 	Rerun func(ids []string) string

@@ -22,28 +22,28 @@ type Plan struct {
 	Declarations check.Plan
 	// Checks is the number of results that the run will have.
 	Checks int
-	// Traffic is true if a check in any shard sends traffic. It covers all shards, because they need the same environment.
+	// Traffic is true if a check in any shard sends traffic. All shards count, because they must have the same environment.
 	Traffic bool
 	// ShardPlan is the digest for report.Shard.Plan. It is set only if the tier divides the checks among the shards itself.
 	ShardPlan string
-	// Dropped has an error for each part of a rerun's selection that other options exclude. Outside a rerun, NewPlan fails instead.
+	// Dropped holds an error for each --focus or --suite value of a rerun that selects no check. Outside a rerun, NewPlan fails instead.
 	Dropped []error
-	// Placed yields each check with the Service CIDR that labels its result. It is set only if the tier has assigned checks to clusters.
+	// Placed yields each check and the Service CIDR shown in its result. It is set only if the checks have been assigned to clusters in advance.
 	Placed iter.Seq2[*check.Declaration, string]
 
-	resumedResults []check.Result
-	expectations   report.Expectations
-	userSkip       []string  // the user's --skip patterns; Skip also has the checks that Quick leaves out
-	needOtherCIDR  []spec.ID // requirements with checks that need another Service CIDR
+	resumedResults        []check.Result
+	expectations          report.Expectations
+	userSkipPatterns      []string  // the user's --skip patterns; Config.Skip also lists the checks that Config.Quick leaves out
+	otherCIDRRequirements []spec.ID // requirements with checks that need another Service CIDR
 
 	expectationsDigest string
 }
 
 // NewPlan selects the checks and validates the configuration. It starts and writes nothing.
 func NewPlan(c Config) (*Plan, error) {
-	p := &Plan{Config: c, userSkip: c.Skip}
+	p := &Plan{Config: c, userSkipPatterns: c.Skip}
 	if p.Quick != nil {
-		p.Skip = slices.Concat(p.Skip, allChecksBut(p.Quick))
+		p.Skip = slices.Concat(p.Skip, allChecksExcept(p.Quick))
 	}
 	readErr := p.readExpectations()
 	if p.Seed == 0 {
@@ -69,7 +69,7 @@ func NewPlan(c Config) (*Plan, error) {
 	return p, err
 }
 
-func allChecksBut(names []string) (others []string) {
+func allChecksExcept(names []string) (others []string) {
 	for _, d := range check.All() {
 		if !slices.Contains(names, d.Name) {
 			others = append(others, d.Name)
@@ -83,10 +83,10 @@ func (p *Plan) Count() {
 	p.Traffic = slices.ContainsFunc(p.planOfAllShards().Selected(), func(d check.Declaration) bool { return d.Traffic })
 	p.Declarations = p.Plan()
 	p.Checks = p.Declarations.Runs()
-	p.needOtherCIDR = nil
+	p.otherCIDRRequirements = nil
 	for _, d := range p.Declarations {
-		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.needOtherCIDR, id) {
-			p.needOtherCIDR = append(p.needOtherCIDR, id)
+		if id := d.Requirements[0]; d.OtherRanges && !slices.Contains(p.otherCIDRRequirements, id) {
+			p.otherCIDRRequirements = append(p.otherCIDRRequirements, id)
 		}
 	}
 }
@@ -101,9 +101,9 @@ func (p *Plan) planOfAllShards() check.Plan {
 func (p *Plan) newRun() report.Run {
 	all := p.Declarations
 	s := &report.Selection{
-		Suites: p.Suites, Focus: p.Focus, Skip: p.userSkip, Quick: p.Quick != nil, Smoke: p.Smoke, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
+		Suites: p.Suites, Focus: p.Focus, Skip: p.userSkipPatterns, Quick: p.Quick != nil, Smoke: p.Smoke, ServiceCIDRs: p.ServiceCIDRs, Profiles: p.Profiles, Features: p.Features,
 		ClaimedSuites: p.ClaimedSuites, Slow: p.Slow, MaxWaitSeconds: p.MaxWait.Seconds(), Expectations: cmp.Or(p.Expectations, "published"),
-		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.needOtherCIDR, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
+		Arguments: p.Arguments, RerunFlags: p.RerunFlags, JUnitProperties: p.JUnitProperties, LeftOut: p.otherCIDRRequirements, Claimed: len(p.Claimed(all)), Unasked: p.Unasked(all),
 	}
 	s.ExploreSeconds = p.Explore.Seconds()
 	s.ExpectationsDigest, s.Baseline = p.expectationsDigest, p.baselineRun()

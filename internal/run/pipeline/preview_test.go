@@ -60,12 +60,12 @@ func TestCertifyingLoadBalancersNeedsPermissionToProvisionThem(t *testing.T) {
 	}
 }
 
-// loadBalancerCounter wraps a candidate. After each API write, it counts the LoadBalancer Services and keeps the highest count in peak.
+// loadBalancerCounter wraps a candidate. After each API write, it counts the LoadBalancer Services and keeps the highest count in peakCount.
 type loadBalancerCounter struct {
 	candidate.Candidate
-	mu             sync.Mutex
-	access         candidate.Access
-	declared, peak int
+	mu                       sync.Mutex
+	access                   candidate.Access
+	declaredCount, peakCount int
 }
 
 type planeWithAccess struct {
@@ -81,7 +81,7 @@ func (m *loadBalancerCounter) DataPlane(ctx context.Context, request candidate.D
 		return nil, err
 	}
 	access := plane.Access()
-	m.access, m.declared = access, request.LoadBalancers
+	m.access, m.declaredCount = access, request.LoadBalancers
 	access.Direct = m
 	return planeWithAccess{plane, access}, nil
 }
@@ -98,7 +98,7 @@ func (m *loadBalancerCounter) count(ctx context.Context) {
 	defer m.mu.Unlock()
 	client, _ := apiclient.New(&rest.Config{Host: m.access.URL, BearerToken: m.access.Token, Transport: m.access.Direct, QPS: -1})
 	if list, err := client.CoreV1().Services("").List(ctx, metav1.ListOptions{}); err == nil {
-		m.peak = max(m.peak, len(slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
+		m.peakCount = max(m.peakCount, len(slices.DeleteFunc(list.Items, func(s corev1.Service) bool {
 			return s.Spec.Type != corev1.ServiceTypeLoadBalancer || s.Spec.LoadBalancerClass != nil || s.DeletionTimestamp != nil
 		})))
 	}
@@ -115,10 +115,10 @@ func TestChecksRequestNoMoreLoadBalancersThanTheyDeclare(t *testing.T) {
 	m, total := &loadBalancerCounter{Candidate: describedCandidate{r, what}}, 0
 	o := runner.Options{Candidate: m, Seed: 1, Sink: func(e check.Event) {
 		if e.Result != nil {
-			if m.peak > min(m.declared, candidate.MaxLoadBalancers) {
-				t.Errorf("%s has %d load balancers, and declares %d", e.Check, m.peak, m.declared)
+			if m.peakCount > min(m.declaredCount, candidate.MaxLoadBalancers) {
+				t.Errorf("%s has %d load balancers, and declares %d", e.Check, m.peakCount, m.declaredCount)
 			}
-			total, m.peak = total+m.peak, 0
+			total, m.peakCount = total+m.peakCount, 0
 		}
 	}}
 	o.Focus = []string{"proxy-loadbalancer-*: *"}

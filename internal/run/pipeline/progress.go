@@ -19,7 +19,7 @@ func checkNameSet(checks check.Plan) map[string]bool {
 func (e *execution) startEstimating(ctx context.Context) {
 	if e.OnSchedule != nil {
 		expected := map[string]time.Duration{}
-		for key, item := range e.schedule.pending {
+		for key, item := range e.schedule.pendingItems {
 			expected[key] = item.Time
 		}
 		e.OnSchedule(expected)

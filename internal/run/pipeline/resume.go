@@ -24,7 +24,7 @@ func (p *Plan) resume(t *Target, run *report.Run) (err error) {
 	if p.resumedResults, err = p.Earlier.Resume(run); err != nil {
 		return fmt.Errorf("%w: %w; omit --resume to start over", ErrAnotherRun, err)
 	}
-	// Keep the component crashes of the earlier run, just as its failed checks are kept. Lost API access does not count as one.
+	// Keep the component crashes of the earlier run, just as its failed checks are kept. Lost API access does not count as a crash.
 	run.Ended = slices.DeleteFunc(p.Earlier.Ended, func(e report.EndedProgram) bool { return e.Program == Access })
 	p.Done = map[string]bool{}
 	for i := range p.resumedResults {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/runner"
 )
 
-// Target is what a tier has provisioned. Either Candidate or Delegate is set; the other fields are optional.
+// Target is the provisioned implementation that a run tests, with its settings. Either Candidate or Delegate is set; the other fields are optional.
 type Target struct {
 	Candidate candidate.Candidate
 	// Delegate runs the checks in child processes, and returns their merged report.
@@ -42,7 +42,7 @@ type Target struct {
 	Invocation *report.Invocation
 	// Supervisor restarts components that crash.
 	Supervisor runner.Supervisor
-	// Monitors run beside the checks until their context ends. One that returns an error stops the run.
+	// Monitors run concurrently with the checks until their context ends. A monitor that returns an error stops the run.
 	Monitors []Monitor
 	// Annotate is called after the checks have ended, to add tier-specific information to the report.
 	Annotate func(*report.Run)
@@ -69,7 +69,7 @@ const closeTimeout = time.Minute
 // leakCheckTimeout replaces closeTimeout when looking for leaks, so that a cluster can finish deleting the namespaces of a whole run.
 const leakCheckTimeout = 10 * time.Minute
 
-// Close closes a candidate that was not part of a run.
+// Close closes a candidate (an implementation under test) that no run has used.
 func Close(c candidate.Candidate) { (&Target{Candidate: c}).close("") }
 
 // close releases the target. Later calls do nothing. If runID is set, it returns the resources that this run leaked, or nil if unknown.
@@ -82,7 +82,7 @@ func (t *Target) close(runID string) (leaked *candidate.Residue) {
 		defer t.Release()
 	}
 	if t.interruptedRunID != "" && t.RemoveRun != nil {
-		var removing sync.WaitGroup // concurrently with Close, because the process may be killed soon
+		var removing sync.WaitGroup // RemoveRun runs concurrently with Candidate.Close, because the process may be killed soon
 		defer removing.Wait()
 		removing.Go(func() { t.RemoveRun(t.interruptedRunID) })
 	}
