@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// checkAPIServices warns about unavailable APIServices. The namespace controller finishes no namespace while it cannot discover
-// every resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1). Aggregated discovery shows them to any user.
+// checkAPIServices warns about unavailable APIServices. The namespace controller cannot finish deleting a namespace unless it can discover
+// every resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1). Any user can see them in aggregated discovery.
 func checkAPIServices(ctx context.Context, client apiclient.Interface) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

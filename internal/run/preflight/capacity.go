@@ -20,14 +20,14 @@ const (
 	workerMemory       = 650 << 20
 )
 
-// Capacity has the resources that the nodes' host offers to all kind clusters together. Zero means unknown.
+// Capacity holds the resources that the nodes' host offers to all kind clusters together. Zero means unknown.
 type Capacity struct {
-	cores            int
-	memory, inotify  int64
-	cgroupV1, remote bool
+	cores                int
+	memory, inotifyLimit int64
+	cgroupV1, isRemote   bool
 }
 
-// KindCapacity queries the container engine, which may run in a virtual machine. It ignores errors, which Kind reports.
+// KindCapacity queries the container engine, which may run in a virtual machine. It ignores errors, because the function Kind reports them.
 func KindCapacity(ctx context.Context) Capacity {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
@@ -41,7 +41,7 @@ func KindCapacity(ctx context.Context) Capacity {
 
 func (h *kindHost) capacity() Capacity {
 	const systemReserve = 512 << 20
-	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.Kernel != "" && h.root == nil}
+	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.Kernel != "" && h.rootFS == nil}
 }
 
 // Cores returns the number of cores to plan for. GOMAXPROCS overrides it.
@@ -52,11 +52,11 @@ func (c Capacity) Cores() int {
 	return c.cores
 }
 
-// Remote reports whether the nodes run on another kernel than this process.
-func (c Capacity) Remote() bool { return c.remote }
+// Remote reports whether the nodes run on a different kernel from this process.
+func (c Capacity) Remote() bool { return c.isRemote }
 
 // KnowsInotify reports whether Shortage accounts for inotify instances.
-func (c Capacity) KnowsInotify() bool { return c.inotify > 0 }
+func (c Capacity) KnowsInotify() bool { return c.inotifyLimit > 0 }
 
 // MostQuickBackends is the number of backend pods of the largest --quick check. Every other --quick check has at most PodsPerCheck. `make budget`
 // verifies both numbers.
@@ -68,16 +68,16 @@ const (
 // QuickWorkers returns how many --quick checks can run in parallel within the inotify limit, if that limit is too low for the default number. It
 // returns 0 if the limit is high enough, or too low for even one check.
 func (c Capacity) QuickWorkers(nodes, trafficChecks int) int {
-	if c.cgroupV1 || int(c.inotify) >= estimateInotifyInstances(nodes, trafficChecks, false) {
+	if c.cgroupV1 || int(c.inotifyLimit) >= estimateInotifyInstances(nodes, trafficChecks, false) {
 		return 0
 	}
 	const hostReserve = 12 // inotify instances for the host's own daemons
-	pods := (int(c.inotify) - hostReserve - estimateInotifyInstances(nodes, 0, false)) / containersPerPod
+	pods := (int(c.inotifyLimit) - hostReserve - estimateInotifyInstances(nodes, 0, false)) / containersPerPod
 	shared := 2*nodes + 2 // a client and a host network pod on each node, a second client, and one for DNS
 	return max(0, (pods-shared-(MostQuickBackends-PodsPerCheck))/PodsPerCheck)
 }
 
-// Shortage describes the lack of memory or inotify instances if the m.Clusters largest units run at once, or returns "" if they fit.
+// Shortage returns a message if the host lacks the memory or inotify instances to run the m.Clusters largest clusters at once, or else "".
 func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	var memory, inotify []int64
 	for i, u := range units {
@@ -96,8 +96,8 @@ func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 	if need := sumOfLargest(memory, m.Clusters); c.memory > 0 && need > c.memory {
 		return fmt.Sprintf("they need up to %.1f GiB of memory, and %.1f GiB is available", float64(need)/(1<<30), float64(c.memory)/(1<<30))
 	}
-	if need := sumOfLargest(inotify, m.Clusters); c.inotify > 0 && need > c.inotify {
-		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyInstancesSysctl, c.inotify)
+	if need := sumOfLargest(inotify, m.Clusters); c.inotifyLimit > 0 && need > c.inotifyLimit {
+		return fmt.Sprintf("they need about %d inotify instances, and %s is %d", need, inotifyInstancesSysctl, c.inotifyLimit)
 	}
 	return ""
 }

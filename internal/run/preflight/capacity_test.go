@@ -32,9 +32,9 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 	}{
 		"nodes fit":          {desktop, 2, []schedule.Unit{{}, {}, traffic}, ""},
 		"API servers do not": {desktop, 2, []schedule.Unit{traffic, api}, "8.6 GiB"},
-		"two copies":         {Capacity{inotify: 512}, 2, copies, ""},
-		"three copies":       {Capacity{inotify: 512}, 3, copies, "702 inotify"},
-		"cgroup v1":          {Capacity{inotify: 512, cgroupV1: true}, 3, copies, ""},
+		"two copies":         {Capacity{inotifyLimit: 512}, 2, copies, ""},
+		"three copies":       {Capacity{inotifyLimit: 512}, 3, copies, "702 inotify"},
+		"cgroup v1":          {Capacity{inotifyLimit: 512, cgroupV1: true}, 3, copies, ""},
 		"unknown":            {Capacity{}, 3, copies, ""},
 	} {
 		if got := c.Shortage(schedule.Machine{Cores: 4, Clusters: c.clusters}, c.units); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
@@ -44,7 +44,7 @@ func TestShortageCountsAllClustersThatExistAtOnce(t *testing.T) {
 }
 
 func TestAQuickRunShrinksToTheInotifyLimit(t *testing.T) {
-	for c, want := range map[Capacity]int{{}: 0, {inotify: 64}: 0, {inotify: 100}: 1, {inotify: 128}: 3, {inotify: 203}: 7, {inotify: 204}: 0, {inotify: 128, cgroupV1: true}: 0} {
+	for c, want := range map[Capacity]int{{}: 0, {inotifyLimit: 64}: 0, {inotifyLimit: 100}: 1, {inotifyLimit: 128}: 3, {inotifyLimit: 203}: 7, {inotifyLimit: 204}: 0, {inotifyLimit: 128, cgroupV1: true}: 0} {
 		if got := c.QuickWorkers(3, 70); got != want {
 			t.Errorf("%+v: got %d, want %d", c, got, want)
 		}

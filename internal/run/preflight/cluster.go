@@ -48,7 +48,7 @@ func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 			findings = append(findings, Finding{Name: admissionFinding, Severity: Warning, Detail: detail, Fix: refusal.Fix})
 		}
 	}
-	for _, shortage := range c.Shortages(ctx) { // last, so that a controller has had time to add its quota
+	for _, shortage := range c.Shortages(ctx) { // checked last, so that a quota controller has had time to add its ResourceQuota
 		findings = append(findings, Finding{Name: capacityFinding, Severity: Warning, Detail: shortage})
 	}
 	return findings
@@ -84,7 +84,7 @@ func checkDataPlane(ctx context.Context, c *cluster.Cluster) (findings []Finding
 		pods.Detail += "; to satisfy admission, " + strings.Join(adapted, ", and ")
 	}
 	if err := c.MissingAddress(); err != nil {
-		findings = append(findings, Finding{Name: network, Severity: Warning, Detail: "some checks will be unknown, because " + err.Error()})
+		findings = append(findings, Finding{Name: networkFinding, Severity: Warning, Detail: "some checks will be unknown, because " + err.Error()})
 	}
 	for _, m := range c.Describe().Misconfigurations {
 		findings = append(findings, Finding{Name: "kube-proxy", Severity: Warning, Detail: fmt.Sprintf("expect %s to fail: %s", m.Requirement, m.Explanation)})
@@ -97,9 +97,9 @@ func checkNodeConnectivity(ctx context.Context, c *cluster.Cluster) Finding {
 	case err != nil:
 		return Finding{Name: "paths between nodes", Severity: Warning, Detail: "not tried: " + err.Error()}
 	case len(blocked) > 0:
-		return Finding{Name: network, Severity: Warning, Detail: "checks will be unknown, because it blocks " + strings.Join(blocked, "; "), Fix: "allow that in the firewall"}
+		return Finding{Name: networkFinding, Severity: Warning, Detail: "checks will be unknown, because it blocks " + strings.Join(blocked, "; "), Fix: "allow that in the firewall"}
 	}
-	return Finding{Name: network, Detail: "no path between nodes was found blocked"}
+	return Finding{Name: networkFinding, Detail: "no path between nodes was found blocked"}
 }
 
 // checkExternalClient looks for an external client, and lists the network paths that the traffic checks will skip.
@@ -162,7 +162,7 @@ func checkPermissions(ctx context.Context, client apiclient.Interface, roles []b
 	if len(denied) > 0 {
 		f.Severity, f.Detail, f.Fix = Warning, "not allowed to "+strings.Join(denied, ", "), "grant the ClusterRole in "+file
 	}
-	// Without these, no check can run or clean up.
+	// Without these permissions, no check can run or clean up.
 	for _, essential := range []string{"create namespaces", "delete namespaces"} {
 		if slices.Contains(denied, essential) {
 			f.Severity = Problem

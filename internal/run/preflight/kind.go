@@ -29,8 +29,8 @@ import (
 const engineTimeout = 30 * time.Second
 
 // Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only
-// the engine. trafficChecks is the number of checks that will start pods, and workers is the result of QuickWorkers if
-// the run applies it. It reports a Problem only if failure is all but certain, so a run may refuse to start on one.
+// the engine. trafficCheckCount is the number of checks that will start pods, and workers is the result of QuickWorkers if
+// the run applies it. It reports a Problem only if failure is all but certain, so a run may refuse to start after a Problem.
 func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, workers int) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
@@ -47,27 +47,27 @@ func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, wo
 		return []Finding{{name, "Docker runs Windows containers", "switch to Linux containers", Problem}}
 	}
 	host := newKindHost(info)
-	host.workers = workers
-	host.engine, host.trafficChecks, host.query = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
+	host.quickWorkerCount = workers
+	host.engine, host.trafficCheckCount, host.runEngineCommand = engine, trafficChecks, func(args ...string) (string, error) { return engine.Run(ctx, args...) }
 	return slices.Concat([]Finding{{name, fmt.Sprintf("%s %s on %s/%s", engine, info.Version, info.OS, info.Arch), "", OK}},
-		host.check(clusters), checkKindConfigs(ctx, clusters, host.root != nil))
+		host.check(clusters), checkKindConfigs(ctx, clusters, host.rootFS != nil))
 }
 
 // kindHost is the machine that runs the node containers.
 type kindHost struct {
 	containerengine.Info
-	engine          containerengine.Engine
-	query           func(args ...string) (string, error)
-	root            fs.FS // nil if the engine runs on another kernel
-	availableMemory int64 // memory in bytes; 0 if unknown
+	engine           containerengine.Engine
+	runEngineCommand func(args ...string) (string, error)
+	rootFS           fs.FS // nil if the engine runs on another kernel
+	availableMemory  int64 // memory in bytes; 0 if unknown
 
-	trafficChecks, workers int
+	trafficCheckCount, quickWorkerCount int
 }
 
 func newKindHost(info containerengine.Info) kindHost {
 	host := kindHost{Info: info}
 	if info.SharesKernel() {
-		host.root = os.DirFS("/")
+		host.rootFS = os.DirFS("/")
 		host.availableMemory, _ = memory.Available() // 0 if unknown
 	}
 	return host
@@ -97,7 +97,7 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 	for _, image := range slices.Compact(images) {
 		findings = append(findings, h.checkNodeImage(image))
 	}
-	for _, b := range clusters[0].Binaries { // all clusters have the same
+	for _, b := range clusters[0].Binaries { // all clusters use the same binaries
 		found := Finding{b.Name, fmt.Sprintf("%s (%s) replaces the node image's", b.Path, b.Digest), "", OK}
 		if err := b.Check(h.Arch); err != nil {
 			found.Detail, found.Severity = err.Error(), Problem
@@ -109,10 +109,10 @@ func (h *kindHost) check(clusters []kindcluster.Options) (findings []Finding) {
 
 // readFile returns the content of a file of the host, or "" if it cannot be read.
 func (h *kindHost) readFile(path string) string {
-	if h.root == nil {
+	if h.rootFS == nil {
 		return ""
 	}
-	data, _ := fs.ReadFile(h.root, path)
+	data, _ := fs.ReadFile(h.rootFS, path)
 	return string(data)
 }
 
@@ -145,7 +145,7 @@ func (h *kindHost) checkKernel(mode string) Finding {
 		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
 	case !strings.Contains(config, "\n"+option+"="):
 		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
-	case mode == "iptables" && h.trafficChecks > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // a run without session affinity still works
+	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // a run without session affinity still works
 		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity, and checks will fail", h.Kernel),
 			fix + " (on WSL 2, run `wsl --update`)", Warning}
 	}
@@ -154,14 +154,14 @@ func (h *kindHost) checkKernel(mode string) Finding {
 
 func (h *kindHost) checkIPv6() Finding {
 	const name, otherwise = "IPv6", ", or test IPv4 only with --service-cidr 10.96.0.0/16"
-	if h.root != nil && h.readFile("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only a missing file shows that IPv6 is off
+	if h.rootFS != nil && h.readFile("proc/sys/net/ipv6/conf/all/disable_ipv6") == "" { // the value is per network namespace, so only a missing file shows that IPv6 is off
 		return Finding{name, "the kernel has no IPv6 support", "boot without ipv6.disable=1" + otherwise, Problem}
 	}
 	network, field := cmp.Or(os.Getenv("KIND_EXPERIMENTAL_DOCKER_NETWORK"), "kind"), "{{.EnableIPv6}}"
 	if h.engine == containerengine.Podman {
 		network, field = cmp.Or(os.Getenv("KIND_EXPERIMENTAL_PODMAN_NETWORK"), "kind"), "{{.IPv6Enabled}}"
 	}
-	switch enabled, _ := h.query("network", "inspect", "--format", field, network); enabled { // kind creates a missing network
+	switch enabled, _ := h.runEngineCommand("network", "inspect", "--format", field, network); enabled { // kind creates a missing network
 	case "false":
 		return Finding{name, fmt.Sprintf("the container network %q has IPv6 disabled", network), fmt.Sprintf("run `%s network rm %s` so that kind recreates it%s", h.engine, network, otherwise), Problem}
 	case "true":
@@ -180,9 +180,9 @@ func (h *kindHost) checkInotify(nodes int) Finding {
 	detail := fmt.Sprintf("max_user_instances=%d, max_user_watches=%d", instances, watches)
 	fix := fmt.Sprintf("run `sudo sysctl fs.inotify.max_user_instances=%d fs.inotify.max_user_watches=%d`",
 		max(instances, 1024, nodes*instancesPerNode), max(watches, 524288, nodes*watchesPerNode))
-	switch need := estimateInotifyInstances(nodes, h.trafficChecks, h.CgroupV1); {
-	case h.workers > 0:
-		return Finding{name, fmt.Sprintf("%s: checks run only %d at a time, so that their pods fit; a higher limit is faster", detail, h.workers), fix, Warning}
+	switch need := estimateInotifyInstances(nodes, h.trafficCheckCount, h.CgroupV1); {
+	case h.quickWorkerCount > 0:
+		return Finding{name, fmt.Sprintf("%s: checks run only %d at a time, so that their pods fit; a higher limit is faster", detail, h.quickWorkerCount), fix, Warning}
 	case instances < need:
 		return Finding{name, fmt.Sprintf("%s: a %d-node cluster and its pods need about %d instances", detail, nodes, need), fix, Problem}
 	case instances >= nodes*instancesPerNode && watches >= nodes*watchesPerNode:
@@ -193,7 +193,7 @@ func (h *kindHost) checkInotify(nodes int) Finding {
 
 const inotifyInstancesSysctl = "fs.inotify.max_user_instances"
 
-// containersPerPod includes the sandbox.
+// containersPerPod is the number of containers in a pod, including the sandbox (pause) container.
 const containersPerPod = 2
 
 // estimateContainers estimates how many containers and sandboxes a cluster runs at once.
@@ -205,10 +205,10 @@ func estimateContainers(nodes, trafficChecks int) int {
 	return containersPerPod * (systemPods + nodes*systemPodsPerNode + min(trafficChecks*PodsPerCheck, maxTestPods))
 }
 
-// estimateInotifyInstances estimates how many instances a cluster needs. On cgroup v2, containerd holds an instance for every
-// container and sandbox, to detect out-of-memory events. kube-proxy exits if it gets none.
+// estimateInotifyInstances estimates how many inotify instances a cluster needs. On cgroup v2, containerd holds one for every
+// container and sandbox, to detect out-of-memory events. kube-proxy exits if it cannot get an instance.
 func estimateInotifyInstances(nodes, trafficChecks int, cgroupV1 bool) int {
-	const daemonsPerNode = 6 // of systemd, containerd and the kubelet
+	const daemonsPerNode = 6 // inotify instances used by systemd, containerd and the kubelet
 	if cgroupV1 {
 		return nodes * daemonsPerNode
 	}
@@ -232,7 +232,7 @@ func (h *kindHost) checkMemory(workers int) Finding {
 func (h *kindHost) checkNodeImage(image string) Finding {
 	const name = "node image"
 	short, _, _ := strings.Cut(image, "@")
-	out, err := h.query("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)
+	out, err := h.runEngineCommand("image", "inspect", "--format", "{{.Architecture}} {{.Config.Entrypoint}}", "--", image)
 	arch, entrypoint, _ := strings.Cut(out, " ")
 	switch warning := spec.VersionWarning("v" + kindconfig.Version(image).String()); {
 	case strings.ContainsAny(image, " {}$"):

@@ -22,11 +22,11 @@ func TestKindHostFindings(t *testing.T) {
 	const instances, watches, ipv6 = "proc/sys/fs/inotify/max_user_instances", "proc/sys/fs/inotify/max_user_watches", "proc/sys/net/ipv6/conf/all/disable_ipv6"
 	file := func(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text + "\n")} }
 	rootless := func(e *environment, keys, buffer string) {
-		e.host.Rootless, e.host.trafficChecks = true, 400
+		e.host.Rootless, e.host.trafficCheckCount = true, 400
 		e.files["proc/sys/kernel/keys/maxkeys"], e.files["proc/sys/net/core/wmem_default"] = file(keys), file(buffer)
 	}
 	iptables := func(e *environment, recent string) {
-		e.cluster.ProxyMode, e.host.trafficChecks = "iptables", 1
+		e.cluster.ProxyMode, e.host.trafficCheckCount = "iptables", 1
 		e.files["boot/config-6.1.0"] = file("\nCONFIG_NETFILTER_XT_MATCH_STATISTIC=y\n" + recent)
 	}
 	for name, c := range map[string]struct {
@@ -35,7 +35,7 @@ func TestKindHostFindings(t *testing.T) {
 		want     string
 	}{
 		"healthy":           {func(*environment) {}, OK, ""},
-		"virtual machine":   {func(e *environment) { e.host.root, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
+		"virtual machine":   {func(e *environment) { e.host.rootFS, e.cluster.ProxyMode = nil, "ipvs" }, OK, ""},
 		"no IPVS":           {func(e *environment) { e.cluster.ProxyMode = "ipvs" }, Problem, "CONFIG_IP_VS"},
 		"iptables":          {func(e *environment) { iptables(e, "CONFIG_NETFILTER_XT_MATCH_RECENT=m") }, OK, ""},
 		"no xt_recent":      {func(e *environment) { iptables(e, "# CONFIG_NETFILTER_XT_MATCH_RECENT is not set") }, Warning, "xt_recent"},
@@ -44,17 +44,19 @@ func TestKindHostFindings(t *testing.T) {
 		"IPv4-only network": {func(e *environment) { e.answers["network"] = "false" }, Problem, "docker network rm"},
 		"few instances":     {func(e *environment) { e.files[instances] = file("128") }, Warning, "max_user_instances=1024"},
 		"few instances, 1":  {func(e *environment) { e.files[instances], e.cluster.Workers = file("128"), 0 }, OK, ""},
-		"stock Ubuntu":      {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 400 }, Problem, "sudo sysctl fs.inotify.max_user_instances=1024"},
-		"stock, --quick":    {func(e *environment) { e.files[instances], e.host.trafficChecks, e.host.workers = file("128"), 70, 3 }, Warning, "a higher limit is faster"},
-		"stock, one check":  {func(e *environment) { e.files[instances], e.host.trafficChecks = file("128"), 1 }, Warning, "may fail"},
+		"stock Ubuntu":      {func(e *environment) { e.files[instances], e.host.trafficCheckCount = file("128"), 400 }, Problem, "sudo sysctl fs.inotify.max_user_instances=1024"},
+		"stock, --quick": {func(e *environment) {
+			e.files[instances], e.host.trafficCheckCount, e.host.quickWorkerCount = file("128"), 70, 3
+		}, Warning, "a higher limit is faster"},
+		"stock, one check": {func(e *environment) { e.files[instances], e.host.trafficCheckCount = file("128"), 1 }, Warning, "may fail"},
 		"stock, cgroup v1": {func(e *environment) {
-			e.files[instances], e.host.trafficChecks, e.host.CgroupV1, e.cluster.NodeImage = file("128"), 400, true, "node:v1.34.0"
+			e.files[instances], e.host.trafficCheckCount, e.host.CgroupV1, e.cluster.NodeImage = file("128"), 400, true, "node:v1.34.0"
 		}, Warning, "may fail"},
 		"rootless, few keys": {func(e *environment) { rootless(e, "200", "16777216") }, Warning, "kernel.keys.maxkeys=20000"},
 		"rootless, buffer":   {func(e *environment) { rootless(e, "20000", "212992") }, Warning, "net.core.wmem_default=16777216"},
 		"rootless, prepared": {func(e *environment) { rootless(e, "20000", "16777216") }, OK, ""},
 		"Docker on nftables": {func(e *environment) { e.host.NFTables = true }, Warning, "firewall-backend"},
-		"prepared runner":    {func(e *environment) { e.host.trafficChecks = 400 }, OK, ""},
+		"prepared runner":    {func(e *environment) { e.host.trafficCheckCount = 400 }, OK, ""},
 		"few watches":        {func(e *environment) { e.files[watches] = file("8192") }, Warning, "max_user_watches=524288"},
 		"little memory":      {func(e *environment) { e.host.availableMemory = 2 << 30 }, Warning, "2.0 GiB available"},
 		"cgroup v1":          {func(e *environment) { e.host.CgroupV1 = true }, Warning, "cgroup v2"},
@@ -71,8 +73,8 @@ func TestKindHostFindings(t *testing.T) {
 				answers: map[string]string{"network": "true", "image": "amd64 [/usr/local/bin/entrypoint /sbin/init]"},
 			}
 			e.host = kindHost{
-				Info: containerengine.Info{Kernel: "6.1.0", Arch: "amd64", Memory: 16 << 30}, engine: containerengine.Docker, root: e.files,
-				query: func(args ...string) (string, error) { return e.answers[args[0]], nil },
+				Info: containerengine.Info{Kernel: "6.1.0", Arch: "amd64", Memory: 16 << 30}, engine: containerengine.Docker, rootFS: e.files,
+				runEngineCommand: func(args ...string) (string, error) { return e.answers[args[0]], nil },
 			}
 			c.change(&e)
 			got := slices.DeleteFunc(e.host.check([]kindcluster.Options{e.cluster}), func(f Finding) bool { return f.Severity == OK })

@@ -44,7 +44,7 @@ func checkKindConfigs(ctx context.Context, clusters []kindcluster.Options, local
 	return findings
 }
 
-// portInUse briefly binds the port. Only EADDRINUSE counts: after another error, the more privileged container engine may still succeed.
+// portInUse briefly binds the port. Only EADDRINUSE means in use: after other errors, the more privileged container engine may still bind the port.
 func portInUse(ctx context.Context, p kindconfig.HostPort) bool {
 	var (
 		config net.ListenConfig
@@ -58,7 +58,7 @@ func portInUse(ctx context.Context, p kindconfig.HostPort) bool {
 	if p.Protocol == "udp" {
 		socket, err = config.ListenPacket(ctx, p.Protocol+family, p.Address.String())
 	} else {
-		socket, err = config.Listen(ctx, p.Protocol+family, p.Address.String()) // fails for SCTP
+		socket, err = config.Listen(ctx, p.Protocol+family, p.Address.String()) // net.Listen does not support SCTP, so SCTP ports count as free
 	}
 	if err == nil {
 		socket.Close()

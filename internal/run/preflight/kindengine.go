@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// SendBuffer is the net.core.wmem_default, in bytes, that nftables needs in a user namespace. hack/prepare-runner.sh sets the same.
+// SendBuffer is the net.core.wmem_default, in bytes, that nftables needs in a user namespace. hack/prepare-runner.sh sets the same value.
 const SendBuffer = 16 << 20
 
 // checkRootlessLimits warns about kernel limits that are too low for a rootless container engine.
@@ -25,21 +25,21 @@ func (h *kindHost) checkRootlessLimits(clusters []kindcluster.Options) (findings
 	}
 	keys := 0 // every container has a keyring
 	for _, c := range clusters {
-		nodes, checks := 1+c.Workers+c.Spares, h.trafficChecks
+		nodes, checks := 1+c.Workers+c.Spares, h.trafficCheckCount
 		if c.APIOnly {
 			checks = 0
 		}
 		keys += nodes + estimateContainers(nodes, checks)
 	}
 	require("keyrings", "kernel.keys.maxkeys", keys, `pods may fail with "disk quota exceeded"`, "kernel.keys.maxkeys=20000 kernel.keys.maxbytes=2000000")
-	if h.trafficChecks > 0 {
+	if h.trafficCheckCount > 0 {
 		require("netlink buffer", "net.core.wmem_default", SendBuffer, `kube-proxy may fail to write large rule sets ("Message too long"), and so fail checks`,
 			fmt.Sprintf("net.core.wmem_default=%d net.core.wmem_max=%[1]d", SendBuffer))
 	}
 	return findings
 }
 
-// checkNodeConnectivity warns if Docker writes its DNS rules with nftables. The entrypoint of kind's nodes adapts only iptables rules.
+// checkFirewallBackend warns if Docker writes its DNS rules with nftables. The entrypoint of kind's nodes adapts only iptables rules.
 func (h *kindHost) checkFirewallBackend() []Finding {
 	if !h.NFTables {
 		return nil

@@ -21,10 +21,10 @@ const (
 
 func (s Severity) String() string { return [...]string{"ok", "warning", "problem"}[s] }
 
-// Names of the findings that rule out a certificate if they are warnings, because some MUST requirements then cannot be tested.
+// These are values of Finding.Name. A warning with one of these names rules out a certificate, because some MUST requirements cannot be tested.
 const (
 	hostNetworkFinding = "host network"
-	network            = "network"
+	networkFinding     = "network"
 	capacityFinding    = "capacity"
 	admissionFinding   = "admission"
 )
@@ -38,7 +38,7 @@ func ForCertificate(findings []Finding, gaps []string, required bool) []Finding 
 		severity = Problem
 	}
 	for i, f := range findings {
-		if f.Severity == Warning && slices.Contains([]string{hostNetworkFinding, network, capacityFinding, admissionFinding, Claim}, f.Name) {
+		if f.Severity == Warning && slices.Contains([]string{hostNetworkFinding, networkFinding, capacityFinding, admissionFinding, Claim}, f.Name) {
 			findings[i].Severity, possible = severity, false
 		}
 	}
