@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// These are the numbers of replays on the reference. learningRuns find the responses that a correct server always gives, verificationRuns test the
-// finished script, and otherCIDRRuns test it with each alternative set of Service CIDRs.
+// These are numbers of replays on the reference implementation. learningRuns find the responses that a correct server always gives,
+// verificationRuns test the finished script, and otherCIDRRuns test it with each alternative set of Service CIDRs.
 const (
 	learningRuns     = 8
 	verificationRuns = 24
@@ -37,7 +37,7 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 	}
 	passes := func(steps []*step, cidrs []netip.Prefix, runs uint64) bool {
 		for seed := range runs {
-			if r, err := p.replay(ctx, steps, cidrs, version, 1+learningRuns+seed); err != nil || !r.passes(steps) {
+			if r, err := p.replay(ctx, steps, cidrs, version, 1+learningRuns+seed); err != nil || !r.passesScript(steps) {
 				return false
 			}
 		}
@@ -45,31 +45,31 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 	}
 	p.steps = p.relevantSteps()
 	if !passes(p.steps, p.cidrs, verificationRuns) {
-		return noScript("a correct server does not always pass the same requests, because they depend on its random choices")
+		return noScriptErrorf("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
 	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
 		p.requireCluster(transcript.SameRanges)
 	}
 	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, otherCIDRRuns) }
 	v4, v6 := netip.MustParsePrefix("172.30.0.0/20"), netip.MustParsePrefix("fd00:77::/108")
-	if p.needs == transcript.AnyCluster && !(fits([]netip.Prefix{v4}) && fits([]netip.Prefix{v6}) && fits([]netip.Prefix{v4, v6}) && fits([]netip.Prefix{v6, v4})) {
+	if p.clusterRequirement == transcript.AnyCluster && !(fits([]netip.Prefix{v4}) && fits([]netip.Prefix{v6}) && fits([]netip.Prefix{v4, v6}) && fits([]netip.Prefix{v6, v4})) {
 		p.requireCluster(transcript.SameFamilies)
 	}
 	var moved []netip.Prefix
 	for _, cidr := range p.cidrs {
 		moved = append(moved, map[bool]netip.Prefix{true: v4, false: v6}[cidr.Addr().Is4()])
 	}
-	if p.needs == transcript.SameFamilies && !fits(moved) {
+	if p.clusterRequirement == transcript.SameFamilies && !fits(moved) {
 		p.requireCluster(transcript.SameRanges)
 	}
 	return p.checkAllowedRequests()
 }
 
-// requireCluster raises what the script requires of the cluster to needs. It never lowers the requirement.
+// requireCluster sets the script's requirement on the cluster, unless the current requirement is stricter.
 func (p *plan) requireCluster(needs transcript.Needs) {
 	order := []transcript.Needs{transcript.AnyCluster, transcript.SameFamilies, transcript.SameRanges, transcript.EmptyRanges}
-	if slices.Index(order, needs) > slices.Index(order, p.needs) {
-		p.needs = needs
+	if slices.Index(order, needs) > slices.Index(order, p.clusterRequirement) {
+		p.clusterRequirement = needs
 	}
 }
 
@@ -83,7 +83,7 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 	// fork is the index of the first request that some correct run accepts although the faulty server rejected it, or the reverse.
 	fork := slices.IndexFunc(p.steps, func(s *step) bool {
 		return slices.ContainsFunc(correct, func(r *runResponses) bool {
-			return r.responses[s] == nil || r.responses[s].Accepted() != s.recorded.Accepted()
+			return r.responses[s] == nil || r.responses[s].Accepted() != s.recordedResponse.Accepted()
 		})
 	})
 	if fork < 0 {
@@ -93,7 +93,7 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 		return nil
 	}
 	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.onlyFillsRange() {
-		return noScript("the check looks for a race between concurrent requests")
+		return noScriptErrorf("the check looks for a race between concurrent requests")
 	}
 	if at := slices.IndexFunc(p.steps, func(s *step) bool { return len(s.Expected) > 0 }); at >= 0 {
 		if fork < at {
@@ -102,19 +102,19 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 		p.steps = p.steps[:at+1]
 		for _, c := range p.steps[at].Expected {
 			c.Value = string(p.templateOf(c.Value))
-			p.steps[at].expect = append(p.steps[at].expect, c)
+			p.steps[at].expectedConditions = append(p.steps[at].expectedConditions, c)
 		}
 		return nil
 	}
 	if fork < len(p.steps) {
 		s := p.steps[fork]
 		laterWrites := slices.ContainsFunc(p.steps[fork+1:], func(s *step) bool { return s.Request.Writes() })
-		if laterWrites && !p.onlyFillsRange() && !mentions(message, strconv.Itoa(s.recorded.Code)) && !mentions(message, s.object[strings.LastIndex(s.object, "/")+1:]) {
-			return noScript("the check compares a whole history of requests with a model")
+		if laterWrites && !p.onlyFillsRange() && !mentionsValue(message, strconv.Itoa(s.recordedResponse.Code)) && !mentionsValue(message, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]) {
+			return noScriptErrorf("the check compares a whole history of requests with a model")
 		}
 		p.steps = p.steps[:fork+1]
-		s.expect = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recorded.Code)}}
-		s.note = referenceValueNote(correct, s, transcript.Status)
+		s.expectedConditions = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recordedResponse.Code)}}
+		s.referenceNote = referenceValueNote(correct, s, transcript.Status)
 		return nil
 	}
 	for i, s := range slices.Backward(p.steps) {
@@ -123,13 +123,13 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 			return nil
 		}
 	}
-	return noScript("no single response shows the bug; the check relies on statistics, timing or the order of events")
+	return noScriptErrorf("no single response shows the bug; the check relies on statistics, timing or the order of events")
 }
 
 // onlyFillsRange reports whether the check needs empty ranges, and its only concurrent requests are creates that ask for no specific address or node
 // port. The order of such requests does not matter.
 func (p *plan) onlyFillsRange() bool {
-	return p.needs == transcript.EmptyRanges && len(p.steps) > 4 && !slices.ContainsFunc(p.steps, func(s *step) bool {
+	return p.clusterRequirement == transcript.EmptyRanges && len(p.steps) > 4 && !slices.ContainsFunc(p.steps, func(s *step) bool {
 		addresses, ports := p.literalAddressesAndPorts(s)
 		return s.Concurrent && (s.Request.Method != http.MethodPost || len(addresses)+len(ports) > 0)
 	})
@@ -139,7 +139,7 @@ func (p *plan) onlyFillsRange() bool {
 // no object, address or node port with a step that is kept.
 func (p *plan) relevantSteps() []*step {
 	last := p.steps[len(p.steps)-1]
-	everything := p.needs == transcript.EmptyRanges || isCollection(last.object)
+	everything := p.clusterRequirement == transcript.EmptyRanges || isCollection(last.objectPath)
 	needed, kept, topics := map[*step]bool{last: true}, map[*step]bool{}, map[string]bool{}
 	for before := -1; len(kept) > before; {
 		before = len(kept)
@@ -148,8 +148,8 @@ func (p *plan) relevantSteps() []*step {
 				continue
 			}
 			about := p.resourcesOf(s)
-			related := everything || !strings.Contains(s.object, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
-			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.object)
+			related := everything || !strings.Contains(s.objectPath, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
+			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.objectPath)
 			if !needed[s] && !s.mayDiverge && len(s.bands) == 0 && !(related && matters) {
 				continue
 			}
@@ -172,13 +172,13 @@ func isCollection(object string) bool {
 // resourcesOf returns the path and name of the step's object, and the addresses and node ports in its request and response.
 func (p *plan) resourcesOf(s *step) []string {
 	addresses, ports := p.literalAddressesAndPorts(s)
-	topics := slices.Concat([]string{s.object, s.object[strings.LastIndex(s.object, "/")+1:]}, addresses, ports)
+	topics := slices.Concat([]string{s.objectPath, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]}, addresses, ports)
 	for _, v := range p.variablesIn(s) {
 		if v.kind == address || v.kind == nodePort {
 			topics = append(topics, v.value)
 		}
 	}
-	for path, value := range s.recorded.leaves() {
+	for path, value := range s.recordedResponse.leafValues() {
 		if k := kindByField[lastKeyOf(path)]; (k == address || k == nodePort) && value != "None" {
 			topics = append(topics, value)
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // This file handles bugs in the band from which addresses and node ports are allocated. Any allocation may be the one
-// that shows the bug, so each gets an expectation.
+// that shows the bug, so the script checks every allocation.
 
 // band is the lower or upper part of a Service CIDR or node port range. path is the JSONPath of the response field that must be within it.
 type band struct {
@@ -32,7 +32,7 @@ func (b band) contains(value string) bool {
 	return err == nil && netip.MustParseAddr(b.first).Compare(a) <= 0 && a.Compare(netip.MustParseAddr(b.last)) <= 0
 }
 
-var cidrInBody = regexp.MustCompile(`"([0-9a-f.:]+/\d+)"`)
+var quotedCIDRPattern = regexp.MustCompile(`"([0-9a-f.:]+/\d+)"`)
 
 // allBands returns the bands of the cluster's ranges, and of the ServiceCIDRs that the check adds.
 func (p *plan) allBands() []band {
@@ -44,7 +44,7 @@ func (p *plan) allBands() []band {
 		if s.Request.Path() != check.ServiceCIDRs {
 			continue
 		}
-		for _, m := range cidrInBody.FindAllStringSubmatch(s.Request.Body, -1) {
+		for _, m := range quotedCIDRPattern.FindAllStringSubmatch(s.Request.Body, -1) {
 			if cidr, err := netip.ParsePrefix(m[1]); err == nil {
 				cidrs = append(cidrs, cidr)
 			}
@@ -80,7 +80,7 @@ func (p *plan) expectBands(correct []*runResponses, n int, message string) bool 
 		b := all[i]
 		b.path = v.path
 		expected[v.step] = append(expected[v.step], b)
-		violated[v.kind] = violated[v.kind] || !b.contains(v.value) && mentions(message, v.value) && mentionsRanges.MatchString(message)
+		violated[v.kind] = violated[v.kind] || !b.contains(v.value) && mentionsValue(message, v.value) && rangeWordsPattern.MatchString(message)
 	}
 	last := -1
 	for i, s := range steps {
@@ -95,4 +95,4 @@ func (p *plan) expectBands(correct []*runResponses, n int, message string) bool 
 	return last >= 0
 }
 
-var mentionsRanges = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)
+var rangeWordsPattern = regexp.MustCompile(`band|usable|range|CIDR|first \d+ allocated`)

@@ -26,34 +26,34 @@ type difference struct {
 	relevance int
 }
 
-// freeFormField matches the free-form fields, whose values may differ between correct implementations.
-var freeFormField = regexp.MustCompile(`^\.message$|^\.details\..*message$|\.managedFields\[.*\]\.time$`)
+// freeFormFieldPattern matches the free-form fields, whose values may differ between correct implementations.
+var freeFormFieldPattern = regexp.MustCompile(`^\.message$|^\.details\..*message$|\.managedFields\[.*\]\.time$`)
 
-// expectDifferences finds where the recorded response to s differs from the correct runs in a way that the failure message mentions. It makes s
+// expectDifferences finds the differences between the recorded response to s and the correct runs that the failure message mentions. It makes s
 // expect the absence of those differences, and reports whether it found any.
 func (p *plan) expectDifferences(correct []*runResponses, s *step, message string) bool {
 	subjects := []string{transcript.Status, transcript.MediaType, transcript.Warnings}
-	paths := maps.Clone(s.recorded.leaves())
-	if !s.recorded.Abridged {
-		maps.Copy(paths, correct[0].responses[s].leaves())
+	paths := maps.Clone(s.recordedResponse.leafValues())
+	if !s.recordedResponse.Abridged {
+		maps.Copy(paths, correct[0].responses[s].leafValues())
 	}
-	if s.recorded.MediaType == correct[0].responses[s].MediaType {
+	if s.recordedResponse.MediaType == correct[0].responses[s].MediaType {
 		subjects = append(subjects, slices.Sorted(maps.Keys(paths))...)
 	}
 	recording := p.recordedRun()
 	var found []difference
 	for _, subject := range subjects {
-		if freeFormField.MatchString(subject) {
+		if freeFormFieldPattern.MatchString(subject) {
 			continue
 		}
 		for _, c := range p.candidateConditions(correct, s, subject) {
 			differs := !slices.ContainsFunc(correct, func(r *runResponses) bool {
-				holds, known := r.meets(s, c)
+				holds, known := r.meetsCondition(s, c)
 				return holds || !known
 			})
-			if holds, _ := recording.meets(s, c); holds && differs {
-				missing := s.recorded.text(subject) == "" || correct[0].responses[s].text(subject) == ""
-				if evidence := p.relevanceScore(message, subject, s.recorded.text(subject), stableValue(correct, s, subject), missing); evidence > 0 {
+			if holds, _ := recording.meetsCondition(s, c); holds && differs {
+				missing := s.recordedResponse.textOf(subject) == "" || correct[0].responses[s].textOf(subject) == ""
+				if evidence := p.relevanceScore(message, subject, s.recordedResponse.textOf(subject), stableValue(correct, s, subject), missing); evidence > 0 {
 					found = append(found, difference{c, evidence})
 				}
 				break
@@ -62,10 +62,10 @@ func (p *plan) expectDifferences(correct []*runResponses, s *step, message strin
 	}
 	slices.SortStableFunc(found, func(a, b difference) int { return cmp.Compare(b.relevance, a.relevance) })
 	for _, d := range found[:min(len(found), maxDifferences)] {
-		s.expect, s.anyOf = append(s.expect, d.Not()), true
+		s.expectedConditions, s.anyConditionSuffices = append(s.expectedConditions, d.Not()), true
 	}
 	if len(found) > 0 {
-		s.note = referenceValueNote(correct, s, found[0].Subject)
+		s.referenceNote = referenceValueNote(correct, s, found[0].Subject)
 	}
 	return len(found) > 0
 }
@@ -76,12 +76,12 @@ func (p *plan) candidateConditions(correct []*runResponses, s *step, subject str
 	condition := func(operator transcript.Operator, value template) transcript.Condition {
 		return transcript.Condition{Subject: subject, Operator: operator, Value: string(value)}
 	}
-	seen, usual := s.recorded.text(subject), stableValue(correct, s, subject)
+	seen, usual := s.recordedResponse.textOf(subject), stableValue(correct, s, subject)
 	k := kindByField[lastKeyOf(subject)]
 	if v := p.variableByValue[seen]; v != nil && v.kind == objectName {
 		k = objectName
 	}
-	if k == "" || seen == "" || seen == "None" || p.literalWords[seen] && k != resourceVersion {
+	if k == "" || seen == "" || seen == "None" || p.isLiteral[seen] && k != resourceVersion {
 		if p.containsLaterValue(s, seen) {
 			return []transcript.Condition{condition(transcript.IsNot, "")}
 		}
@@ -91,18 +91,18 @@ func (p *plan) candidateConditions(correct []*runResponses, s *step, subject str
 	if k == address {
 		all = append(all, condition(transcript.Matches, ":"), condition(transcript.DoesNotMatch, ":"))
 	}
-	if usual != "" && (usual == "None" || p.literalWords[usual]) {
+	if usual != "" && (usual == "None" || p.isLiteral[usual]) {
 		all = append(all, condition(transcript.IsNot, template(strings.ReplaceAll(usual, "\x00", ""))))
 	}
 	at := slices.Index(p.steps, s)
 	for _, v := range slices.Backward(p.variables) {
 		switch {
 		case v.kind != k || v.step == nil || slices.Index(p.steps, v.step) > at || v.step == s && v.path == subject:
-		case k != address && k != nodePort && v.step.object != s.object && (k == timestamp || v.value != seen):
-			// Skip: two objects may have equal timestamps or versions on the reference just because it is fast and idle.
+		case k != address && k != nodePort && v.step.objectPath != s.objectPath && (k == timestamp || v.value != seen):
+			// Skip this variable: two objects may have equal timestamps or versions on the reference implementation just because it is fast and idle.
 		case v.value != seen:
 			all = append(all, condition(transcript.IsNot, v.placeholder()))
-		case k == resourceVersion || v.step.object == s.object || !s.Request.Writes():
+		case k == resourceVersion || v.step.objectPath == s.objectPath || !s.Request.Writes():
 			all = append(all, condition(transcript.Is, v.placeholder()))
 		}
 	}
@@ -123,10 +123,10 @@ func (p *plan) containsLaterValue(s *step, text string) bool {
 func stableValue(correct []*runResponses, s *step, subject string) string {
 	value := ""
 	for i, r := range correct {
-		if r.responses[s] == nil || i > 0 && r.responses[s].text(subject) != value {
+		if r.responses[s] == nil || i > 0 && r.responses[s].textOf(subject) != value {
 			return ""
 		}
-		value = r.responses[s].text(subject)
+		value = r.responses[s].textOf(subject)
 	}
 	return value
 }
@@ -139,27 +139,27 @@ func referenceValueNote(correct []*runResponses, s *step, subject string) string
 }
 
 var (
-	notAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
-	// missingValueMessage matches failure messages about a missing value. It is used if the report has no structured bug.Facts.
-	missingValueMessage = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
+	nonAlphanumericPattern = regexp.MustCompile(`[^a-z0-9]+`)
+	// missingValuePattern matches failure messages about a missing value. It is used if the report has no structured bug.Facts.
+	missingValuePattern = regexp.MustCompile(`(?m)^(observed|expected) (nothing|no value|a value|nil|0|that this was false|\[\]|\{\})$|length|to have key|to contain`)
 )
 
-// relevanceScore rates how clearly the failure message refers to subject. wrong is its recorded value, and right its value on the reference. missing
-// is true if one of the two responses lacks it.
+// relevanceScore rates how clearly the failure message refers to subject. The parameters wrong and right are its recorded and correct values. missing
+// is true if one of the two responses lacks the subject.
 func (p *plan) relevanceScore(message, subject, wrong, right string, missing bool) (evidence int) {
-	key := notAlphanumeric.ReplaceAllString(strings.ToLower(strings.TrimPrefix(lastKeyOf(subject), "x-kubernetes-")), "")
-	if len(key) > 3 && strings.Contains(notAlphanumeric.ReplaceAllString(strings.ToLower(message), ""), strings.TrimSuffix(key, "s")) {
+	key := nonAlphanumericPattern.ReplaceAllString(strings.ToLower(strings.TrimPrefix(lastKeyOf(subject), "x-kubernetes-")), "")
+	if len(key) > 3 && strings.Contains(nonAlphanumericPattern.ReplaceAllString(strings.ToLower(message), ""), strings.TrimSuffix(key, "s")) {
 		evidence += 2
 	}
 	for _, value := range []string{wrong, right} {
-		if mentions(message, value) {
+		if mentionsValue(message, value) {
 			evidence += 2
 		}
 	}
 	if strings.Contains(subject, "[*]") { // the value is a space-separated list
 		wrongWords, rightWords := strings.Fields(wrong), strings.Fields(right)
 		if slices.ContainsFunc(slices.Concat(wrongWords, rightWords), func(w string) bool {
-			return (slices.Contains(wrongWords, w) != slices.Contains(rightWords, w) || len(wrongWords) == len(rightWords)) && mentions(message, w)
+			return (slices.Contains(wrongWords, w) != slices.Contains(rightWords, w) || len(wrongWords) == len(rightWords)) && mentionsValue(message, w)
 		}) {
 			evidence += 3
 		}
@@ -167,15 +167,15 @@ func (p *plan) relevanceScore(message, subject, wrong, right string, missing boo
 	if p.facts.Field != "" && strings.HasPrefix(recap.FieldName(subject), "."+p.facts.Field) {
 		evidence += 2
 	}
-	aboutAbsence := p.facts.Observed == bug.Missing || p.facts.Observed == bug.Unexpected || p.facts.Observed == "" && missingValueMessage.MatchString(message)
+	aboutAbsence := p.facts.Observed == bug.Missing || p.facts.Observed == bug.Unexpected || p.facts.Observed == "" && missingValuePattern.MatchString(message)
 	if missing && aboutAbsence && !strings.Contains(subject, ".managedFields") {
 		evidence++
 	}
 	return evidence
 }
 
-// mentions reports whether a message contains a value, other than as a part of a longer word or number.
-func mentions(message, value string) bool {
+// mentionsValue reports whether a message contains a value, other than as a part of a longer word or number.
+func mentionsValue(message, value string) bool {
 	if value == "" {
 		return false
 	}

@@ -22,10 +22,10 @@ type plan struct {
 	nodePorts spec.PortRange
 	steps     []*step
 	variables []*variable
-	// variableByValue maps each recorded value to its variable. literalWords is true for values that the check itself put in a request.
-	variableByValue map[string]*variable
-	literalWords    map[string]bool
-	needs           transcript.Needs
+	// variableByValue maps each recorded value to its variable. isLiteral is true for values that the check itself put in a request.
+	variableByValue    map[string]*variable
+	isLiteral          map[string]bool
+	clusterRequirement transcript.Needs
 
 	policy Policy
 }
@@ -33,21 +33,21 @@ type plan struct {
 // step is a step of the transcript, with its templates and expectations for the script.
 type step struct {
 	transcript.Step
-	target, body template
-	recorded     *response
-	// object is the API path of the object that the request is about, such as "/api/v1/namespaces/a/services/b".
-	object string
+	target, body     template
+	recordedResponse *response
+	// objectPath is the API path of the object that the request is about, such as "/api/v1/namespaces/a/services/b".
+	objectPath string
 
-	// expect has the conditions that a correct response meets: all of them or, with anyOf, at least one. Their values are templates.
-	expect []transcript.Condition
-	anyOf  bool
-	note   string
-	// bands has the ranges in which a correct server allocates the response's addresses and node ports.
+	// expectedConditions must all hold for a correct response or, if anyConditionSuffices is true, at least one must. Their values are templates.
+	expectedConditions   []transcript.Condition
+	anyConditionSuffices bool
+	referenceNote        string
+	// bands lists the ranges in which a correct server allocates the response's addresses and node ports.
 	bands []band
 	// mayDiverge is true if a correct server may respond differently from the recording. The script then passes without further steps.
 	mayDiverge bool
 
-	// probe is the connection attempt that the script makes, to host and port.
+	// probe is the connection attempt that the script makes. The fields host and port are its destination.
 	probe      *transcript.Probe
 	host, port template
 }
@@ -56,7 +56,7 @@ type step struct {
 type variable struct {
 	id    int
 	kind  valueKind
-	value string // as recorded
+	value string // the value in the recorded run
 	// step and path locate the value in a response or a pod. For a node's name or address, node is set instead of step.
 	step *step
 	node string
@@ -98,7 +98,7 @@ type template string
 
 func (v *variable) placeholder() template { return template(fmt.Sprintf("\x00%d\x00", v.id)) }
 
-// expand renders t. It passes the text between placeholders through literal, and replaces each placeholder with the result of value.
+// expand renders t. It calls the function literal on the text between placeholders, and the function value on each placeholder's variable.
 func (p *plan) expand(t template, literal func(string) string, value func(*variable) string) string {
 	var b strings.Builder
 	for i, part := range strings.Split(string(t), "\x00") {
@@ -119,7 +119,7 @@ func identity(s string) string { return s }
 
 func (p *plan) variablesIn(s *step) (used []*variable) {
 	all := s.target + s.body + s.host + s.port
-	for _, c := range s.expect {
+	for _, c := range s.expectedConditions {
 		all += template(c.Value)
 	}
 	p.expand(all, identity, func(v *variable) string {
@@ -139,10 +139,10 @@ func (p *plan) addVariable(v variable) *variable {
 // valuePattern matches a value in a request, such as an address, a number or a name. A percent-encoded character is a separate match.
 var valuePattern = regexp.MustCompile(`%[0-9A-F]{2}|[0-9A-Za-z](?:[0-9A-Za-z:._-]*[0-9A-Za-z_-])?`)
 
-// afterVersionKey matches the text before a resourceVersion value, which is the only way to distinguish it from other numbers.
-var afterVersionKey = regexp.MustCompile(`resourceVersion(?:=|"?: ?"?|","value":")$`)
+// resourceVersionKeyPattern matches the text before a resourceVersion value, which is the only way to distinguish it from other numbers.
+var resourceVersionKeyPattern = regexp.MustCompile(`resourceVersion(?:=|"?: ?"?|","value":")$`)
 
-// templateOf returns text with each recorded value that has a variable so far replaced by that variable's placeholder.
+// templateOf turns text into a template, by replacing the recorded value of each known variable with that variable's placeholder.
 func (p *plan) templateOf(text string) template {
 	text = strings.ReplaceAll(text, "\x00", "")
 	var b strings.Builder
@@ -151,7 +151,7 @@ func (p *plan) templateOf(text string) template {
 		w := text[at[0]:at[1]]
 		b.WriteString(text[end:at[0]])
 		end = at[1]
-		if v := p.variableByValue[w]; v != nil && (v.kind != resourceVersion || afterVersionKey.MatchString(text[max(0, at[0]-32):at[0]])) {
+		if v := p.variableByValue[w]; v != nil && (v.kind != resourceVersion || resourceVersionKeyPattern.MatchString(text[max(0, at[0]-32):at[0]])) {
 			b.WriteString(string(v.placeholder()))
 			continue
 		}
@@ -167,28 +167,28 @@ func (p *plan) templateOf(text string) template {
 }
 
 var (
-	dnsName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]*$`)
-	// plainRequest matches a method and a target that fit into an HTTP request line, and plainHeader a header's value.
-	plainRequest = regexp.MustCompile(`^(GET|POST|PUT|PATCH|DELETE) /[!-~]*$`)
-	plainHeader  = regexp.MustCompile(`^[ -~]*$`)
-	// managedFields matches an object's metadata.managedFields. A script can omit it, because the server then keeps the stored value.
-	managedFields = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
-	schemaHash    = regexp.MustCompile(`\?hash=\w*$`)
-	nameInBody    = regexp.MustCompile(`"metadata":\{"name":"([^"]*)"`)
+	dnsNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]*$`)
+	// requestLinePattern matches a method and a target that fit into an HTTP request line, and headerValuePattern a header's value.
+	requestLinePattern = regexp.MustCompile(`^(GET|POST|PUT|PATCH|DELETE) /[!-~]*$`)
+	headerValuePattern = regexp.MustCompile(`^[ -~]*$`)
+	// managedFieldsPattern matches an object's metadata.managedFields. A script can omit it, because the server then keeps the stored value.
+	managedFieldsPattern = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
+	schemaHashPattern    = regexp.MustCompile(`\?hash=\w*$`)
+	metadataNamePattern  = regexp.MustCompile(`"metadata":\{"name":"([^"]*)"`)
 )
 
 // newPlan builds a plan from a transcript, which is untrusted input.
 func newPlan(t *transcript.Transcript) (*plan, error) {
-	p := &plan{Transcript: t, variableByValue: map[string]*variable{}, literalWords: map[string]bool{}, needs: t.Needs}
+	p := &plan{Transcript: t, variableByValue: map[string]*variable{}, isLiteral: map[string]bool{}, clusterRequirement: t.Needs}
 	var err error
 	if p.cidrs, err = spec.ParseServiceCIDRs(strings.Join(t.ServiceCIDRs, ",")); err != nil {
-		return nil, noScript("the Service CIDR of the cluster is unknown; run the check with --service-cidr")
+		return nil, noScriptErrorf("the Service CIDR of the cluster is unknown; run the check with --service-cidr")
 	}
 	if p.nodePorts, err = spec.ParsePortRange(t.NodePorts); err != nil || len(t.Namespaces) == 0 {
 		return nil, errMalformed
 	}
 	for _, name := range t.Namespaces {
-		if !strings.HasPrefix(name, "conformance-") || !dnsName.MatchString(name) {
+		if !strings.HasPrefix(name, "conformance-") || !dnsNamePattern.MatchString(name) {
 			return nil, errMalformed
 		}
 		p.addVariable(variable{kind: namespace, value: name})
@@ -217,25 +217,25 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 	return p, nil
 }
 
-var errMalformed = noScript("the transcript in the report is malformed")
+var errMalformed = noScriptErrorf("the transcript in the report is malformed")
 
 func (p *plan) readRequest(s *step) error {
 	q := s.Request
-	if s.Response == nil || !plainRequest.MatchString(q.Method+" "+q.Target) || !plainHeader.MatchString(q.ContentType+q.Accept) || strings.Contains(q.Target, "..") {
+	if s.Response == nil || !requestLinePattern.MatchString(q.Method+" "+q.Target) || !headerValuePattern.MatchString(q.ContentType+q.Accept) || strings.Contains(q.Target, "..") {
 		return errMalformed
 	}
-	body := managedFields.ReplaceAllString(q.Body, "")
-	s.target, s.body, s.recorded = p.templateOf(schemaHash.ReplaceAllString(q.Target, "")), p.templateOf(body), newResponse(s.Response)
-	s.object = strings.TrimSuffix(strings.TrimSuffix(q.Path(), "/status"), "/")
-	if name := s.recorded.text(".metadata.name"); q.Method == http.MethodPost && name != "" {
-		s.object += "/" + name
-	} else if m := nameInBody.FindStringSubmatch(body); q.Method == http.MethodPost && m != nil {
-		s.object += "/" + m[1]
+	body := managedFieldsPattern.ReplaceAllString(q.Body, "")
+	s.target, s.body, s.recordedResponse = p.templateOf(schemaHashPattern.ReplaceAllString(q.Target, "")), p.templateOf(body), newResponse(s.Response)
+	s.objectPath = strings.TrimSuffix(strings.TrimSuffix(q.Path(), "/status"), "/")
+	if name := s.recordedResponse.textOf(".metadata.name"); q.Method == http.MethodPost && name != "" {
+		s.objectPath += "/" + name
+	} else if m := metadataNamePattern.FindStringSubmatch(body); q.Method == http.MethodPost && m != nil {
+		s.objectPath += "/" + m[1]
 	}
 	for _, w := range valuePattern.FindAllString(q.Target+" "+body, -1) {
-		p.literalWords[w] = p.variableByValue[w] == nil
+		p.isLiteral[w] = p.variableByValue[w] == nil
 	}
-	leaves := s.recorded.leaves()
+	leaves := s.recordedResponse.leafValues()
 	for _, path := range slices.Sorted(maps.Keys(leaves)) {
 		value, k := leaves[path], kindByField[lastKeyOf(path)]
 		if path == ".metadata.name" && strings.Contains(body, "generateName") {
@@ -246,8 +246,8 @@ func (p *plan) readRequest(s *step) error {
 		}
 		earlier := p.variableByValue[value]
 		switch {
-		case p.literalWords[value] && k != resourceVersion:
-		case earlier == nil, earlier.step != nil && earlier.step != s && earlier.step.object != s.object && !strings.Contains(body, value),
+		case p.isLiteral[value] && k != resourceVersion:
+		case earlier == nil, earlier.step != nil && earlier.step != s && earlier.step.objectPath != s.objectPath && !strings.Contains(body, value),
 			k == resourceVersion && q.Writes():
 			p.addVariable(variable{kind: k, value: value, step: s, path: path})
 		}
@@ -258,7 +258,7 @@ func (p *plan) readRequest(s *step) error {
 // literalAddressesAndPorts returns the cluster IPs and node ports that the request of s contains as literals, not as variables.
 func (p *plan) literalAddressesAndPorts(s *step) (addresses, ports []string) {
 	body := p.expand(s.body, identity, func(*variable) string { return " " })
-	for _, m := range literalFields.FindAllStringSubmatch(body, -1) {
+	for _, m := range allocatedFieldPattern.FindAllStringSubmatch(body, -1) {
 		for _, w := range valuePattern.FindAllString(m[2], -1) {
 			if _, err := netip.ParseAddr(w); err == nil && !slices.Contains(addresses, w) {
 				addresses = append(addresses, w)
@@ -270,4 +270,4 @@ func (p *plan) literalAddressesAndPorts(s *step) (addresses, ports []string) {
 	return addresses, ports
 }
 
-var literalFields = regexp.MustCompile(`(clusterIPs?|[nN]odePort)(?:/[\d-]+)?"?(?:,"value")?: ?(\[[^\]]*\]|[^,}\n]*)`)
+var allocatedFieldPattern = regexp.MustCompile(`(clusterIPs?|[nN]odePort)(?:/[\d-]+)?"?(?:,"value")?: ?(\[[^\]]*\]|[^,}\n]*)`)

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Policy has the settings that the original run needed to pass its cluster's admission control, so that the script can use them too. The recorded
+// Policy holds the settings that the original run needed to pass its cluster's admission control, so that the script can use them too. The recorded
 // requests already contain Metadata.ObjectLabels.
 type Policy struct {
 	candidate.Metadata
@@ -26,10 +26,10 @@ type Policy struct {
 // quoteJSON returns value as JSON, quoted as one shell word.
 func quoteJSON(value any) string {
 	text, _ := json.Marshal(value) // cannot fail: callers pass only plain data
-	return quote(string(text))
+	return shellQuote(string(text))
 }
 
-// mergeLabels merges two label maps, with top taking precedence. It returns nil if both are empty.
+// mergeLabels merges two label maps, and prefers the values of the second. It returns nil if both are empty.
 func mergeLabels(base, top map[string]string) map[string]string {
 	if len(base)+len(top) == 0 {
 		return nil
@@ -40,33 +40,33 @@ func mergeLabels(base, top map[string]string) map[string]string {
 	return all
 }
 
-func (w *writer) createNamespace(v *variable, traffic bool) {
+func (w *scriptWriter) createNamespace(v *variable, traffic bool) {
 	var own map[string]string
 	if traffic {
 		own = map[string]string{candidate.PodSecurityLabel: "privileged"}
 	}
-	command, labels := `create_namespace "$`+w.name(v)+`"`, mergeLabels(own, w.policy.NamespaceLabels)
+	command, labels := `create_namespace "$`+w.variableName(v)+`"`, mergeLabels(own, w.policy.NamespaceLabels)
 	switch annotations := w.policy.NamespaceAnnotations; {
 	case len(annotations) > 0:
 		command += " " + quoteJSON(labels) + " " + quoteJSON(annotations)
 	case len(labels) > 0:
 		command += " " + quoteJSON(labels)
 	}
-	w.line("%s", command)
+	w.writeLine("%s", command)
 }
 
 // writePodSettings writes the shell variables that the functions need_nodes and start_pod of library.sh read.
-func (w *writer) writePodSettings() {
+func (w *scriptWriter) writePodSettings() {
 	p := &w.policy
 	for _, v := range [][2]string{{"IMAGE", p.Image}, {"PULL_SECRET", p.PullSecret}} {
 		if v[1] != "" {
-			w.line("%s", shellComment("To pull as the run did, set "+v[0]+"="+v[1]))
+			w.writeLine("%s", shellComment("To pull as the run did, set "+v[0]+"="+v[1]))
 		}
 	}
-	w.line("NODE_SELECTOR=${NODE_SELECTOR-%s} TOLERATIONS=${TOLERATIONS-%s}", quote(p.NodeSelector), quote(strings.Join(p.Tolerations, " ")))
-	w.line("pod_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
+	w.writeLine("NODE_SELECTOR=${NODE_SELECTOR-%s} TOLERATIONS=${TOLERATIONS-%s}", shellQuote(p.NodeSelector), shellQuote(strings.Join(p.Tolerations, " ")))
+	w.writeLine("pod_labels=%s pod_resources=%s", quoteJSON(mergeLabels(nil, p.ObjectLabels)), quoteJSON(p.Resources))
 	if p.NamespaceLabels[candidate.PodSecurityLabel] == "restricted" {
-		w.line("restrict_pods")
+		w.writeLine("restrict_pods")
 	}
-	w.line("copy_pull_secret")
+	w.writeLine("copy_pull_secret")
 }

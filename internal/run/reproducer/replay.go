@@ -15,7 +15,7 @@ import (
 // userAgent gives a script's writes the same field manager as the check's.
 const userAgent = "service-conformance/reproducer"
 
-// runResponses has the response to each step of a plan in one run. Steps that could not be sent have none.
+// runResponses holds the response to each step of a plan in one run. A step that could not be sent has no response.
 type runResponses struct {
 	plan      *plan
 	responses map[*step]*response
@@ -25,7 +25,7 @@ type runResponses struct {
 func (p *plan) recordedRun() *runResponses {
 	r := &runResponses{p, map[*step]*response{}}
 	for _, s := range p.steps {
-		r.responses[s] = s.recorded
+		r.responses[s] = s.recordedResponse
 	}
 	return r
 }
@@ -35,7 +35,7 @@ func (r *runResponses) value(v *variable) string {
 		return v.value
 	}
 	if response := r.responses[v.step]; response != nil {
-		return response.text(v.path)
+		return response.textOf(v.path)
 	}
 	return ""
 }
@@ -51,33 +51,33 @@ func (r *runResponses) expand(t template) (text string, complete bool) {
 	return text, complete
 }
 
-// meets reports whether a condition holds for the response to a step. known is false if the response or a variable is missing.
-func (r *runResponses) meets(s *step, c transcript.Condition) (holds, known bool) {
+// meetsCondition reports whether a condition holds for the response to a step. known is false if the response or a variable is missing.
+func (r *runResponses) meetsCondition(s *step, c transcript.Condition) (holds, known bool) {
 	c.Value, known = r.expand(template(c.Value))
 	if response := r.responses[s]; response != nil && known {
-		return response.meets(c), true
+		return response.meetsCondition(c), true
 	}
 	return false, false
 }
 
-// passes reports whether a script made of steps would exit 0 if it got this run's responses.
-func (r *runResponses) passes(steps []*step) bool {
+// passesScript reports whether a script with the given steps would exit 0 if it got this run's responses.
+func (r *runResponses) passesScript(steps []*step) bool {
 	allocated := map[string]bool{}
 	for _, s := range steps {
 		response := r.responses[s]
 		if response == nil || slices.ContainsFunc(r.plan.valuesThatMustBeFree(s), func(value string) bool { return allocated[value] }) {
 			return false
 		}
-		for path, value := range response.leaves() {
+		for path, value := range response.leafValues() {
 			if k := kindByField[lastKeyOf(path)]; (k == address || k == nodePort) && s.Request.Writes() {
 				allocated[value] = true
 			}
 		}
 		switch {
-		case len(s.expect) > 0:
+		case len(s.expectedConditions) > 0:
 			met := 0
-			for _, c := range s.expect {
-				holds, known := r.meets(s, c)
+			for _, c := range s.expectedConditions {
+				holds, known := r.meetsCondition(s, c)
 				if !known {
 					return false
 				}
@@ -85,12 +85,12 @@ func (r *runResponses) passes(steps []*step) bool {
 					met++
 				}
 			}
-			if met == 0 || met < len(s.expect) && !s.anyOf {
+			if met == 0 || met < len(s.expectedConditions) && !s.anyConditionSuffices {
 				return false
 			}
-		case response.Accepted() != s.recorded.Accepted():
+		case response.Accepted() != s.recordedResponse.Accepted():
 			return s.mayDiverge
-		case slices.ContainsFunc(s.bands, func(b band) bool { return !b.contains(response.text(b.path)) }):
+		case slices.ContainsFunc(s.bands, func(b band) bool { return !b.contains(response.textOf(b.path)) }):
 			return false
 		}
 	}
@@ -104,7 +104,7 @@ func (p *plan) replay(ctx context.Context, steps []*step, cidrs []netip.Prefix, 
 	}
 	server, err := apiserver.New(apiserver.Options{ServiceCIDRs: cidrs, NodePorts: p.nodePorts, Version: version, Seed: seed})
 	if err != nil {
-		return nil, noScript("the reference cannot imitate the cluster: %v", err)
+		return nil, noScriptErrorf("the reference cannot imitate the cluster: %v", err)
 	}
 	if err := server.Start(); err != nil {
 		return nil, err

@@ -26,12 +26,12 @@ type NoScriptError struct{ Reason string }
 
 func (e *NoScriptError) Error() string { return "no sound script: " + e.Reason }
 
-func noScript(format string, args ...any) error {
+func noScriptErrorf(format string, args ...any) error {
 	return &NoScriptError{fmt.Sprintf(format, args...)}
 }
 
-// maxChecks bounds how many failed checks of a requirement are tried.
-const maxChecks = 8
+// maxChecksToTry bounds how many failed checks of a requirement are tried.
+const maxChecksToTry = 8
 
 // Script returns a bash script that reproduces the failure of requirement id. It uses the simplest failed check that can be scripted. If there is
 // none, the error is a *NoScriptError.
@@ -40,11 +40,11 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	if err != nil {
 		return nil, err
 	}
-	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted, so explain that for the check that reports display
+	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted, so return the reason for the simplest check, which the report shows
 		failed, _ = r.SimplestChecks(id)
 	}
 	var first error
-	for _, c := range failed[:min(len(failed), maxChecks)] {
+	for _, c := range failed[:min(len(failed), maxChecksToTry)] {
 		var facts []bug.Facts
 		for _, o := range c.Outcomes {
 			if o.Requirement == id {
@@ -64,9 +64,9 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 func planFor(ctx context.Context, t *transcript.Transcript, message, version string, facts ...bug.Facts) (*plan, error) {
 	switch {
 	case t == nil:
-		return nil, noScript("the report has no transcript of the check; it may come from an earlier release")
+		return nil, noScriptErrorf("the report has no transcript of the check; it may come from an earlier release")
 	case t.Obstacle != "":
-		return nil, noScript("%s", t.Obstacle)
+		return nil, noScriptErrorf("%s", t.Obstacle)
 	}
 	p, err := newPlan(t)
 	if err != nil {

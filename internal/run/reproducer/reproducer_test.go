@@ -39,7 +39,7 @@ func newTranscript(cidr string, needs transcript.Needs, steps ...transcript.Step
 	return &transcript.Transcript{ServiceCIDRs: []string{cidr}, Needs: needs, Namespaces: []string{testNamespace}, Steps: steps}
 }
 
-func fillSteps(addresses ...int) (steps []transcript.Step) {
+func createStepsForAddresses(addresses ...int) (steps []transcript.Step) {
 	for i, a := range addresses {
 		steps = append(steps, createStep(fmt.Sprint("fill-", i+1), "", fmt.Sprint("10.96.0.", a)))
 	}
@@ -83,7 +83,7 @@ func TestScripts(t *testing.T) {
 			newTranscript("10.96.0.0/16", "", expectRejection(createStep("a", `"ipFamilies":["IPv6"],`, "10.96.7.7"))), "", []string{"need_families IPv4\n"}, nil,
 		},
 		"every allocation is held to its band, in a loop": {
-			newTranscript("10.96.0.0/27", transcript.EmptyRanges, fillSteps(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
+			newTranscript("10.96.0.0/27", transcript.EmptyRanges, createStepsForAddresses(20, 21, 3, 22, 23)...), "expected an address in the upper band\nobserved 10.96.0.3",
 			[]string{"need_no_other_services", "for i in {1..5}; do", "expect_between .spec.clusterIP 10.96.0.17 10.96.0.30 || bug"}, nil,
 		},
 		"traffic needs only the pods that matter": {
@@ -149,7 +149,7 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 		"restarts":          {Obstacle: "the check restarts the API server"},
 		"race":              newTranscript("10.96.0.0/16", "", concurrent),
 		"does not always":   newTranscript("10.96.0.0/29", "", createStep("a", "", "10.96.0.2"), createStep("b", `"clusterIP":"10.96.0.3",`, "10.96.0.3"), expectRejection(createStep("c", `"clusterIP":"10.96.0.4",`, "10.96.0.4"))),
-		"statistics":        newTranscript("10.96.0.0/24", "", fillSteps(20, 21, 22)...),
+		"statistics":        newTranscript("10.96.0.0/24", "", createStepsForAddresses(20, 21, 22)...),
 		"may not":           newTranscript("10.96.0.0/16", "", foreign, expectRejection(createStep("a", `"type":"Odd",`, "10.96.7.7"))),
 		"malformed":         newTranscript("10.96.0.0/16", "", injected),
 		"session affinity":  trafficTranscript(`"sessionAffinity":"ClientIP",`, transcript.Probe{To: "10.96.7.7:80", Answered: true}),
@@ -163,7 +163,7 @@ func TestNoScriptIsBetterThanAnUnsoundOne(t *testing.T) {
 }
 
 func TestTheTimesOfTwoObjectsAreNotCompared(t *testing.T) {
-	steps := fillSteps(20, 21)
+	steps := createStepsForAddresses(20, 21)
 	for i := range steps {
 		steps[i].Response.Abridged = true
 		steps[i].Response.Body = strings.Replace(steps[i].Response.Body, `{"name"`, fmt.Sprintf(`{"creationTimestamp":"2026-01-01T00:00:0%dZ","name"`, i), 1)
@@ -190,7 +190,7 @@ func FuzzTextStaysText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		text = strings.ReplaceAll(text, "\x00", "")
-		if got := runBash(t, "-c", "printf %s "+quote(text)+" "+shellComment(text)); got != text {
+		if got := runBash(t, "-c", "printf %s "+shellQuote(text)+" "+shellComment(text)); got != text {
 			t.Errorf("%q became %q", text, got)
 		}
 	})

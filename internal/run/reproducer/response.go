@@ -25,12 +25,12 @@ func newResponse(r *transcript.Response) *response {
 	return decoded
 }
 
-// text returns the value of subject (a JSONPath, the status or a header), or "" if it is absent. It uses kubectl's JSONPath library.
-func (r *response) text(subject string) string {
+// textOf returns the value of subject (a JSONPath, the status or a header), or "" if it is absent. It uses kubectl's JSONPath library.
+func (r *response) textOf(subject string) string {
 	if !strings.HasPrefix(subject, ".") {
 		return r.Text(subject)
 	}
-	if value, ok := r.leaves()[subject]; ok {
+	if value, ok := r.leafValues()[subject]; ok {
 		return value
 	}
 	var b strings.Builder
@@ -41,11 +41,11 @@ func (r *response) text(subject string) string {
 	return b.String()
 }
 
-// plainKey matches the keys that need no escaping in a JSONPath, apart from their dots.
-var plainKey = regexp.MustCompile(`^[\w./:-]+$`)
+// plainKeyPattern matches the keys that need no escaping in a JSONPath, apart from their dots.
+var plainKeyPattern = regexp.MustCompile(`^[\w./:-]+$`)
 
-// leaves returns the strings, numbers and booleans of the body by their JSONPath.
-func (r *response) leaves() map[string]string {
+// leafValues returns the strings, numbers and booleans of the body, keyed by JSONPath.
+func (r *response) leafValues() map[string]string {
 	if r.leafCache == nil {
 		r.leafCache = map[string]string{}
 		r.flatten("", r.object)
@@ -57,7 +57,7 @@ func (r *response) flatten(path string, value any) {
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			if plainKey.MatchString(key) {
+			if plainKeyPattern.MatchString(key) {
 				r.flatten(path+"."+strings.ReplaceAll(key, ".", `\.`), v)
 			}
 		}
@@ -79,7 +79,7 @@ func (r *response) flattenList(path string, list []any) {
 	for _, v := range list {
 		if text, ok := v.(string); ok && kindByField[lastKeyOf(path)] == "" {
 			words = append(words, text)
-		} else if name := (&response{object: v}).leaves()[key]; key != "" && plainKey.MatchString(name) && !slices.Contains(words, name) {
+		} else if name := (&response{object: v}).leafValues()[key]; key != "" && plainKeyPattern.MatchString(name) && !slices.Contains(words, name) {
 			words = append(words, name)
 		}
 	}
@@ -96,9 +96,9 @@ func (r *response) flattenList(path string, list []any) {
 	}
 }
 
-// meets reports whether the response satisfies c, whose value must have no placeholders left.
-func (r *response) meets(c transcript.Condition) bool {
-	seen := r.text(c.Subject)
+// meetsCondition reports whether the response satisfies c, whose value must have no placeholders left.
+func (r *response) meetsCondition(c transcript.Condition) bool {
+	seen := r.textOf(c.Subject)
 	if c.Operator == transcript.Is || c.Operator == transcript.IsNot {
 		return (seen == c.Value) == (c.Operator == transcript.Is)
 	}

@@ -39,8 +39,8 @@ func (p *plan) checkAllowedRequests() error {
 			return v.value
 		}), "?")
 		foreign := strings.Contains(path, "/namespaces/") && !strings.Contains(path, "/namespaces/reproducer-1") && path != "/api/v1/namespaces/default/services/kubernetes"
-		if !acceptedPathPattern.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recorded.Code != http.StatusNotFound {
-			return noScript("the check sends %s %s, which a script may not", s.Request.Method, s.Request.Path())
+		if !acceptedPathPattern.MatchString(path) || strings.Contains(path, "%2") || s.Request.Writes() && s.Request.Method != http.MethodPost && foreign && s.recordedResponse.Code != http.StatusNotFound {
+			return noScriptErrorf("the check sends %s %s, which a script may not", s.Request.Method, s.Request.Path())
 		}
 	}
 	return nil
@@ -55,7 +55,7 @@ func (p *plan) disruptionRisk() string {
 		if s.Request == nil || !s.Request.Writes() {
 			continue
 		}
-		own := slices.ContainsFunc(p.Namespaces, func(name string) bool { return strings.Contains(s.object+"/", "/namespaces/"+name+"/") })
+		own := slices.ContainsFunc(p.Namespaces, func(name string) bool { return strings.Contains(s.objectPath+"/", "/namespaces/"+name+"/") })
 		if !own {
 			return "it writes outside its own namespace"
 		}
@@ -63,10 +63,10 @@ func (p *plan) disruptionRisk() string {
 			return "it may remove a finalizer that a controller has put on its Service"
 		}
 		var object runtime.Object = &corev1.Service{}
-		if strings.Contains(s.object, "/endpointslices") {
+		if strings.Contains(s.objectPath, "/endpointslices") {
 			object = &discoveryv1.EndpointSlice{}
 		}
-		if (s.recorded.Accepted() || len(s.expect) > 0) && yaml.Unmarshal([]byte(s.Request.Body), object) == nil {
+		if (s.recordedResponse.Accepted() || len(s.expectedConditions) > 0) && yaml.Unmarshal([]byte(s.Request.Body), object) == nil {
 			if what := hazard.Of(object, corev1.IPFamily(familyOf(p.cidrs[0].Addr()))); what != "" {
 				return "it stores " + what
 			}

@@ -13,12 +13,12 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// shellLibrary has the shell functions for scripts, separated by blank lines. Each script includes only the functions that it calls.
+// shellLibrary holds the shell functions for scripts, separated by blank lines. Each script includes only the functions that it calls.
 //
 //go:embed library.sh
 var shellLibrary string
 
-var functionName = regexp.MustCompile(`(?m)^(\w+)\(\) \{`)
+var shellFunctionPattern = regexp.MustCompile(`(?m)^(\w+)\(\) \{`)
 
 // script returns the whole script: its heading, the steps as the function main, and the functions that they need.
 func (p *plan) script(heading string) []byte {
@@ -28,7 +28,7 @@ func (p *plan) script(heading string) []byte {
 	for more := true; more; {
 		more = false
 		for i, paragraph := range paragraphs {
-			name := functionName.FindStringSubmatch(paragraph)
+			name := shellFunctionPattern.FindStringSubmatch(paragraph)
 			if !included[i] && (name == nil || regexp.MustCompile(`(?m)^(?:[ \t]*(?:[^#\s].*)?[\s;(=])?`+name[1]+`([\s;)]|$)`).MatchString(text)) {
 				included[i], more, text = true, true, text+paragraph+"\n"
 			}
@@ -70,14 +70,14 @@ func scriptHeading(r *report.Report, c *report.CheckVerdict, requirement *spec.R
 func shellComment(text string) string { return strings.TrimRight("# "+plaintext.Line(text), " ") }
 
 var (
-	bareWord           = regexp.MustCompile(`^[\w./:,=%+@-]+$`)
-	safeInDoubleQuotes = regexp.MustCompile(`^[\w./:,=%+@?&-]*$`)
+	bareWordPattern        = regexp.MustCompile(`^[\w./:,=%+@-]+$`)
+	doubleQuoteSafePattern = regexp.MustCompile(`^[\w./:,=%+@?&-]*$`)
 )
 
-// quote returns text as one shell word that the shell does not expand, and that is safe to print to a terminal.
-func quote(text string) string {
+// shellQuote returns text as one shell word that the shell does not expand, and that is safe to print to a terminal.
+func shellQuote(text string) string {
 	switch {
-	case bareWord.MatchString(text):
+	case bareWordPattern.MatchString(text):
 		return text
 	case plaintext.Line(text) == text:
 		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
@@ -96,21 +96,21 @@ func quote(text string) string {
 	return "$'" + b.String() + "'"
 }
 
-func (w *writer) shellWord(t template) string {
+func (w *scriptWriter) shellWord(t template) string {
 	literals := w.expand(t, identity, func(*variable) string { return "" })
 	switch {
 	case literals == string(t):
-		return quote(literals)
-	case safeInDoubleQuotes.MatchString(literals):
-		return `"` + simpleVariable.ReplaceAllString(w.expand(t, identity, func(v *variable) string { return "${" + w.name(v) + "}" }), "$$$1$2") + `"`
+		return shellQuote(literals)
+	case doubleQuoteSafePattern.MatchString(literals):
+		return `"` + bracedVariablePattern.ReplaceAllString(w.expand(t, identity, func(v *variable) string { return "${" + w.variableName(v) + "}" }), "$$$1$2") + `"`
 	}
 	return cmp.Or(w.expand(t, func(literal string) string {
 		if literal == "" {
 			return ""
 		}
-		return quote(literal)
-	}, func(v *variable) string { return `"$` + w.name(v) + `"` }), "''")
+		return shellQuote(literal)
+	}, func(v *variable) string { return `"$` + w.variableName(v) + `"` }), "''")
 }
 
-// simpleVariable matches a shell reference ${name} that can be shortened to $name.
-var simpleVariable = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)
+// bracedVariablePattern matches a shell reference ${name} that can be shortened to $name.
+var bracedVariablePattern = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)

@@ -23,14 +23,14 @@ func familyOf(a netip.Addr) string {
 
 func (p *plan) readPod(s *step) error {
 	pod := s.Pod
-	if !dnsName.MatchString(pod.Name) || pod.Action != transcript.Start && p.podStartStep(pod.Name) == nil {
+	if !dnsNamePattern.MatchString(pod.Name) || pod.Action != transcript.Start && p.podStartStep(pod.Name) == nil {
 		return errMalformed
 	}
 	if pod.Action != transcript.Start {
 		return nil
 	}
 	if node := p.variableByValue[pod.Node]; node == nil || node.kind != nodeName {
-		return noScript("the check runs a pod on a node of its own")
+		return noScriptErrorf("the check runs a pod on a node of its own")
 	}
 	for _, a := range pod.Addresses {
 		if !pod.HostNetwork {
@@ -77,24 +77,24 @@ func (p *plan) readProbes(s *step) {
 	}
 }
 
-// existsInScript reports whether a has a counterpart when the script runs: it is a variable, or a request assigns it to a Service.
+// existsInScript reports whether the recorded address exists when the script runs, because a variable holds it or a request assigns it to a Service.
 func (p *plan) existsInScript(a netip.Addr) bool {
 	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
-	return p.variableByValue[a.String()] != nil || p.literalWords[a.String()] && (inCluster || candidate.IsExternal(a))
+	return p.variableByValue[a.String()] != nil || p.isLiteral[a.String()] && (inCluster || candidate.IsExternal(a))
 }
 
 func isPodResponse(outcome string) bool { return strings.Contains(outcome, ":") }
 
 var (
-	zoneFields   = regexp.MustCompile(`"zone"|forZones|trafficDistribution|topology`)
-	shortTimeout = regexp.MustCompile(`"timeoutSeconds":\d\d?\b`)
+	zoneFieldPattern    = regexp.MustCompile(`"zone"|forZones|trafficDistribution|topology`)
+	shortTimeoutPattern = regexp.MustCompile(`"timeoutSeconds":\d\d?\b`)
 )
 
 // planTrafficScript returns an error unless a script can repeat the failed probe reliably. It also drops the steps that are not needed.
 func (p *plan) planTrafficScript() error {
 	last := p.steps[len(p.steps)-1]
 	if last.probe == nil || !last.probe.Failed {
-		return noScript("the failed probe goes to an address that only this cluster has")
+		return noScriptErrorf("the failed probe goes to an address that only this cluster has")
 	}
 	bodies := ""
 	for _, s := range p.steps {
@@ -102,15 +102,15 @@ func (p *plan) planTrafficScript() error {
 		case s.Request != nil:
 			bodies += s.Request.Body
 		case s.Pod == nil && len(s.Probes) == 0 && s.Seconds > maxPauseSeconds:
-			return noScript("the check waits for more than %d seconds", maxPauseSeconds)
+			return noScriptErrorf("the check waits for more than %d seconds", maxPauseSeconds)
 		}
 	}
-	if zoneFields.MatchString(bodies) {
-		return noScript("the result depends on the zones of the nodes")
+	if zoneFieldPattern.MatchString(bodies) {
+		return noScriptErrorf("the result depends on the zones of the nodes")
 	}
 	if strings.Contains(bodies, `"ClientIP"`) {
-		if last.probe.Answered && last.probe.Spread == "" || shortTimeout.MatchString(bodies) {
-			return noScript("the result depends on which pod session affinity happens to choose, or on when it expires")
+		if last.probe.Answered && last.probe.Spread == "" || shortTimeoutPattern.MatchString(bodies) {
+			return noScriptErrorf("the result depends on which pod session affinity happens to choose, or on when it expires")
 		}
 		p.allowAnyPod()
 	}
@@ -179,7 +179,7 @@ func (p *plan) dropUnusedPods() {
 // mayBeSelected reports whether a Service may select the pod, that is, whether any request contains one of its label values.
 func (p *plan) mayBeSelected(pod *transcript.Pod) bool {
 	for _, value := range pod.Labels {
-		if p.literalWords[value] {
+		if p.isLiteral[value] {
 			return true
 		}
 	}

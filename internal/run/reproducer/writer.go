@@ -14,14 +14,14 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-type writer struct {
+type scriptWriter struct {
 	*plan
-	lines []string
-	used  map[*variable]bool
-	names map[*variable]string
-	count map[valueKind]int
-	// counter is the loop variable $i, which replaces the number in object names inside a loop.
-	counter *variable
+	lines         []string
+	usedVariables map[*variable]bool
+	variableNames map[*variable]string
+	countByKind   map[valueKind]int
+	// loopCounter is the shell loop variable $i, which replaces the number in object names inside a loop.
+	loopCounter *variable
 	// nodes are the recorded nodes that the script needs. startingPods are the steps whose pods it has started but not yet waited for.
 	nodes         []string
 	startingPods  []*step
@@ -30,25 +30,25 @@ type writer struct {
 
 const maxRetrySeconds = 60
 
-func (w *writer) line(format string, args ...any) {
+func (w *scriptWriter) writeLine(format string, args ...any) {
 	w.lines = append(w.lines, fmt.Sprintf(format, args...))
 }
 
-func (w *writer) name(v *variable) string {
-	if w.names[v] == "" {
-		w.count[v.kind]++
-		w.names[v] = fmt.Sprint(v.kind, w.count[v.kind])
+func (w *scriptWriter) variableName(v *variable) string {
+	if w.variableNames[v] == "" {
+		w.countByKind[v.kind]++
+		w.variableNames[v] = fmt.Sprint(v.kind, w.countByKind[v.kind])
 	}
-	return w.names[v]
+	return w.variableNames[v]
 }
 
 func (p *plan) mainBody() string {
-	w := &writer{plan: p, used: map[*variable]bool{}, names: map[*variable]string{}, count: map[valueKind]int{}, hasHostClient: map[string]bool{}}
-	w.counter = p.addVariable(variable{})
-	w.names[w.counter], w.names[p.variableByValue[p.Namespaces[0]]], w.count[namespace] = "i", "ns", 1
+	w := &scriptWriter{plan: p, usedVariables: map[*variable]bool{}, variableNames: map[*variable]string{}, countByKind: map[valueKind]int{}, hasHostClient: map[string]bool{}}
+	w.loopCounter = p.addVariable(variable{})
+	w.variableNames[w.loopCounter], w.variableNames[p.variableByValue[p.Namespaces[0]]], w.countByKind[namespace] = "i", "ns", 1
 	for _, s := range p.steps {
 		for _, v := range p.variablesIn(s) {
-			w.used[v] = true
+			w.usedVariables[v] = true
 		}
 	}
 	w.writePreconditions()
@@ -58,7 +58,7 @@ func (p *plan) mainBody() string {
 			w.awaitPods()
 		}
 		if len(w.startingPods) == 0 {
-			w.line("")
+			w.writeLine("")
 		}
 		switch {
 		case s.Request != nil:
@@ -68,18 +68,18 @@ func (p *plan) mainBody() string {
 		case s.probe != nil:
 			w.writeProbeStep(s)
 		default:
-			w.line("sleep %d", max(0, s.Seconds))
+			w.writeLine("sleep %d", max(0, s.Seconds))
 		}
 	}
 	return strings.ReplaceAll("  "+strings.Join(w.lines, "\n  ")+"\n", "\n  \n", "\n\n")
 }
 
-func (w *writer) writePreconditions() {
+func (w *scriptWriter) writePreconditions() {
 	if risk := w.disruptionRisk(); risk != "" {
-		w.line("need_test_cluster %s", quote(risk))
+		w.writeLine("need_test_cluster %s", shellQuote(risk))
 	}
 	if oldest, newest := minorVersionRange(w.Versions); oldest > 0 || newest < anyFutureMinor {
-		w.line("need_minor_version %d %d", oldest, newest)
+		w.writeLine("need_minor_version %d %d", oldest, newest)
 	}
 	traffic := w.steps[len(w.steps)-1].probe != nil
 	var families, cidrs []string
@@ -87,33 +87,33 @@ func (w *writer) writePreconditions() {
 		families, cidrs = append(families, familyOf(cidr.Addr())), append(cidrs, cidr.String())
 	}
 	switch {
-	case w.needs == transcript.SameFamilies:
-		w.line("need_families %s", strings.Join(families, ","))
-	case w.needs != transcript.AnyCluster:
-		w.line("need_service_cidrs %s", strings.Join(cidrs, ","))
+	case w.clusterRequirement == transcript.SameFamilies:
+		w.writeLine("need_families %s", strings.Join(families, ","))
+	case w.clusterRequirement != transcript.AnyCluster:
+		w.writeLine("need_service_cidrs %s", strings.Join(cidrs, ","))
 	case traffic:
-		w.line("need_families '%s*'", families[0])
+		w.writeLine("need_families '%s*'", families[0])
 	}
-	if w.needs == transcript.EmptyRanges {
-		w.line("need_no_other_services")
+	if w.clusterRequirement == transcript.EmptyRanges {
+		w.writeLine("need_no_other_services")
 	}
 	for i, name := range w.Namespaces {
 		v := w.variableByValue[name]
-		if i > 0 && w.used[v] {
-			w.line("%s=$ns-%d", w.name(v), i+1)
+		if i > 0 && w.usedVariables[v] {
+			w.writeLine("%s=$ns-%d", w.variableName(v), i+1)
 		}
-		if i == 0 || w.used[v] {
+		if i == 0 || w.usedVariables[v] {
 			w.createNamespace(v, traffic)
 		}
 	}
 	if slices.ContainsFunc(w.steps, func(s *step) bool { return strings.Contains(string(s.body), "finalizers") }) {
-		w.line("before_cleanup=drop_finalizers")
+		w.writeLine("before_cleanup=drop_finalizers")
 	}
 	if slices.ContainsFunc(w.steps, func(s *step) bool {
 		_, ports := w.literalAddressesAndPorts(s)
 		return len(ports) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == nodePort })
-	}) || w.needs == transcript.EmptyRanges && w.nodePorts != spec.DefaultNodePorts {
-		w.line("need_node_ports %s", w.nodePorts)
+	}) || w.clusterRequirement == transcript.EmptyRanges && w.nodePorts != spec.DefaultNodePorts {
+		w.writeLine("need_node_ports %s", w.nodePorts)
 	}
 	if traffic {
 		w.writePodSettings()
@@ -148,12 +148,12 @@ const (
 	minLoopIterations = 3
 )
 
-var nameSuffixNumber = regexp.MustCompile(`[a-z]-([1-9]\d*)$`)
+var numberSuffixPattern = regexp.MustCompile(`[a-z]-([1-9]\d*)$`)
 
 // writeRequests writes steps[0], or a loop over the repeating requests that start with it. It returns the number of steps written.
-func (w *writer) writeRequests(steps []*step) int {
+func (w *scriptWriter) writeRequests(steps []*step) int {
 	first, numbered := 1, false
-	if m := nameSuffixNumber.FindStringSubmatch(steps[0].object); m != nil {
+	if m := numberSuffixPattern.FindStringSubmatch(steps[0].objectPath); m != nil {
 		first, _ = strconv.Atoi(m[1]) // the pattern matches only digits
 		numbered = true
 	}
@@ -163,11 +163,11 @@ func (w *writer) writeRequests(steps []*step) int {
 			rounds++
 		}
 		if rounds >= minLoopIterations && (numbered || period*rounds > 2*maxLoopBody) {
-			w.line("for i in {%d..%d}; do", first, first+rounds-1)
+			w.writeLine("for i in {%d..%d}; do", first, first+rounds-1)
 			for _, line := range body {
-				w.line("  %s", line)
+				w.writeLine("  %s", line)
 			}
-			w.line("done")
+			w.writeLine("done")
 			return period * rounds
 		}
 	}
@@ -175,17 +175,17 @@ func (w *writer) writeRequests(steps []*step) int {
 	return 1
 }
 
-// loopIteration returns the commands for the period steps of one iteration, with serial replaced by $i, or nil if they cannot be looped.
-func (w *writer) loopIteration(steps []*step, period, round, serial int) (lines []string) {
+// loopIteration returns the commands of one iteration, or nil if they cannot be looped. period is its number of steps, and serial is the value of $i.
+func (w *scriptWriter) loopIteration(steps []*step, period, round, serial int) (lines []string) {
 	if (round+1)*period > len(steps) {
 		return nil
 	}
 	number := regexp.MustCompile(fmt.Sprintf(`([a-z]-)%d(["/?]|$)`, serial))
 	counted := func(t template) template {
-		return template(number.ReplaceAllString(string(t), "${1}"+string(w.counter.placeholder())+"${2}"))
+		return template(number.ReplaceAllString(string(t), "${1}"+string(w.loopCounter.placeholder())+"${2}"))
 	}
 	for _, s := range steps[round*period : (round+1)*period] {
-		if s.Request == nil || len(s.expect) > 0 || len(w.variablesToCapture(s)) > 0 || len(w.valuesThatMustBeFree(s)) > 0 {
+		if s.Request == nil || len(s.expectedConditions) > 0 || len(w.variablesToCapture(s)) > 0 || len(w.valuesThatMustBeFree(s)) > 0 {
 			return nil
 		}
 		inLoop := *s
@@ -196,12 +196,12 @@ func (w *writer) loopIteration(steps []*step, period, round, serial int) (lines 
 }
 
 // variablesToCapture returns the variables that get their value in s and that the script uses.
-func (w *writer) variablesToCapture(s *step) []*variable {
-	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.used[v] })
+func (w *scriptWriter) variablesToCapture(s *step) []*variable {
+	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.usedVariables[v] })
 }
 
 // valuesThatMustBeFree returns the literal addresses and node ports of the last request that first appear in s. The script verifies that they are
-// unused, because a correct server would appear to fail if another Service had one.
+// unused, because a correct server would appear to fail if another Service were using one of the values.
 func (p *plan) valuesThatMustBeFree(s *step) []string {
 	named := func(s *step) []string {
 		addresses, ports := p.literalAddressesAndPorts(s)
@@ -215,13 +215,13 @@ func (p *plan) valuesThatMustBeFree(s *step) []string {
 	})
 }
 
-func (w *writer) requestCommands(s *step) (lines []string) {
+func (w *scriptWriter) requestCommands(s *step) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if values := w.valuesThatMustBeFree(s); len(values) > 0 {
 		add("need_unused %s", strings.Join(values, " "))
 	}
 	q := s.Request
-	args := []string{w.shellWord(s.target), w.shellWord(s.body), quote(q.ContentType), quote(q.Accept)}
+	args := []string{w.shellWord(s.target), w.shellWord(s.body), shellQuote(q.ContentType), shellQuote(q.Accept)}
 	switch {
 	case q.Accept != "":
 	case q.Body == "" && q.ContentType == "":
@@ -232,36 +232,36 @@ func (w *writer) requestCommands(s *step) (lines []string) {
 		args = args[:3]
 	}
 	add("request %s %s", q.Method, strings.Join(args, " "))
-	outcome, wait := map[bool]string{true: "accepted", false: "rejected"}[s.recorded.Accepted()], min(s.Seconds, maxRetrySeconds)
+	outcome, wait := map[bool]string{true: "accepted", false: "rejected"}[s.recordedResponse.Accepted()], min(s.Seconds, maxRetrySeconds)
 	switch {
-	case len(s.expect) > 0:
+	case len(s.expectedConditions) > 0:
 	case s.mayDiverge:
-		add("is_%s || passed %s", outcome, quote("this server answers in another way that is correct, and the bug cannot follow"))
+		add("is_%s || passed %s", outcome, shellQuote("this server answers in another way that is correct, and the bug cannot follow"))
 	case wait > 0:
 		add("until is_%s; do retry %d || setup_failed; done", outcome, wait)
 	default:
 		add("is_%s || setup_failed", outcome)
 	}
 	for _, v := range w.variablesToCapture(s) {
-		add("capture %s %s", w.name(v), quote(v.path))
+		add("capture %s %s", w.variableName(v), shellQuote(v.path))
 	}
 	for _, b := range s.bands {
-		add("expect_between %s %s %s || bug", quote(b.path), b.first, b.last)
+		add("expect_between %s %s %s || bug", shellQuote(b.path), b.first, b.last)
 	}
-	if len(s.expect) == 0 {
+	if len(s.expectedConditions) == 0 {
 		if wait > 0 && q.Method == http.MethodGet {
 			add("pause %d # the check waited for this object to change", min(wait, 5))
 		}
 		return lines
 	}
-	if s.note != "" {
-		add("%s", shellComment(s.note))
+	if s.referenceNote != "" {
+		add("%s", shellComment(s.referenceNote))
 	}
 	var conditions []string
-	for _, c := range s.expect {
-		conditions = append(conditions, fmt.Sprintf("expect %s %s %s", quote(c.Subject), quote(string(c.Operator)), cmp.Or(w.shellWord(template(c.Value)), "''")))
+	for _, c := range s.expectedConditions {
+		conditions = append(conditions, fmt.Sprintf("expect %s %s %s", shellQuote(c.Subject), shellQuote(string(c.Operator)), cmp.Or(w.shellWord(template(c.Value)), "''")))
 	}
-	all := strings.Join(conditions, map[bool]string{true: " ||\n    ", false: " &&\n    "}[s.anyOf])
+	all := strings.Join(conditions, map[bool]string{true: " ||\n    ", false: " &&\n    "}[s.anyConditionSuffices])
 	if wait > 0 {
 		add("until %s; do retry %d || bug; done", all, wait)
 	} else {

@@ -17,7 +17,7 @@ const minConvergenceSeconds = 30
 var defaultPorts = []transcript.Port{{Name: "tcp", Protocol: "TCP", Number: 8080}, {Name: "udp", Protocol: "UDP", Number: 8080}}
 
 // chooseNodes writes the commands that pick a node of the user's cluster for each recorded node that the script uses.
-func (w *writer) chooseNodes() {
+func (w *scriptWriter) chooseNodes() {
 	add := func(node string) {
 		if node != "" && !slices.Contains(w.nodes, node) {
 			w.nodes = append(w.nodes, node)
@@ -36,17 +36,17 @@ func (w *writer) chooseNodes() {
 	}
 	var names []string
 	for _, node := range w.nodes {
-		names = append(names, w.name(w.variableByValue[node]))
+		names = append(names, w.variableName(w.variableByValue[node]))
 	}
-	w.line("need_nodes %s", strings.Join(names, " "))
+	w.writeLine("need_nodes %s", strings.Join(names, " "))
 	for _, v := range w.variables {
-		if w.used[v] && v.node != "" && v.kind == address {
-			w.line(`node_address %s "$%s" %s`, w.name(v), w.name(w.variableByValue[v.node]), v.family())
+		if w.usedVariables[v] && v.node != "" && v.kind == address {
+			w.writeLine(`node_address %s "$%s" %s`, w.variableName(v), w.variableName(w.variableByValue[v.node]), v.family())
 		}
 	}
 }
 
-func (w *writer) writePodStep(s *step) {
+func (w *scriptWriter) writePodStep(s *step) {
 	pod := s.Pod
 	switch pod.Action {
 	case transcript.Start:
@@ -57,10 +57,10 @@ func (w *writer) writePodStep(s *step) {
 				listening = append(listening, strconv.Itoa(port.Number))
 			}
 		}
-		command := fmt.Sprintf(`start_pod %s "$%s"`, pod.Name, w.name(w.variableByValue[pod.Node]))
+		command := fmt.Sprintf(`start_pod %s "$%s"`, pod.Name, w.variableName(w.variableByValue[pod.Node]))
 		switch {
 		case !slices.Equal(pod.Ports, defaultPorts):
-			command += fmt.Sprintf(" %s %s %s", labels, quoteJSON(pod.Ports), quote(strings.Join(listening, " ")))
+			command += fmt.Sprintf(" %s %s %s", labels, quoteJSON(pod.Ports), shellQuote(strings.Join(listening, " ")))
 		case len(pod.Labels) > 0:
 			command += " " + labels
 		}
@@ -72,42 +72,42 @@ func (w *writer) writePodStep(s *step) {
 		}) {
 			command = fmt.Sprintf("ready=%t %s", !pod.Unready, command)
 		}
-		w.line("%s", command)
+		w.writeLine("%s", command)
 		w.startingPods = append(w.startingPods, s)
 	case transcript.Ready, transcript.Unready:
-		w.line("set_ready %s %s", pod.Name, map[bool]string{true: "True", false: "False"}[pod.Action == transcript.Ready])
+		w.writeLine("set_ready %s %s", pod.Name, map[bool]string{true: "True", false: "False"}[pod.Action == transcript.Ready])
 	case transcript.Terminate:
-		w.line("terminate_pod %s", pod.Name)
+		w.writeLine("terminate_pod %s", pod.Name)
 	case transcript.Kill:
-		w.line("stop_server %s", pod.Name)
+		w.writeLine("stop_server %s", pod.Name)
 	case transcript.Remove:
-		w.line("remove_pod %s", pod.Name)
+		w.writeLine("remove_pod %s", pod.Name)
 	}
 }
 
-func (w *writer) awaitPods() {
+func (w *scriptWriter) awaitPods() {
 	for _, s := range w.startingPods {
-		w.line("await_pod %s", s.Pod.Name)
+		w.writeLine("await_pod %s", s.Pod.Name)
 		for _, v := range w.variablesToCapture(s) {
-			w.line("pod_address %s %s %s", w.name(v), s.Pod.Name, v.family())
+			w.writeLine("pod_address %s %s %s", w.variableName(v), s.Pod.Name, v.family())
 		}
 	}
 	w.startingPods = nil
 }
 
-func (w *writer) writeProbeStep(s *step) {
+func (w *scriptWriter) writeProbeStep(s *step) {
 	p := s.probe
 	client, node := p.Pod, p.Node
 	if client != "" {
 		node = w.podStartStep(client).Pod.Node
-	} else if client = "host-of-" + w.name(w.variableByValue[node]); !w.hasHostClient[node] {
+	} else if client = "host-of-" + w.variableName(w.variableByValue[node]); !w.hasHostClient[node] {
 		w.hasHostClient[node] = true
-		w.line(`host_network=true start_pod %s "$%s" "$pod_labels" null ''`, client, w.name(w.variableByValue[node]))
-		w.line("await_pod %s", client)
+		w.writeLine(`host_network=true start_pod %s "$%s" "$pod_labels" null ''`, client, w.variableName(w.variableByValue[node]))
+		w.writeLine("await_pod %s", client)
 	}
 	allowed := make([]string, len(p.Allowed))
 	for i, outcome := range p.Allowed {
-		allowed[i] = quote(outcome)
+		allowed[i] = shellQuote(outcome)
 	}
 	spread := map[transcript.Spread]string{transcript.EachPod: "each-of", transcript.OnePod: "one-of"}[p.Spread]
 	if spread == "" {
@@ -115,11 +115,11 @@ func (w *writer) writeProbeStep(s *step) {
 	}
 	otherwise := "setup_failed"
 	if p.Failed {
-		// need_pod_network rules out a broken pod network with a test pod, on another node than the client's if the script has one.
+		// need_pod_network starts a test pod to rule out a broken pod network. The pod runs on a different node from the client, if the script has several.
 		elsewhere := w.nodes[(slices.Index(w.nodes, node)+1)%len(w.nodes)]
-		otherwise = fmt.Sprintf(`{ need_pod_network %s "$%s" %s; bug; }`, client, w.name(w.variableByValue[elsewhere]), familyOf(netip.MustParseAddrPort(p.To).Addr()))
+		otherwise = fmt.Sprintf(`{ need_pod_network %s "$%s" %s; bug; }`, client, w.variableName(w.variableByValue[elsewhere]), familyOf(netip.MustParseAddrPort(p.To).Addr()))
 	}
-	w.line("%s", shellComment("After: "+s.What))
-	w.line("expect_connections %d %s %s %s %d %s %s ||\n    %s",
+	w.writeLine("%s", shellComment("After: "+s.What))
+	w.writeLine("expect_connections %d %s %s %s %d %s %s ||\n    %s",
 		min(max(s.Seconds, minConvergenceSeconds), 2*maxRetrySeconds), client, w.shellWord(s.host), w.shellWord(s.port), p.Count, spread, strings.Join(allowed, " "), otherwise)
 }
