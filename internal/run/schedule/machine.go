@@ -65,13 +65,13 @@ func (m Machine) Time(units []Unit) (total time.Duration) {
 func Ordered(units []Unit) []Unit {
 	return slices.SortedStableFunc(slices.Values(units), func(a, b Unit) int {
 		if a.SendsTraffic() || b.SendsTraffic() {
-			return trueFirst(a.SendsTraffic(), b.SendsTraffic())
+			return compareTrueFirst(a.SendsTraffic(), b.SendsTraffic())
 		}
 		return cmp.Compare(b.Time(), a.Time())
 	})
 }
 
-// Spread splits the checks of the longest units over additional, identical clusters, if that shortens the run enough. fits reports whether the
+// Spread splits the checks of the longest units over additional, identical clusters, if that shortens the run enough. The callback fits reports whether the
 // machine has the memory and other resources for the given units.
 func (m Machine) Spread(units []Unit, fits func([]Unit) bool) []Unit {
 	const minSavingPerCluster = 2 * time.Minute

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Placed yields each check with the Service CIDR that labels its result. If matrix is true, a check without one gets that of its cluster.
+// Placed yields each check and the Service CIDR shown in its result. If matrix is true, a check that needs no specific CIDR gets its cluster's CIDR.
 func Placed(units []Unit, matrix bool) iter.Seq2[*check.Declaration, string] {
 	return func(yield func(*check.Declaration, string) bool) {
 		for _, u := range units {

@@ -33,7 +33,7 @@ func defaultUnits(t *testing.T, focus ...string) []Unit {
 	return Units(runner.Selection{Focus: focus, OtherRanges: true}, clusters)
 }
 
-func checkAssignments(units []Unit) (all []string) {
+func listCheckAssignments(units []Unit) (all []string) {
 	for _, u := range units {
 		for _, i := range u.Items {
 			all = append(all, u.ServiceCIDR()+" "+i.Key())
@@ -90,8 +90,8 @@ func TestShardsRunEachCheckOnTheClusterOfTheWholeRun(t *testing.T) {
 		for _, n := range counts {
 			shards := divideEvenly(Ordered(whole), n)
 			all := slices.Concat(shards...)
-			if !slices.Equal(checkAssignments(all), checkAssignments(whole)) || len(all) > len(whole)+n-1 || slices.ContainsFunc(shards, func(s []Unit) bool { return len(s) == 0 }) {
-				t.Errorf("%d shards of %s: %d items on %d clusters, but the whole run has %d on %d", n, focus, len(checkAssignments(all)), len(all), len(checkAssignments(whole)), len(whole))
+			if !slices.Equal(listCheckAssignments(all), listCheckAssignments(whole)) || len(all) > len(whole)+n-1 || slices.ContainsFunc(shards, func(s []Unit) bool { return len(s) == 0 }) {
+				t.Errorf("%d shards of %s: %d items on %d clusters, but the whole run has %d on %d", n, focus, len(listCheckAssignments(all)), len(all), len(listCheckAssignments(whole)), len(whole))
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func TestSimulatedRunsScaleOut(t *testing.T) {
 		plan := m.Spread(whole, func([]Unit) bool { return true })
 		took[cores] = m.Time(plan)
 		t.Logf("%d cores: %.0f s on %d clusters", cores, took[cores].Seconds(), len(plan))
-		if !slices.Equal(checkAssignments(plan), checkAssignments(whole)) {
+		if !slices.Equal(listCheckAssignments(plan), listCheckAssignments(whole)) {
 			t.Errorf("%d cores run other checks than the whole run has", cores)
 		}
 		if tight := m.Spread(whole, func([]Unit) bool { return false }); len(tight) != len(whole) {

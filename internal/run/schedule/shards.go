@@ -28,7 +28,7 @@ func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
 	return shards[s.Index-1], fmt.Sprintf("%x", hash.Sum(nil)[:8])
 }
 
-// tolerancePercent is how much slower than the fastest plan a plan with fewer clusters may be and still be preferred. Recorded durations are less
+// tolerancePercent is the slowdown, relative to the fastest plan, that is accepted in return for fewer clusters. Recorded durations are less
 // precise than that, and a cluster for a few leftover checks takes longer than planned, because few of them run concurrently.
 const tolerancePercent = 10
 

@@ -18,7 +18,7 @@ import (
 
 // Unit is a cluster and the checks that run on it.
 type Unit struct {
-	// Cluster has the cluster's options without spare nodes. Unit.Options adds those.
+	// Cluster holds the cluster's options without spare nodes. Unit.Options adds the spare nodes.
 	Cluster kindcluster.Options
 	// CarriesTraffic is true if checks may send traffic on this cluster.
 	CarriesTraffic bool
@@ -41,8 +41,8 @@ func (u *Unit) Options() kindcluster.Options {
 	return c
 }
 
-// spareNodeCounts sizes the spare nodes for checks that reconfigure kube-proxy. With enough nodes they finish well before the other checks, and they
-// cannot use more than most. A single-node cluster gets none, because kind would then leave its control plane tainted.
+// spareNodeCounts returns two numbers of spare nodes for the checks that reconfigure kube-proxy: how many let them finish well before the other
+// checks, and how many they can use at most. A single-node cluster gets no spare nodes, because kind would then leave its control plane tainted.
 func (u *Unit) spareNodeCounts() (enough, most int) {
 	const maxSpares = 3
 	if u.Cluster.Workers == 0 || u.Cluster.ProxyMode == kindcluster.NoProxy {
@@ -82,7 +82,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 		units[i] = Unit{Cluster: c, CarriesTraffic: carriesTraffic(clusters, i)}
 		cidrs[i] = units[i].ServiceCIDR()
 	}
-	taken := map[string]bool{} // a check without a Service CIDR runs only once, on the last cluster that is meant for it
+	taken := map[string]bool{} // a check without a Service CIDR runs only once, on the last cluster that suits its class
 	for i := range slices.Backward(units) {
 		u, meant := &units[i], checkClassesFor(clusters, i)
 		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })
@@ -100,7 +100,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 		}
 		// Sort so that any contiguous part, such as a shard, needs few API servers and gets a fair share of the long checks.
 		slices.SortStableFunc(u.Items, func(a, b durations.Item) int {
-			return cmp.Or(trueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(nameHash(a.Name), nameHash(b.Name)))
+			return cmp.Or(compareTrueFirst(a.First, b.First), cmp.Compare(a.ServiceCIDR, b.ServiceCIDR), cmp.Compare(nameHash(a.Name), nameHash(b.Name)))
 		})
 	}
 	return slices.DeleteFunc(units, func(u Unit) bool { return len(u.Items) == 0 })
@@ -108,7 +108,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 
 func nameHash(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
-func trueFirst(a, b bool) int {
+func compareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -118,8 +118,8 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
-// carriesTraffic reports whether checks may send traffic on the i-th cluster. That is true of every cluster with worker nodes. If no cluster has
-// any, it is true of the first dual-stack cluster, or else of the first cluster.
+// carriesTraffic reports whether checks may send traffic on the i-th cluster. Every cluster with worker nodes carries traffic. If no cluster has
+// workers, the first dual-stack cluster does, or else the first cluster.
 func carriesTraffic(clusters []kindcluster.Options, i int) bool {
 	if slices.ContainsFunc(clusters, func(o kindcluster.Options) bool { return o.Workers > 0 }) {
 		return clusters[i].Workers > 0
@@ -134,7 +134,7 @@ func checkClassesFor(clusters []kindcluster.Options, i int) []check.Sharing {
 		return nil
 	}
 	here := clusters[i]
-	var traffic, dualStackTraffic bool // whether an earlier cluster carries such traffic
+	var traffic, dualStackTraffic bool // whether an earlier cluster carries any traffic, and dual-stack traffic
 	for k := range i {
 		if carriesTraffic(clusters, k) {
 			traffic, dualStackTraffic = true, dualStackTraffic || len(clusters[k].ServiceCIDRs) > 1
