@@ -27,16 +27,16 @@ type Trial struct {
 	// Dir receives the reports and baselines.
 	Dir  string
 	Seed uint64
-	// Pairs is how many faults are also tried together with a second fault that breaks the same requirement.
+	// Pairs is the number of fault pairs to test, where both faults of a pair break the same requirement.
 	Pairs int
 	// Quick adds --quick to every run.
 	Quick bool
-	// Unreached are the traffic faults that cannot affect any check of the trial's runs. They are skipped.
+	// Unreached is the set of traffic faults that cannot affect any check of the trial's runs. They are skipped.
 	Unreached map[*fault.Fault]bool
 	Out       io.Writer
 
-	baselineSizes                                              []int
-	passesAgain, otherRequirementCaught, sameRequirementCaught tally
+	baselineSizes                                                      []int
+	rerunPassRate, otherRequirementCatchRate, sameRequirementCatchRate tally
 }
 
 type tally struct{ successes, attempts int }
@@ -50,11 +50,11 @@ func (t *tally) add(good bool) {
 
 func (t tally) String() string { return fmt.Sprintf("%d of %d", t.successes, t.attempts) }
 
-func (t tally) atLeast(percent int) bool { return 100*t.successes >= percent*t.attempts }
+func (t tally) reachesPercent(percent int) bool { return 100*t.successes >= percent*t.attempts }
 
 var errNoFailure = errors.New("no fault failed a MUST")
 
-// faultyReference is what one run tests: the reference with the comma-separated faults. suite selects the checks, and dir holds the reports.
+// faultyReference is the reference implementation with a comma-separated list of faults. suite selects the checks, and dir holds the reports.
 type faultyReference struct{ dir, suite, faults string }
 
 func referenceWith(f *fault.Fault) faultyReference {
@@ -102,11 +102,11 @@ func suiteOf(f *fault.Fault) string {
 	return map[string]string{"proxy": "proxy", "alloc": "allocation", "api": "apischema"}[prefix]
 }
 
-// Run records a baseline for one fault after another, until it has n, and reports whether they met the quality thresholds. If n is 0, it only tests
-// t.Pairs pairs of faults that break the same requirement.
+// Run records a baseline for one fault after another, until it has n baselines, and reports whether they met the quality thresholds. If n is 0,
+// it only tests t.Pairs pairs of faults that break the same requirement.
 func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool, err error) {
 	for _, f := range faults {
-		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCaught.attempts >= t.Pairs {
+		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCatchRate.attempts >= t.Pairs {
 			break
 		}
 		if err := t.tryFault(ctx, f, n == 0); err != nil {
@@ -117,12 +117,12 @@ func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool,
 		return false, errNoFailure
 	}
 	median := t.printBaselineSizes()
-	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %s\n", t.sameRequirementCaught)
+	fmt.Fprintf(t.Out, "red with a fault of the same requirement: %s\n", t.sameRequirementCatchRate)
 	if n == 0 {
-		return t.sameRequirementCaught.atLeast(90), nil
+		return t.sameRequirementCatchRate.reachesPercent(90), nil
 	}
-	fmt.Fprintf(t.Out, "red with a fault of another requirement: %s\ngreen on two other seeds: %s\n", t.otherRequirementCaught, t.passesAgain)
-	return t.passesAgain.atLeast(99) && median <= 3 && t.otherRequirementCaught.atLeast(100), nil
+	fmt.Fprintf(t.Out, "red with a fault of another requirement: %s\ngreen on two other seeds: %s\n", t.otherRequirementCatchRate, t.rerunPassRate)
+	return t.rerunPassRate.reachesPercent(99) && median <= 3 && t.otherRequirementCatchRate.reachesPercent(100), nil
 }
 
 func (t *Trial) printBaselineSizes() (median int) {
@@ -131,7 +131,7 @@ func (t *Trial) printBaselineSizes() (median int) {
 	return median
 }
 
-// run runs the program with t.Seed+seed, saves the report under name, and returns the exit code.
+// run runs the conformance binary with the seed t.Seed+seed, saves the report in the subdirectory with the given name, and returns the exit code.
 func (t *Trial) run(ctx context.Context, s faultyReference, name string, seed uint64, flags ...string) (int, error) {
 	return t.runWithFlags(ctx, s, name, append([]string{fmt.Sprint("--quick=", t.Quick), "--seed", fmt.Sprint(t.Seed + seed)}, flags...))
 }
@@ -211,7 +211,7 @@ func (t *Trial) rerunWithOtherSeeds(ctx context.Context, s faultyReference, seed
 		green = green && code == 0
 		fmt.Fprintf(t.Out, ", seed %d exits %d", t.Seed+i+1, code)
 	}
-	t.passesAgain.add(green)
+	t.rerunPassRate.add(green)
 	return nil
 }
 
@@ -226,16 +226,16 @@ func (t *Trial) tryFault(ctx context.Context, f *fault.Fault, onlyPair bool) err
 	defer fmt.Fprintln(t.Out)
 	if !onlyPair {
 		if err = t.rerunWithOtherSeeds(ctx, referenceWith(f), 2); err == nil {
-			err = t.trySecondFault(ctx, f, "another", &t.otherRequirementCaught)
+			err = t.trySecondFault(ctx, f, "another", &t.otherRequirementCatchRate)
 		}
 	}
-	if err != nil || t.sameRequirementCaught.attempts >= t.Pairs {
+	if err != nil || t.sameRequirementCatchRate.attempts >= t.Pairs {
 		return err
 	}
-	return t.trySecondFault(ctx, f, "same", &t.sameRequirementCaught)
+	return t.trySecondFault(ctx, f, "same", &t.sameRequirementCatchRate)
 }
 
-// secondFaultsFor returns other faults of f's suite, shuffled. They share a broken MUST with f if kind is "same", and none otherwise.
+// secondFaultsFor returns other faults of f's suite, shuffled. If kind is "same", each breaks a MUST that f breaks. Otherwise none does.
 func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 	return slices.DeleteFunc(Shuffled(t.Seed<<16+uint64(len(t.baselineSizes))), func(g *fault.Fault) bool {
 		same := slices.ContainsFunc(brokenMusts(g), func(id string) bool { return slices.Contains(brokenMusts(f), id) })
@@ -243,8 +243,8 @@ func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 	})
 }
 
-// trySecondFault runs f and a second fault with f's baseline, and counts a success in red if the run fails, as it should.
-func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, red *tally) error {
+// trySecondFault runs f and a second fault with f's baseline, and adds a success to the tally caught if the run fails, as it should.
+func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *tally) error {
 	s := referenceWith(f)
 	for _, g := range t.secondFaultsFor(f, kind) {
 		code, err := t.runUntilFailure(ctx, s.withFault(g), kind, g, t.baselinePath(s))
@@ -252,7 +252,7 @@ func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string,
 			return err
 		}
 		if code != report.ExitUsage { // a usage error means that the two faults cannot be combined, so try the next one
-			red.add(code != 0)
+			caught.add(code != 0)
 			fmt.Fprintf(t.Out, "; with %s (%s requirement) exit %d", g.Name, kind, code)
 			break
 		}

@@ -14,24 +14,24 @@ import (
 
 // Hidden prints the faults whose failures the given expectations file hides. It reports whether at least 95% of the faults still fail.
 func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) (ok bool, err error) {
-	var red tally
+	var caught tally
 	for _, f := range t.reachableFaults(faults) {
-		if err := t.tryWithExpectations(ctx, file, f, &red); err != nil {
+		if err := t.tryWithExpectations(ctx, file, f, &caught); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
-	if red.attempts == 0 {
+	if caught.attempts == 0 {
 		return false, errNoFailure
 	}
-	fmt.Fprintf(t.Out, "red under %s: %s (%d more do not fail without it either)\n", file, red, len(faults)-red.attempts)
-	return red.atLeast(95), nil
+	fmt.Fprintf(t.Out, "red under %s: %s (%d more do not fail without it either)\n", file, caught, len(faults)-caught.attempts)
+	return caught.reachesPercent(95), nil
 }
 
-func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.Fault, red *tally) error {
+func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.Fault, caught *tally) error {
 	s := referenceWith(f)
 	code, err := t.runUntilFailure(ctx, s, "with", f, file)
 	if err != nil || code == report.ExitNonConformant {
-		red.add(true)
+		caught.add(true)
 		return err
 	}
 	r, err := t.openReport(s, "with")
@@ -39,7 +39,7 @@ func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.F
 		return err
 	}
 	entries := map[string]bool{}
-	eachFailure(r.Checks, func(c *report.CheckVerdict, _ *check.Outcome) {
+	forEachFailure(r.Checks, func(c *report.CheckVerdict, _ *check.Outcome) {
 		for _, x := range c.Deviations() {
 			entries[fmt.Sprintf("%s: %s", x.Requirement, x.Describe())] = true
 		}
@@ -50,7 +50,7 @@ func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.F
 	if fails, err := t.failsAlone(ctx, f); err != nil || !fails {
 		return err
 	}
-	red.add(false)
+	caught.add(false)
 	fmt.Fprintf(t.Out, "%s is hidden by\n  %s\n", f.Name, strings.Join(slices.Sorted(maps.Keys(entries)), "\n  "))
 	return nil
 }

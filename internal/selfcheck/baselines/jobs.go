@@ -17,7 +17,7 @@ const faultsPerJobSet = 3
 // --quick and a full run. It reports whether all runs passed and reported nothing as fixed, and whether a fourth fault failed the run whenever it
 // changed a result. A non-empty suite limits both the faults and the runs.
 func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err error) {
-	var unfixed, red tally
+	var unfixed, caught tally
 	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
 		if int(draw) > 10*(len(t.baselineSizes)+2) {
 			return false, errNoFailure
@@ -35,7 +35,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 		failed, err := t.recordBaseline(ctx, s, draw)
 		if err == nil && failed {
 			if err = t.runJobs(ctx, s, &unfixed); err == nil {
-				err = t.tryFourthFault(ctx, s, faults[faultsPerJobSet:], &red)
+				err = t.tryFourthFault(ctx, s, faults[faultsPerJobSet:], &caught)
 			}
 			fmt.Fprintln(t.Out)
 		}
@@ -44,8 +44,8 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 		}
 	}
 	t.printBaselineSizes()
-	fmt.Fprintf(t.Out, "green in all three jobs: %s\nnothing called fixed: %s\nred with a fourth fault that changes a result: %s\n", t.passesAgain, unfixed, red)
-	return t.passesAgain.atLeast(100) && unfixed.atLeast(100) && red.atLeast(100), nil
+	fmt.Fprintf(t.Out, "green in all three jobs: %s\nnothing called fixed: %s\nred with a fourth fault that changes a result: %s\n", t.rerunPassRate, unfixed, caught)
+	return t.rerunPassRate.reachesPercent(100) && unfixed.reachesPercent(100) && caught.reachesPercent(100), nil
 }
 
 // runJobs runs the three CI jobs with the baseline. It passes no seed, so each job uses the baseline's.
@@ -66,18 +66,18 @@ func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *tally) 
 		}
 		green = green && code == report.ExitConformant
 		fmt.Fprintf(t.Out, ", %s exits %d", job[0], code)
-		if fixed := reportedAsFixed(first, r); len(fixed) > 0 {
+		if fixed := requirementsReportedAsFixed(first, r); len(fixed) > 0 {
 			fixes++
 			fmt.Fprintf(t.Out, " and calls fixed: %s", strings.Join(fixed, " "))
 		}
 	}
-	t.passesAgain.add(green)
+	t.rerunPassRate.add(green)
 	unfixed.add(fixes == 0)
 	return nil
 }
 
-// reportedAsFixed returns the requirements that a job, or its comparison with the first run, says are fixed.
-func reportedAsFixed(first, job *report.Report) (ids []string) {
+// requirementsReportedAsFixed returns the requirements that a job, or its comparison with the first run, says are fixed.
+func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 	for _, x := range slices.Concat(job.UnusedExpectations, job.UnexpectedPasses) {
 		ids = append(ids, string(x.Requirement))
 	}
@@ -90,8 +90,8 @@ func reportedAsFixed(first, job *report.Report) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// tryFourthFault adds the first of others that can be combined with s, and counts in red whether the run fails despite the baseline.
-func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, red *tally) error {
+// tryFourthFault adds the first of the given faults that can be combined with s. The tally caught records whether the run fails despite the baseline.
+func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *tally) error {
 	for _, f := range others {
 		code, err := t.runWithFlags(ctx, s.withFault(f), "fourth", []string{"--expectations", t.baselinePath(s), "--fail-fast"})
 		if err != nil {
@@ -107,7 +107,7 @@ func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []
 		}
 		fmt.Fprintf(t.Out, "; with %s exit %d", f.Name, code)
 		if changed {
-			red.add(code == report.ExitNonConformant)
+			caught.add(code == report.ExitNonConformant)
 		} else {
 			fmt.Fprint(t.Out, ", and no result changes")
 		}
@@ -126,7 +126,7 @@ func (t *Trial) fourthChangedAResult(s faultyReference) (bool, error) {
 		}
 	}
 	first, without, with := reports[0].ByID(), reports[1].ByID(), reports[2]
-	broke, _ := newlyBroken(reports[0], reports[1], with)
+	broke, _ := detectNewFailures(reports[0], reports[1], with)
 	return broke || slices.ContainsFunc(with.Requirements, func(v report.RequirementVerdict) bool {
 		return isMust(v.ID) && v.Verdict == check.NonConformant && first[v.ID].Verdict == check.Conformant && without[v.ID].Verdict == check.Conformant
 	}), nil

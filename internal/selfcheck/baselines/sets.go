@@ -32,7 +32,7 @@ func (t *Trial) reachableFaults(faults []*fault.Fault) []*fault.Fault {
 
 // Sets records a baseline for each of n random sets of five traffic faults, and reports whether they met the quality thresholds.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
-	var red tally
+	var caught tally
 	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
 		faults := t.reachableFaults(InTraffic(Shuffled(t.Seed<<16 + draw)))
 		var names []string
@@ -43,7 +43,7 @@ func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 		failed, err := t.recordBaseline(ctx, s, 0)
 		if err == nil && failed {
 			if err = t.rerunWithOtherSeeds(ctx, s, 1); err == nil {
-				err = t.trySixthFault(ctx, s, faults[faultsPerSet:][:maxSixthFaults], &red)
+				err = t.trySixthFault(ctx, s, faults[faultsPerSet:][:maxSixthFaults], &caught)
 			}
 			fmt.Fprintln(t.Out)
 		}
@@ -55,11 +55,11 @@ func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 		}
 	}
 	t.printBaselineSizes()
-	fmt.Fprintf(t.Out, "green on another seed: %s\nred with a sixth fault: %s\n", t.passesAgain, red)
-	return t.passesAgain.atLeast(94) && red.atLeast(96), nil
+	fmt.Fprintf(t.Out, "green on another seed: %s\nred with a sixth fault: %s\n", t.rerunPassRate, caught)
+	return t.rerunPassRate.reachesPercent(94) && caught.reachesPercent(96), nil
 }
 
-func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*fault.Fault, red *tally) error {
+func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *tally) error {
 	before, err := t.openReport(s, "0")
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 		if err != nil {
 			return err
 		}
-		if _, reported := newlyBroken(before, without, with); !reported && code == report.ExitNonConformant { // --fail-fast stopped too early
+		if _, reported := detectNewFailures(before, without, with); !reported && code == report.ExitNonConformant { // --fail-fast stopped too early
 			if code, err = t.run(ctx, s.withFault(f), "sixth", 1, "--expectations", t.baselinePath(s)); err == nil {
 				with, err = t.openReport(s, "sixth")
 			}
@@ -92,8 +92,8 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 				return err
 			}
 		}
-		if broke, reported := newlyBroken(before, without, with); broke {
-			red.add(reported)
+		if broke, reported := detectNewFailures(before, without, with); broke {
+			caught.add(reported)
 			fmt.Fprintf(t.Out, "; with %s exit %d, reported: %t", f.Name, code, reported)
 			return nil
 		}
@@ -102,9 +102,9 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 	return nil
 }
 
-// newlyBroken compares the run with an added fault (with) to the baseline's run (before) and a run on the same seed (without). broke is true if a
+// detectNewFailures compares three reports: the baseline's run, and runs on one seed without and with an added fault. The result broke is true if a
 // check or kind of case newly fails a MUST. reported is true if the baseline does not hide every such failure.
-func newlyBroken(before, without, with *report.Report) (broke, reported bool) {
+func detectNewFailures(before, without, with *report.Report) (broke, reported bool) {
 	kinds, checks := map[bug.Facts]bool{}, map[string]bool{}
 	kindOf := func(f bug.Facts) bug.Facts { return bug.Facts{When: f.When, From: f.From, To: f.To} }
 	for _, c := range before.Checks {
@@ -113,13 +113,13 @@ func newlyBroken(before, without, with *report.Report) (broke, reported bool) {
 			kinds[bug.Facts{When: p.When, From: p.From, To: p.To}] = true
 		}
 	}
-	eachFailure(slices.Concat(before.Checks, without.Checks), func(c *report.CheckVerdict, o *check.Outcome) {
+	forEachFailure(slices.Concat(before.Checks, without.Checks), func(c *report.CheckVerdict, o *check.Outcome) {
 		checks[c.Check] = false
 		for _, f := range o.Facts(false) {
 			kinds[kindOf(f)] = false
 		}
 	})
-	eachFailure(with.Checks, func(c *report.CheckVerdict, o *check.Outcome) {
+	forEachFailure(with.Checks, func(c *report.CheckVerdict, o *check.Outcome) {
 		if isMust(o.Requirement) && (checks[c.Check] || slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool { return kinds[kindOf(f)] })) {
 			broke, reported = true, reported || c.For(o.Requirement).KnownDeviation == nil
 		}
@@ -129,7 +129,7 @@ func newlyBroken(before, without, with *report.Report) (broke, reported bool) {
 
 func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must }
 
-func eachFailure(checks []report.CheckVerdict, f func(*report.CheckVerdict, *check.Outcome)) {
+func forEachFailure(checks []report.CheckVerdict, f func(*report.CheckVerdict, *check.Outcome)) {
 	for i := range checks {
 		for _, o := range checks[i].Outcomes {
 			if o.State == verdict.Violated {
