@@ -44,7 +44,7 @@ type Case struct {
 	Class string `yaml:"class"`
 	// Operation describes what the client does.
 	Operation string `yaml:"operation"`
-	// Kubernetes describes kube-apiserver's response, and Now describes the reference's if it differs. Before is an optional fallback, which is
+	// Kubernetes describes kube-apiserver's response, and Now the reference implementation's if it differs. Before is an optional older description,
 	// shown in place of an empty Now unless the decision is Corrected.
 	Before     string `yaml:"before"`
 	Now        string `yaml:"now"`
@@ -67,7 +67,7 @@ type Step struct {
 	Accept string `yaml:"accept"`
 	// Body is sent verbatim if it is a scalar, and as JSON otherwise.
 	Body yaml.Node `yaml:"body"`
-	// Kubernetes is kube-apiserver's response. Reference is the reference's, if it differs.
+	// Kubernetes is kube-apiserver's response. Reference is the reference implementation's response, if it differs.
 	Kubernetes Answer  `yaml:"kubernetes"`
 	Reference  *Answer `yaml:"reference"`
 }
@@ -145,8 +145,8 @@ func Parse(file string, data []byte) (Case, error) {
 }
 
 var (
-	yamlLine     = regexp.MustCompile(`line (\d+): (.*)`)
-	unknownField = regexp.MustCompile(`^field (\S+) not found in type .*`)
+	yamlLinePattern     = regexp.MustCompile(`line (\d+): (.*)`)
+	unknownFieldPattern = regexp.MustCompile(`^field (\S+) not found in type .*`)
 )
 
 // formatYAMLError formats the first error from the YAML decoder as ":LINE: MESSAGE".
@@ -154,11 +154,11 @@ func formatYAMLError(err error) string {
 	if errors.Is(err, io.EOF) {
 		return ": there is no case"
 	}
-	found := yamlLine.FindStringSubmatch(err.Error())
+	found := yamlLinePattern.FindStringSubmatch(err.Error())
 	if found == nil {
 		return ": " + strings.TrimPrefix(err.Error(), "yaml: ")
 	}
-	return ":" + found[1] + ": " + unknownField.ReplaceAllString(found[2], `unknown field "$1"`)
+	return ":" + found[1] + ": " + unknownFieldPattern.ReplaceAllString(found[2], `unknown field "$1"`)
 }
 
 // validate returns an error if the case is incomplete or inconsistent.
@@ -198,7 +198,7 @@ func (c *Case) validate() error {
 	return nil
 }
 
-// AnswerNow describes the reference's current response.
+// AnswerNow returns a description of the reference implementation's current response.
 func (c *Case) AnswerNow() string {
 	switch {
 	case c.Now != "":

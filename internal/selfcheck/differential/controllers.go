@@ -64,7 +64,7 @@ func (p *Pair) CompareControllers(ctx context.Context, slot int, s Story) ([]Tol
 	})
 }
 
-// awaitSameEndpoints waits until both servers have the same endpoints, and returns the differences if they do not in time.
+// awaitSameEndpoints waits until both servers have the same endpoints, and returns the differences that remain at the timeout.
 func awaitSameEndpoints(ctx context.Context, reference, other *sequenceRun, within time.Duration) (found []Told, err error) {
 	var want, got any
 	err = wait.PollUntilContextTimeout(ctx, 5*time.Millisecond, within, true, func(context.Context) (bool, error) {
@@ -94,7 +94,7 @@ func (p *Pair) ShrinkControllers(ctx context.Context, slot int, s Story, d Told)
 func (t *sequenceRun) listEndpoints(ctx context.Context) (any, error) {
 	var sliceList discoveryv1.EndpointSliceList
 	var objects corev1.EndpointsList
-	for path, list := range map[string]any{"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices": &sliceList, kinds[2].path: &objects} {
+	for path, list := range map[string]any{"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices": &sliceList, resourceKinds[2].path: &objects} {
 		a, err := t.server.send(ctx, "GET "+t.placeholders.Replace(path), "", "", nil)
 		if err != nil {
 			return nil, err

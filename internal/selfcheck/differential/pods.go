@@ -19,17 +19,17 @@ func RandomPods(r *rand.Rand) (s Story) {
 	t := generator{r}
 	s.Steps = append(s.Steps, t.createServiceWithSelector("a"))
 	for range 1 + t.IntN(maxPodSteps) {
-		s.Steps = append(s.Steps, t.podStep()...)
+		s.Steps = append(s.Steps, t.randomPodChange()...)
 	}
 	return s
 }
 
-func (t generator) podName() string { return pick(t, "p", "p", "q", "r") }
+func (t generator) randomPodName() string { return pick(t, "p", "p", "q", "r") }
 
-// podStep generates the requests for one change to a Pod, a Service or their endpoints.
-func (t generator) podStep() []Request {
-	pod, service := t.podName(), pick(t, "a", "a", "b")
-	servicePath := kinds[0].path + "/" + service
+// randomPodChange generates the requests for one change to a Pod, a Service or their endpoints.
+func (t generator) randomPodChange() []Request {
+	pod, service := t.randomPodName(), pick(t, "a", "a", "b")
+	servicePath := resourceKinds[0].path + "/" + service
 	patch := func(path string, body map[string]any) []Request {
 		r := t.withBody(Request{Request: "PATCH " + path}, body)
 		r.Type = mergePatch
@@ -62,7 +62,7 @@ func (t generator) podStep() []Request {
 		spec := pick(t,
 			map[string]any{"selector": map[string]any{"app": pick(t, "x", "y")}},
 			map[string]any{"publishNotReadyAddresses": pick(t, true, false)},
-			map[string]any{"ports": t.targetPorts()},
+			map[string]any{"ports": t.randomPortsWithTargets()},
 			map[string]any{"trafficDistribution": pick[any](t, "PreferClose", "PreferSameNode", nil)},
 			map[string]any{"ipFamilyPolicy": "RequireDualStack"},
 		)
@@ -127,7 +127,7 @@ func (t generator) patchPodStatus(name string) Request {
 	return r
 }
 
-func (t generator) targetPorts() []any {
+func (t generator) randomPortsWithTargets() []any {
 	ports := []any{}
 	for i := range 1 + t.IntN(2) {
 		p := map[string]any{"name": fmt.Sprintf("p%d", i), "port": 80 + i, "targetPort": pick[any](t, 8080, "http", "http", "metrics", "dns", "side", "none")}
@@ -143,7 +143,7 @@ func (t generator) targetPorts() []any {
 }
 
 func (t generator) createServiceWithSelector(name string) Request {
-	spec := map[string]any{"ports": t.targetPorts(), "selector": map[string]any{"app": pick(t, "x", "x", "y")}}
+	spec := map[string]any{"ports": t.randomPortsWithTargets(), "selector": map[string]any{"app": pick(t, "x", "x", "y")}}
 	if t.oneIn(4) {
 		spec["clusterIP"] = "None"
 		if t.oneIn(3) {
@@ -165,7 +165,7 @@ func (t generator) createServiceWithSelector(name string) Request {
 	if t.oneIn(4) {
 		metadata["labels"] = map[string]any{"l": pick(t, "v", "w")}
 	}
-	return t.withBody(Request{Request: "POST " + kinds[0].path}, map[string]any{"metadata": metadata, "spec": spec})
+	return t.withBody(Request{Request: "POST " + resourceKinds[0].path}, map[string]any{"metadata": metadata, "spec": spec})
 }
 
 // changeManualEndpoints returns requests that create a Service without a selector and write its Endpoints, or that delete the Endpoints.
@@ -178,10 +178,10 @@ func (t generator) changeManualEndpoints() []Request {
 	if t.oneIn(4) {
 		metadata["labels"] = map[string]any{pick(t, "l", "endpointslice.kubernetes.io/skip-mirror"): "true"}
 	}
-	write := t.withBody(Request{Request: pick(t, "POST "+kinds[2].path, "PUT "+kinds[2].path+"/c")}, map[string]any{"metadata": metadata, "subsets": []any{subset}})
-	service := t.withBody(Request{Request: "POST " + kinds[0].path}, map[string]any{"metadata": map[string]any{"name": "c"}, "spec": map[string]any{"ports": []any{map[string]any{"name": "p0", "port": 80}}}})
+	write := t.withBody(Request{Request: pick(t, "POST "+resourceKinds[2].path, "PUT "+resourceKinds[2].path+"/c")}, map[string]any{"metadata": metadata, "subsets": []any{subset}})
+	service := t.withBody(Request{Request: "POST " + resourceKinds[0].path}, map[string]any{"metadata": map[string]any{"name": "c"}, "spec": map[string]any{"ports": []any{map[string]any{"name": "p0", "port": 80}}}})
 	if t.oneIn(4) {
-		return []Request{{Request: "DELETE " + kinds[2].path + "/c"}}
+		return []Request{{Request: "DELETE " + resourceKinds[2].path + "/c"}}
 	}
 	return []Request{service, write}
 }

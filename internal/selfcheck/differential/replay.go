@@ -26,13 +26,13 @@ type Server struct {
 	Client *http.Client
 	// URL is the base of the API.
 	URL string
-	// Reference is true for the reference. Any other server is expected to respond like kube-apiserver.
+	// Reference is true if the server is the reference implementation. Any other server is expected to respond like kube-apiserver.
 	Reference bool
 }
 
 // Difference is a part of a response that does not match the case.
 type Difference struct {
-	// Step is the number of the request, from 1, and Request its method and path.
+	// Step is the number of the request, starting at 1. Request is its method and path.
 	Step    int
 	Request string
 	// What names the part that differs, such as "code". Want and Got are its expected and actual values, as JSON.
@@ -242,7 +242,7 @@ func causesOf(object any) []string {
 	return sortedCopy(fields, nil)
 }
 
-// sortedCopy returns the texts in order. If placeholders is not nil, it is applied to them first.
+// sortedCopy returns a sorted copy of texts. If the replacer is not nil, it is applied to each text first.
 func sortedCopy(texts []string, placeholders *strings.Replacer) []string {
 	sorted := make([]string, len(texts))
 	for i, text := range texts {

@@ -46,18 +46,18 @@ func ParseStory(data []byte) (Story, error) {
 	return s, nil
 }
 
-// stepsPerSequence is the maximum length of a generated sequence.
-const stepsPerSequence = 24
+// maxStepsPerSequence is the maximum length of a generated sequence.
+const maxStepsPerSequence = 24
 
 // The number of static addresses, node ports and subranges that are reserved for each sequence.
-const staticAddresses, staticPorts, staticRanges = 6, 4, 3
+const addressesPerSlot, nodePortsPerSlot, subrangesPerSlot = 6, 4, 3
 
 type generator struct{ *rand.Rand }
 
 // RandomStory generates a sequence of API requests.
 func RandomStory(r *rand.Rand) (s Story) {
 	t := generator{r}
-	for range stepsPerSequence {
+	for range maxStepsPerSequence {
 		r := t.request()
 		s.Steps = append(s.Steps, r)
 		if strings.Contains(r.Body, "Foreground") || strings.Contains(r.Body, "Orphan") {
@@ -78,59 +78,59 @@ func pick[T any](t generator, from ...T) T { return from[t.IntN(len(from))] }
 func (t generator) name() string { return pick(t, "a", "a", "b", "b", "c") }
 
 const (
-	jsonType         = "application/json"
-	yamlType         = "application/yaml"
-	mergePatch       = "application/merge-patch+json"
-	strategic        = "application/strategic-merge-patch+json"
-	jsonPatch        = "application/json-patch+json"
-	applyPatch       = "application/apply-patch+yaml"
-	protobufType     = "application/vnd.kubernetes.protobuf"
-	tableType        = "application/json;as=Table;v=v1;g=meta.k8s.io"
-	metadataType     = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
-	metadataListType = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
+	jsonType            = "application/json"
+	yamlType            = "application/yaml"
+	mergePatch          = "application/merge-patch+json"
+	strategicMergePatch = "application/strategic-merge-patch+json"
+	jsonPatch           = "application/json-patch+json"
+	applyPatch          = "application/apply-patch+yaml"
+	protobufType        = "application/vnd.kubernetes.protobuf"
+	tableType           = "application/json;as=Table;v=v1;g=meta.k8s.io"
+	metadataType        = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io"
+	metadataListType    = "application/json;as=PartialObjectMetadataList;v=v1;g=meta.k8s.io"
 )
 
-// kind describes a resource that requests are generated for.
-type kind struct {
+// resourceKind describes a resource that requests are generated for.
+type resourceKind struct {
 	// weight is the relative frequency of the kind. RandomStory never picks a kind with weight 0.
 	weight                 int
 	path, apiVersion, name string
 	hasStatus              bool
-	// randomName generates a name for an object of this kind, and object generates its body.
-	randomName func(t generator) string
-	object     func(t generator, name string) map[string]any
+	// randomName generates a name for an object of this kind, and randomObject generates the object.
+	randomName   func(t generator) string
+	randomObject func(t generator, name string) map[string]any
 }
 
-const cidrsPath, addressesPath = "/apis/networking.k8s.io/v1/servicecidrs", "/apis/networking.k8s.io/v1/ipaddresses"
+const cidrsPath, ipAddressesPath = "/apis/networking.k8s.io/v1/servicecidrs", "/apis/networking.k8s.io/v1/ipaddresses"
 
-var kinds = []kind{
-	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, generator.name, generator.service},
-	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, generator.name, generator.slice},
-	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.name, generator.endpoints},
-	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.name() }, generator.serviceCIDR},
-	{2, addressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.address, generator.ipAddress},
+var resourceKinds = []resourceKind{
+	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, generator.name, generator.randomService},
+	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, generator.name, generator.randomEndpointSlice},
+	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.name, generator.randomEndpoints},
+	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.name() }, generator.randomServiceCIDR},
+	{2, ipAddressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.address, generator.randomIPAddress},
 	{0, podsPath, "v1", "Pod", true, nil, nil},
 }
 
-// clusterScoped reports whether objects of this kind have no namespace, and so are visible to other sequences.
-func (k *kind) clusterScoped() bool { return !strings.Contains(k.path, "{namespace}") }
+// isClusterScoped reports whether objects of this kind have no namespace, and so are visible to other sequences.
+func (k *resourceKind) isClusterScoped() bool { return !strings.Contains(k.path, "{namespace}") }
 
-func (t generator) kind() *kind {
+func (t generator) randomKind() *resourceKind {
 	sum := 0
-	for i := range kinds {
-		sum += kinds[i].weight
+	for i := range resourceKinds {
+		sum += resourceKinds[i].weight
 	}
 	n := t.IntN(sum)
-	for i := range kinds {
-		n -= kinds[i].weight
+	for i := range resourceKinds {
+		n -= resourceKinds[i].weight
 		if n < 0 {
-			return &kinds[i]
+			return &resourceKinds[i]
 		}
 	}
 	panic("unreachable: n is below the sum")
 }
 
-// request generates a random request. If it has no Accept header, it sometimes gets one that asks for protobuf.
+// request generates a random request. A request without an Accept header is sometimes changed to ask for protobuf.
 func (t generator) request() Request {
 	r := t.baseRequest()
 	if r.Accept == "" && t.oneIn(12) {
@@ -140,7 +140,7 @@ func (t generator) request() Request {
 }
 
 func (t generator) baseRequest() Request {
-	k := t.kind()
+	k := t.randomKind()
 	name := k.randomName(t)
 	query := url.Values{}
 	if t.oneIn(10) {
@@ -149,9 +149,9 @@ func (t generator) baseRequest() Request {
 	if t.oneIn(8) {
 		query.Set("fieldValidation", pick(t, "Strict", "Warn", "Ignore", "Strange"))
 	}
-	object := k.object(t, name)
+	object := k.randomObject(t, name)
 	object["apiVersion"], object["kind"] = k.apiVersion, k.name
-	if k.clusterScoped() && !t.oneIn(20) {
+	if k.isClusterScoped() && !t.oneIn(20) {
 		object["metadata"].(map[string]any)["labels"] = map[string]any{"story": "{namespace}"}
 	}
 	path := k.path + "/" + name
@@ -169,7 +169,7 @@ func (t generator) baseRequest() Request {
 		if k.hasStatus && t.oneIn(8) {
 			path += "/status"
 		}
-		return t.patch(path, query, object)
+		return t.randomPatch(path, query, object)
 	case n < 80:
 		return t.deleteRequest(path)
 	case n < 82:
@@ -210,8 +210,8 @@ func (t generator) baseRequest() Request {
 }
 
 // scopeToSequence restricts a collection request on a cluster-scoped kind to this sequence's objects.
-func (t generator) scopeToSequence(k *kind, query url.Values) {
-	if !k.clusterScoped() {
+func (t generator) scopeToSequence(k *resourceKind, query url.Values) {
+	if !k.isClusterScoped() {
 		return
 	}
 	selector := "story={namespace}"
@@ -241,7 +241,7 @@ func (t generator) withBody(r Request, object map[string]any) Request {
 	return r
 }
 
-// addMetadata adds random labels, annotations and finalizers to object. Unless created is true, it may also set resourceVersion, uid or name.
+// addMetadata adds random labels, annotations and finalizers to object. Except for a create request, it may also set resourceVersion, uid or name.
 func (t generator) addMetadata(object map[string]any, created bool) {
 	m := object["metadata"].(map[string]any)
 	name, _ := m["name"].(string)
@@ -284,9 +284,9 @@ func (t generator) addMetadata(object map[string]any, created bool) {
 	}
 }
 
-// patch generates a patch of a random type, usually from some fields of the object.
-func (t generator) patch(path string, query url.Values, object map[string]any) Request {
-	patchType := pick(t, mergePatch, mergePatch, strategic, strategic, jsonPatch, applyPatch, applyPatch)
+// randomPatch generates a patch of a random type, usually from some fields of the object.
+func (t generator) randomPatch(path string, query url.Values, object map[string]any) Request {
+	patchType := pick(t, mergePatch, mergePatch, strategicMergePatch, strategicMergePatch, jsonPatch, applyPatch, applyPatch)
 	switch patchType {
 	case applyPatch:
 		if !t.oneIn(15) {
@@ -365,13 +365,13 @@ func (t generator) deleteRequest(path string) Request {
 }
 
 func (t generator) address() string {
-	return pick(t, "{address 0}", "{address 0}", fmt.Sprintf("{address %d}", t.IntN(staticAddresses)), fmt.Sprintf("{address %d}", t.IntN(staticAddresses)))
+	return pick(t, "{address 0}", "{address 0}", fmt.Sprintf("{address %d}", t.IntN(addressesPerSlot)), fmt.Sprintf("{address %d}", t.IntN(addressesPerSlot)))
 }
 
-func (t generator) nodePort() string { return fmt.Sprintf("{port %d}", t.IntN(staticPorts)) }
+func (t generator) randomNodePort() string { return fmt.Sprintf("{port %d}", t.IntN(nodePortsPerSlot)) }
 
-// service generates a Service with a few random fields, some of them invalid.
-func (t generator) service(name string) map[string]any {
+// randomService generates a Service with a few random fields, some of them invalid.
+func (t generator) randomService(name string) map[string]any {
 	spec := map[string]any{}
 	serviceType := pick(t, "", "", "ClusterIP", "NodePort", "NodePort", "LoadBalancer", "LoadBalancer", "ExternalName", "None")
 	if serviceType != "" {
@@ -384,7 +384,7 @@ func (t generator) service(name string) map[string]any {
 		spec["externalName"] = pick(t, "example.com", "example.com.", "not a name", "10.0.0.1")
 	}
 	if serviceType != "ExternalName" || t.oneIn(2) {
-		spec["ports"] = t.ports()
+		spec["ports"] = t.randomServicePorts()
 	}
 	set := func(odds int, field string, values ...any) {
 		if t.oneIn(odds) {
@@ -419,7 +419,7 @@ func (t generator) service(name string) map[string]any {
 	set(40, "ports", "none")
 	object := map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
 	if t.oneIn(6) {
-		object["status"] = map[string]any{"loadBalancer": map[string]any{"ingress": []any{t.ingress()}}}
+		object["status"] = map[string]any{"loadBalancer": map[string]any{"ingress": []any{t.randomIngress()}}}
 	}
 	if t.oneIn(15) {
 		object["status"] = map[string]any{"conditions": []any{map[string]any{"type": "T", "status": pick(t, "True", "Strange"), "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}}}
@@ -427,7 +427,7 @@ func (t generator) service(name string) map[string]any {
 	return object
 }
 
-func (t generator) ingress() map[string]any {
+func (t generator) randomIngress() map[string]any {
 	in := map[string]any{}
 	if !t.oneIn(4) {
 		in["ip"] = pick(t, "192.0.2.8", "2001:db8::8", "banana", "::ffff:1.2.3.4", "01.2.3.4")
@@ -444,7 +444,7 @@ func (t generator) ingress() map[string]any {
 	return in
 }
 
-func (t generator) ports() []any {
+func (t generator) randomServicePorts() []any {
 	ports := []any{}
 	for i := range pick(t, 1, 1, 1, 2, 2, 3, 0) {
 		p := map[string]any{"port": pick[any](t, 80, 80, 81, 443, 0, 65536)}
@@ -461,7 +461,7 @@ func (t generator) ports() []any {
 			p["targetPort"] = pick[any](t, 8080, "http", 0, "not a port name", "8080")
 		}
 		if t.oneIn(4) {
-			p["nodePort"] = pick[any](t, t.nodePort(), t.nodePort(), t.nodePort(), 80, 0)
+			p["nodePort"] = pick[any](t, t.randomNodePort(), t.randomNodePort(), t.randomNodePort(), 80, 0)
 		}
 		if t.oneIn(8) {
 			p["appProtocol"] = pick(t, "http", "kubernetes.io/h2c", "bad/", "")
@@ -471,7 +471,7 @@ func (t generator) ports() []any {
 	return ports
 }
 
-func (t generator) slice(name string) map[string]any {
+func (t generator) randomEndpointSlice(name string) map[string]any {
 	object := map[string]any{
 		"metadata":    map[string]any{"name": name, "labels": map[string]any{"kubernetes.io/service-name": pick(t, "a", "b")}},
 		"addressType": pick(t, "IPv4", "IPv4", "IPv4", "IPv6", "FQDN", "Strange", ""), "endpoints": []any{},
@@ -516,7 +516,7 @@ func (t generator) slice(name string) map[string]any {
 	return object
 }
 
-func (t generator) endpoints(name string) map[string]any {
+func (t generator) randomEndpoints(name string) map[string]any {
 	var subsets []any
 	for range t.IntN(3) {
 		subset := map[string]any{}
@@ -552,8 +552,8 @@ func (t generator) endpoints(name string) map[string]any {
 	return object
 }
 
-// serviceCIDR generates a ServiceCIDR inside the servers' Service CIDR. It adds no addresses, so it cannot affect other sequences.
-func (t generator) serviceCIDR(name string) map[string]any {
+// randomServiceCIDR generates a ServiceCIDR inside the servers' Service CIDR. It adds no addresses, so it cannot affect other sequences.
+func (t generator) randomServiceCIDR(name string) map[string]any {
 	spec := map[string]any{}
 	if !t.oneIn(30) {
 		spec["cidrs"] = pick(t,
@@ -564,8 +564,8 @@ func (t generator) serviceCIDR(name string) map[string]any {
 	return map[string]any{"metadata": map[string]any{"name": name}, "spec": spec}
 }
 
-// ipAddress generates a user-created IPAddress.
-func (t generator) ipAddress(name string) map[string]any {
+// randomIPAddress generates a user-created IPAddress.
+func (t generator) randomIPAddress(name string) map[string]any {
 	if t.oneIn(25) {
 		name = pick(t, "banana", "010.96.0.16", "FD00:10:96::5", "10.96.0.16/32", "192.0.2.200", "fd00:10:96:0::5")
 	}

@@ -31,7 +31,7 @@ type Told struct {
 	What, Reference, Real string
 	// Tolerated is the name of the tolerance (an accepted, known difference) that covers this difference, or is empty.
 	Tolerated string
-	// Listed is true if the listed endpoints differ, rather than the responses. The field What then starts with "slices" or "endpoints".
+	// Listed is true if the servers' EndpointSlices or Endpoints differ, not their responses. The field What then starts with "slices" or "endpoints".
 	Listed bool
 }
 
@@ -46,7 +46,7 @@ func (d Told) Class() string {
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	on := slices.IndexFunc(parts, func(p string) bool { return p == "{namespace}" })
 	about := strings.Join(parts[on+1:], "/")
-	about = objectName.ReplaceAllString(about, "/NAME$1")
+	about = objectNamePattern.ReplaceAllString(about, "/NAME$1")
 	if method == http.MethodPatch {
 		method += " (" + strings.TrimSuffix(strings.TrimPrefix(d.Request.Type, "application/"), "+json") + ")"
 	}
@@ -58,13 +58,13 @@ func (d Told) Class() string {
 	if d.What == "code" || d.What == "causes" || d.What == "reason" {
 		values = fmt.Sprintf(" %s / %s", d.Reference, d.Real)
 	}
-	return method + " " + about + ": " + index.ReplaceAllString(d.What, ".N") + entry.ReplaceAllString(values, "[N]")
+	return method + " " + about + ": " + dottedIndexPattern.ReplaceAllString(d.What, ".N") + bracketedIndexPattern.ReplaceAllString(values, "[N]")
 }
 
 var (
-	objectName = regexp.MustCompile(`/(?:[abc]|\{namespace\}-[abc]|\{address \d\})(/|$)`)
-	index      = regexp.MustCompile(`\.\d+`)
-	entry      = regexp.MustCompile(`\[\d+\]`)
+	objectNamePattern     = regexp.MustCompile(`/(?:[abc]|\{namespace\}-[abc]|\{address \d\})(/|$)`)
+	dottedIndexPattern    = regexp.MustCompile(`\.\d+`)
+	bracketedIndexPattern = regexp.MustCompile(`\[\d+\]`)
 )
 
 // Tolerance implements random.Difference.
@@ -83,7 +83,7 @@ type Pair struct {
 const (
 	// Slots is the maximum number of concurrent sequences.
 	Slots                = 16
-	firstAddress         = 16
+	firstStaticOctet     = 16
 	firstPort, portLimit = 30000, 33000 // wider than the node port range, because a dry run may return numbers beyond it
 )
 
@@ -92,19 +92,19 @@ func Ranges() []netip.Prefix {
 	return []netip.Prefix{netip.MustParsePrefix("10.96.0.0/20"), netip.MustParsePrefix("fd00:10:96::/112")}
 }
 
-var ranges = Ranges()
+var serviceCIDRs = Ranges()
 
 // sequenceRun is the state of one sequence on one server.
 type sequenceRun struct {
-	server       Server
-	slot         int
-	namespace    string
-	placeholders *strings.Replacer
-	versions     map[string]string
-	uids         map[string]string
-	dynamic      map[string]string // the placeholder for each address and port that the server allocated
-	startVersion string            // the namespace's resourceVersion
-	usedKinds    map[string]bool   // the API paths of the resource kinds that the sequence has used
+	server                Server
+	slot                  int
+	namespace             string
+	placeholders          *strings.Replacer
+	versions              map[string]string
+	uids                  map[string]string
+	allocatedPlaceholders map[string]string // the placeholder for each address and port that the server allocated
+	startVersion          string            // the namespace's resourceVersion
+	usedKinds             map[string]bool   // the API paths of the resource kinds that the sequence has used
 }
 
 func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error) {
@@ -116,17 +116,17 @@ func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error
 	if made.code != http.StatusCreated || namespace == "" {
 		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
-	t := &sequenceRun{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, dynamic: map[string]string{}, usedKinds: map[string]bool{}}
+	t := &sequenceRun{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, allocatedPlaceholders: map[string]string{}, usedKinds: map[string]bool{}}
 	t.startVersion, _ = valueAt(made.object, "metadata.resourceVersion").(string)
 	texts := []string{"{namespace}", namespace}
-	for i := range staticAddresses {
+	for i := range addressesPerSlot {
 		texts = append(texts, fmt.Sprintf("{address %d}", i), t.address(i))
 	}
-	for i := range staticPorts {
+	for i := range nodePortsPerSlot {
 		number := strconv.Itoa(t.port(i))
 		texts = append(texts, fmt.Sprintf(`"{port %d}"`, i), number, fmt.Sprintf(`{port %d}`, i), number)
 	}
-	for i := range staticRanges {
+	for i := range subrangesPerSlot {
 		texts = append(texts, fmt.Sprintf("{range %d}", i), t.subrange(i))
 	}
 	t.placeholders = strings.NewReplacer(texts...)
@@ -134,7 +134,7 @@ func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error
 }
 
 func (t *sequenceRun) address(i int) string {
-	return fmt.Sprintf("10.96.0.%d", firstAddress+t.slot*staticAddresses+i)
+	return fmt.Sprintf("10.96.0.%d", firstStaticOctet+t.slot*addressesPerSlot+i)
 }
 
 // subrange returns a part of the Service CIDR that no other slot uses.
@@ -142,14 +142,14 @@ func (t *sequenceRun) subrange(i int) string {
 	return []string{fmt.Sprintf("10.96.8.%d/28", t.slot*16), fmt.Sprintf("10.96.9.%d/29", t.slot*16), fmt.Sprintf("fd00:10:96::%x/120", 0x8000+t.slot*0x100)}[i]
 }
 
-func (t *sequenceRun) port(i int) int { return firstPort + t.slot*staticPorts + i }
+func (t *sequenceRun) port(i int) int { return firstPort + t.slot*nodePortsPerSlot + i }
 
 // cleanUp deletes the sequence's objects and then its namespace, because not every server empties a deleted namespace.
 func (t *sequenceRun) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
-	for _, k := range kinds {
-		if (k.clusterScoped() || k.weight == 0) && !t.usedKinds[k.path] {
+	for _, k := range resourceKinds {
+		if (k.isClusterScoped() || k.weight == 0) && !t.usedKinds[k.path] {
 			continue
 		}
 		path := strings.ReplaceAll(k.path, "{namespace}", t.namespace)
@@ -159,13 +159,13 @@ func (t *sequenceRun) cleanUp(ctx context.Context) error {
 				return err
 			}
 			items, _ := valueAt(list.object, "items").([]any)
-			items = slices.DeleteFunc(items, func(item any) bool { return k.clusterScoped() && !t.owns(item) })
+			items = slices.DeleteFunc(items, func(item any) bool { return k.isClusterScoped() && !t.ownsObject(item) })
 			if len(items) == 0 {
 				break
 			}
 			for _, item := range items {
 				name, _ := valueAt(item, "metadata.name").(string)
-				if k.path == cidrsPath { // only the controller may remove its finalizer
+				if k.path == cidrsPath { // only the controller may remove a ServiceCIDR's finalizer
 					if valueAt(item, "metadata.deletionTimestamp") == nil {
 						if _, err := t.server.send(ctx, "DELETE "+path+"/"+name, "", "", nil); err != nil {
 							return err
@@ -187,10 +187,10 @@ func (t *sequenceRun) cleanUp(ctx context.Context) error {
 	return err
 }
 
-// owns reports whether a cluster-scoped object belongs to this sequence.
-func (t *sequenceRun) owns(object any) bool {
+// ownsObject reports whether a cluster-scoped object belongs to this sequence.
+func (t *sequenceRun) ownsObject(object any) bool {
 	name, _ := valueAt(object, "metadata.name").(string)
-	for i := range staticAddresses {
+	for i := range addressesPerSlot {
 		if name == t.address(i) {
 			return true
 		}
@@ -214,7 +214,7 @@ func (t *sequenceRun) awaitServiceCIDRs(ctx context.Context) error {
 		return !slices.ContainsFunc(items, func(item any) bool {
 			conditions, _ := valueAt(item, "status.conditions").([]any)
 			finalizers, _ := valueAt(item, "metadata.finalizers").([]any)
-			return t.owns(item) && valueAt(item, "metadata.deletionTimestamp") == nil && (len(conditions) == 0 || !slices.Contains(finalizers, cidrFinalizer))
+			return t.ownsObject(item) && valueAt(item, "metadata.deletionTimestamp") == nil && (len(conditions) == 0 || !slices.Contains(finalizers, cidrFinalizer))
 		}), nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
@@ -223,27 +223,27 @@ func (t *sequenceRun) awaitServiceCIDRs(ctx context.Context) error {
 	return err
 }
 
-// cidrFinalizer is added to each ServiceCIDR, along with its conditions: by the reference at once, and by Kubernetes a little later.
+// cidrFinalizer is the finalizer of every ServiceCIDR. The reference implementation adds it and the conditions at once, and Kubernetes a little later.
 const cidrFinalizer = "networking.k8s.io/service-cidr-finalizer"
 
 // deletesServiceAddress reports whether a request deletes the IPAddress of a Service. Kubernetes recreates it only after a delay.
 func (t *sequenceRun) deletesServiceAddress(ctx context.Context, r Request) (bool, error) {
 	method, path, _ := strings.Cut(r.Request, " ")
-	if method != http.MethodDelete || !strings.HasPrefix(path, addressesPath+"/") {
+	if method != http.MethodDelete || !strings.HasPrefix(path, ipAddressesPath+"/") {
 		return false, nil
 	}
 	a, err := t.server.send(ctx, "GET "+t.placeholders.Replace(path), "", "", nil)
 	return valueAt(a.object, "metadata.labels") != nil && strings.Contains(toJSON(valueAt(a.object, "metadata.labels")), "ipallocator.k8s.io"), err
 }
 
-// placeholder matches {version NAME}, {uid NAME} and {since NAME}. For an unknown NAME, send fills in a dummy value, or startVersion for since.
-var placeholder = regexp.MustCompile(`\{(version|uid|since) ([\w.:-]+)\}`)
+// placeholderPattern matches {version NAME}, {uid NAME} and {since NAME}. For an unknown NAME, send uses a dummy version or UID, or startVersion.
+var placeholderPattern = regexp.MustCompile(`\{(version|uid|since) ([\w.:-]+)\}`)
 
 // send fills in a request's placeholders, sends it, and returns the normalized response.
 func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) {
 	fill := func(text string) string {
-		return placeholder.ReplaceAllStringFunc(t.placeholders.Replace(text), func(found string) string {
-			m := placeholder.FindStringSubmatch(found)
+		return placeholderPattern.ReplaceAllStringFunc(t.placeholders.Replace(text), func(found string) string {
+			m := placeholderPattern.FindStringSubmatch(found)
 			known := t.versions
 			if m[1] == "uid" {
 				known = t.uids
@@ -262,7 +262,7 @@ func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) 
 		return a, err
 	}
 	method, path, _ := strings.Cut(r.Request, " ")
-	for _, k := range kinds {
+	for _, k := range resourceKinds {
 		t.usedKinds[k.path] = t.usedKinds[k.path] || strings.HasPrefix(path, k.path)
 	}
 	written := method != http.MethodGet && strings.HasPrefix(path, cidrsPath)
@@ -280,12 +280,12 @@ func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) 
 		}
 	}
 	if a.code < http.StatusBadRequest { // the text of an error is not compared
-		chosen := t.dynamic
+		chosen := t.allocatedPlaceholders
 		if strings.Contains(path, "dryRun=All") {
-			t.dynamic = maps.Clone(chosen) // an address from a dry run may really be allocated later
+			t.allocatedPlaceholders = maps.Clone(chosen) // an address from a dry run may really be allocated later
 		}
 		a.object = t.normalize(a.object)
-		t.dynamic = chosen
+		t.allocatedPlaceholders = chosen
 		if written {
 			stripControllerFields(a.object)
 		}
@@ -301,7 +301,7 @@ func handlerPanicked(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "stream error")
 }
 
-// volatileFields always differ between two servers.
+// volatileFields lists the JSON fields whose values always differ between two servers.
 var volatileFields = []string{"uid", "resourceVersion", "creationTimestamp", "managedFields", "selfLink", "remainingItemCount", "continue"}
 
 // normalize removes or replaces everything in a JSON value that may legitimately differ between servers.
@@ -343,8 +343,8 @@ func (t *sequenceRun) normalize(value any) any {
 }
 
 var (
-	addresses = regexp.MustCompile(`10\.96\.\d+\.\d+|fd00:10:96::[0-9a-f]*|\b3[0-2]\d{3}\b`)
-	age       = regexp.MustCompile(`^\d+(ms|s|m)$|^<unknown>$|^<invalid>$`)
+	addressOrPortPattern = regexp.MustCompile(`10\.96\.\d+\.\d+|fd00:10:96::[0-9a-f]*|\b3[0-2]\d{3}\b`)
+	agePattern           = regexp.MustCompile(`^\d+(ms|s|m)$|^<unknown>$|^<invalid>$`)
 )
 
 // stripControllerFields removes a ServiceCIDR's status and finalizer, which the controller may add before or after the response.
@@ -362,17 +362,17 @@ func stripControllerFields(object any) {
 	}
 }
 
-// normalizeText replaces ages, the namespace, addresses and node ports with placeholders. Allocated ones are numbered as they appear.
+// normalizeText replaces ages, the namespace, addresses and node ports with placeholders. Allocated values are numbered in order of appearance.
 func (t *sequenceRun) normalizeText(text string) string {
-	if age.MatchString(text) {
+	if agePattern.MatchString(text) {
 		return "AGE"
 	}
 	text = strings.ReplaceAll(text, t.namespace, "{namespace}")
-	for i := range staticRanges {
+	for i := range subrangesPerSlot {
 		text = strings.ReplaceAll(text, t.subrange(i), fmt.Sprintf("{range %d}", i))
 	}
-	return addresses.ReplaceAllStringFunc(text, func(found string) string {
-		for i := range staticAddresses {
+	return addressOrPortPattern.ReplaceAllStringFunc(text, func(found string) string {
+		for i := range addressesPerSlot {
 			if found == t.address(i) {
 				return fmt.Sprintf("{address %d}", i)
 			}
@@ -381,18 +381,18 @@ func (t *sequenceRun) normalizeText(text string) string {
 			if number >= portLimit {
 				return found
 			}
-			for i := range staticPorts {
+			for i := range nodePortsPerSlot {
 				if number == t.port(i) {
 					return fmt.Sprintf("{port %d}", i)
 				}
 			}
-		} else if a, err := netip.ParseAddr(found); err != nil || !slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(a) }) || a == netip.MustParseAddr("fd00:10:96::5") {
+		} else if a, err := netip.ParseAddr(found); err != nil || !slices.ContainsFunc(serviceCIDRs, func(r netip.Prefix) bool { return r.Contains(a) }) || a == netip.MustParseAddr("fd00:10:96::5") {
 			return found
 		}
-		if t.dynamic[found] == "" {
-			t.dynamic[found] = fmt.Sprintf("{chosen %d}", len(t.dynamic)+1)
+		if t.allocatedPlaceholders[found] == "" {
+			t.allocatedPlaceholders[found] = fmt.Sprintf("{chosen %d}", len(t.allocatedPlaceholders)+1)
 		}
-		return t.dynamic[found]
+		return t.allocatedPlaceholders[found]
 	})
 }
 
@@ -473,7 +473,6 @@ func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*
 	return found, nil
 }
 
-// diffResponses returns the differences between two responses.
 func diffResponses(want, got apiResponse) (found []Told) {
 	differs := func(what string, want, got any) {
 		found = append(found, Told{What: what, Reference: toJSON(want), Real: toJSON(got)})
@@ -548,7 +547,7 @@ func (p *Pair) Shrink(ctx context.Context, slot int, s Story, d Told) (Story, To
 
 func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare func(context.Context, int, Story) ([]Told, error)) (Story, Told, error) {
 	variants := func(steps []Request) [][]Request {
-		return slices.Concat(shrink.Shorter(steps), shrink.Simpler(steps, withSimplerBodies))
+		return slices.Concat(shrink.Shorter(steps), shrink.Simpler(steps, simplerRequests))
 	}
 	steps := shrink.Minimize(s.Steps[:d.Step+1], variants, func(steps []Request) ([]Request, bool) {
 		if ctx.Err() != nil {
@@ -565,8 +564,8 @@ func (p *Pair) shrink(ctx context.Context, slot int, s Story, d Told, compare fu
 	return Story{steps}, d, nil
 }
 
-// withSimplerBodies returns every variant of a request whose JSON body lacks one field or list element.
-func withSimplerBodies(r Request) (variants []Request) {
+// simplerRequests returns every variant of a request whose JSON body lacks one field or list element.
+func simplerRequests(r Request) (variants []Request) {
 	text := []byte(r.Body)
 	decode := func() (body any) {
 		_ = json.Unmarshal(text, &body) // a body that is not JSON has no variants
