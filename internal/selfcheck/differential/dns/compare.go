@@ -41,7 +41,7 @@ func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
 // ForReference returns the scenario unchanged.
 func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
 
-// Compare sends the state's queries to both sides. It retries the real side for up to patience, until only tolerated differences are left.
+// Compare sends the state's queries to both sides. It retries the real side until only tolerated differences are left, or the timeout patience expires.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
 	want, err := resolveAll(ctx, reference, state.Questions)
 	if err != nil {
@@ -68,7 +68,7 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state
 	}
 }
 
-// serviceKind classifies a stored Service, which differs from the scenario's if an update was rejected. It returns "" for nil.
+// serviceKind returns the kind of a stored Service, or "" for nil. The stored kind differs from the scenario's if an update was rejected.
 func serviceKind(svc *corev1.Service) scenario.Kind {
 	switch {
 	case svc == nil:
@@ -88,7 +88,7 @@ type mismatch struct {
 	Reference, Real string
 }
 
-var numberOrAddress = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
+var numberOrAddressPattern = regexp.MustCompile(`[0-9a-f.:-]*\d[0-9a-f.:-]*`)
 
 func (m *mismatch) difference() pair.Difference {
 	test := fmt.Sprintf("%s, %s", cmp.Or(m.Kind, "no Service"), m.Question.Type)
@@ -97,7 +97,7 @@ func (m *mismatch) difference() pair.Difference {
 	}
 	d := pair.Difference{
 		Test: m.Question, Reference: m.Reference, Real: m.Real,
-		Kind: pair.Classify(test, numberOrAddress.ReplaceAllString(m.Reference, "#"), numberOrAddress.ReplaceAllString(m.Real, "#")),
+		Kind: pair.Classify(test, numberOrAddressPattern.ReplaceAllString(m.Reference, "#"), numberOrAddressPattern.ReplaceAllString(m.Real, "#")),
 	}
 	if t := toleranceOf(m); t != nil {
 		d.Tolerated = t.Name

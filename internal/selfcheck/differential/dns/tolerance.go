@@ -11,7 +11,7 @@ import (
 type Tolerance struct {
 	// Name identifies the tolerance, Why explains the difference, and Source points to the real implementation's code.
 	Name, Why, Source string
-	covers            func(*mismatch) bool
+	appliesTo         func(*mismatch) bool
 }
 
 // Tolerances lists all tolerances. The first one that matches applies.
@@ -20,7 +20,7 @@ var Tolerances = []Tolerance{
 		Name:   "names-below-virtual",
 		Why:    "CoreDNS also serves names for the endpoints of a Service that has a cluster IP. The DNS specification does not define these but allows additional records.",
 		Source: "plugin/kubernetes/kubernetes.go of github.com/coredns/coredns (v1.14.6) lines 510-534",
-		covers: func(d *mismatch) bool {
+		appliesTo: func(d *mismatch) bool {
 			return d.Kind == scenario.Virtual && d.Question.Below != "" && !strings.HasPrefix(d.Question.Below, "_") && d.Reference == string(candidate.NoName)
 		},
 	},
@@ -28,7 +28,7 @@ var Tolerances = []Tolerance{
 		Name:   "dangling-alias",
 		Why:    "CoreDNS omits a CNAME record whose in-cluster target has no address (a known deviation from proxy-dns-externalname-dangling).",
 		Source: "plugin/backend_lookup.go of github.com/coredns/coredns (v1.14.6) lines 46-61",
-		covers: func(d *mismatch) bool {
+		appliesTo: func(d *mismatch) bool {
 			return d.Kind == scenario.ExternalName && (d.Question.Type == candidate.A || d.Question.Type == candidate.AAAA) && strings.HasPrefix(d.Reference, "CNAME ") && d.Real == string(candidate.NoRecords)
 		},
 	},
@@ -37,7 +37,7 @@ var Tolerances = []Tolerance{
 // toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(d *mismatch) *Tolerance {
 	for i := range Tolerances {
-		if Tolerances[i].covers(d) {
+		if Tolerances[i].appliesTo(d) {
 			return &Tolerances[i]
 		}
 	}
