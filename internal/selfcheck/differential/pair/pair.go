@@ -26,9 +26,9 @@ import (
 
 // Observer compares one kind of behavior, such as traffic or DNS, between the reference and the real implementation.
 type Observer interface {
-	// Prepare starts what the observer needs on a side.
+	// Prepare starts anything that the observer needs, such as pods, on one of the two implementations.
 	Prepare(ctx context.Context, side *Side) error
-	// ForReference adapts a scenario for the reference.
+	// ForReference returns the variant of a scenario that runs on the reference implementation.
 	ForReference(scenario.Scenario) scenario.Scenario
 	// Compare tests a state that was applied to both sides. patience is how long the real side may take to converge.
 	Compare(ctx context.Context, reference, other Placed, state *scenario.State, patience time.Duration) ([]Difference, error)
@@ -39,7 +39,7 @@ type Side struct {
 	Name  string
 	Plane candidate.DataPlane
 	scenario.Environment
-	virtualClock bool
+	hasVirtualClock bool
 }
 
 // Placed is a scenario bound to the addresses and nodes of one side.
@@ -69,18 +69,18 @@ func (d Difference) Class() string { return d.Kind }
 // Tolerance implements random.Difference.
 func (d Difference) Tolerance() string { return d.Tolerated }
 
-// Pair holds both sides. Its methods are safe for concurrent use.
+// Pair holds the reference implementation and the real one. Its methods are safe for concurrent use.
 type Pair struct {
-	observer        Observer
-	reference, real *Side
-	patience        time.Duration
+	observer           Observer
+	reference, real    *Side
+	convergenceTimeout time.Duration
 	// Tests counts the traffic probes and DNS queries compared so far.
 	Tests atomic.Int64
 }
 
 // New prepares two implementations that this program has started.
 func New(ctx context.Context, observer Observer, reference, other candidate.Candidate, patience time.Duration) (p *Pair, err error) {
-	p = &Pair{observer: observer, patience: patience}
+	p = &Pair{observer: observer, convergenceTimeout: patience}
 	if p.reference, err = newSide(ctx, "reference", reference, observer); err == nil {
 		p.real, err = newSide(ctx, "lab", other, observer)
 	}
@@ -102,7 +102,7 @@ func newSide(ctx context.Context, name string, of candidate.Candidate, observer 
 		return nil, err
 	}
 	what := of.Describe()
-	side := &Side{Name: name, Plane: plane, virtualClock: what.Has(spec.VirtualClock), Environment: scenario.Environment{
+	side := &Side{Name: name, Plane: plane, hasVirtualClock: what.Has(spec.VirtualClock), Environment: scenario.Environment{
 		API: api, Namespace: "differential", Nodes: [scenario.Nodes]candidate.Node(plane.Nodes()), Externals: plane.ExternalAddresses(),
 	}}
 	_, err = api.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: side.Namespace}}, metav1.CreateOptions{})
@@ -140,7 +140,7 @@ func (p *Pair) compareState(ctx context.Context, sides [2]Placed, state *scenari
 	var codes [2][scenario.MaxServices]int32
 	for i, side := range sides {
 		rejected, err := side.Apply(ctx, index)
-		if err == nil && side.virtualClock {
+		if err == nil && side.hasVirtualClock {
 			err = side.Plane.Pass(ctx, time.Minute)
 		}
 		if err != nil {
@@ -159,21 +159,21 @@ func (p *Pair) compareState(ctx context.Context, sides [2]Placed, state *scenari
 		}
 	}
 	p.Tests.Add(int64(len(state.Probes) + len(state.Questions)))
-	return p.observer.Compare(ctx, sides[0], sides[1], state, p.patience)
+	return p.observer.Compare(ctx, sides[0], sides[1], state, p.convergenceTimeout)
 }
 
-// Classify builds a Difference.Kind.
+// Classify returns a Difference.Kind, given a description of the test and the results of both implementations.
 func Classify(test, reference, other string) string {
 	return fmt.Sprintf("%s: %s on the reference, %s on the real one", test, reference, other)
 }
 
-// shrinkWidth is the number of smaller scenarios that are compared at a time.
-const shrinkWidth = 8
+// shrinkConcurrency is the number of smaller scenarios that are compared at a time.
+const shrinkConcurrency = 8
 
 // Shrink reduces s to the smallest scenario it can find that shows a difference of the same kind as d. If ctx ends, it returns the best so far.
-// It uses slots 0 to shrinkWidth-1, so no other comparison may run at the same time.
+// It uses slots 0 to shrinkConcurrency-1, so no other comparison may run at the same time.
 func (p *Pair) Shrink(ctx context.Context, s scenario.Scenario, d Difference) (_ scenario.Scenario, _ Difference, err error) {
-	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkWidth, func(_, _ scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
+	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkConcurrency, func(_, _ scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
 		results, errs := make([]*Difference, len(candidates)), make([]error, len(candidates))
 		var running sync.WaitGroup
 		for i, smaller := range candidates {
@@ -207,7 +207,7 @@ func (p *Pair) Commands(s scenario.Scenario, d Difference) string {
 	return strings.Join(commands, "\n") + "\n"
 }
 
-// Pause waits between two attempts, unless the context ends first.
+// Pause sleeps for d, or returns an error if ctx ends first.
 func Pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
