@@ -17,7 +17,7 @@ import (
 type Difference interface {
 	// Class returns a key that groups similar differences, so that they are reported once.
 	Class() string
-	// Tolerance names the tolerance that covers the difference, or is empty.
+	// Tolerance returns the name of the rule that accepts this difference as known, or "".
 	Tolerance() string
 }
 
@@ -25,7 +25,7 @@ type Difference interface {
 type Test[Input any, D Difference] struct {
 	// Make generates an input.
 	Make func(*rand.Rand) Input
-	// Compare runs an input on both sides. slot is a number below Slots that no concurrent call has. An error means that the test broke.
+	// Compare runs an input on both sides. slot is a number below Slots that no concurrent call uses. An error means that the comparison could not run.
 	Compare func(ctx context.Context, slot int, input Input) ([]D, error)
 	// Slots is the maximum number of concurrent calls to Compare.
 	Slots int
@@ -60,7 +60,7 @@ type Tally struct {
 	Inputs, Next int
 	// Unsteady counts the inputs whose difference did not reproduce on a second try.
 	Unsteady int
-	// Tolerated counts the tolerated differences, by tolerance. Classes counts the inputs that showed any other difference, by its class.
+	// Tolerated counts the tolerated differences, by tolerance. Classes counts the inputs with any other difference, by class of difference.
 	Tolerated, Classes map[string]int
 }
 
@@ -76,7 +76,7 @@ func Source(seed uint64, number int) *rand.Rand {
 func (t *Test[Input, D]) Run(ctx context.Context, o Options[Input, D]) (Tally, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	r := run[Input, D]{Test: t, o: o, tally: Tally{Next: o.From, Tolerated: map[string]int{}, Classes: map[string]int{}}, done: map[int]bool{}}
+	r := run[Input, D]{Test: t, options: o, tally: Tally{Next: o.From, Tolerated: map[string]int{}, Classes: map[string]int{}}, finishedInputs: map[int]bool{}}
 	free := make(chan int, t.Slots)
 	for slot := range t.Slots {
 		free <- slot
@@ -109,16 +109,16 @@ func (t *Test[Input, D]) Run(ctx context.Context, o Options[Input, D]) (Tally, e
 
 type run[Input any, D Difference] struct {
 	*Test[Input, D]
-	o Options[Input, D]
+	options Options[Input, D]
 
-	mu    sync.Mutex
-	tally Tally
-	done  map[int]bool
+	mu             sync.Mutex
+	tally          Tally
+	finishedInputs map[int]bool
 }
 
 // compareInput compares input number n, and updates the tally. A difference counts only if a second comparison reproduces it.
 func (r *run[Input, D]) compareInput(ctx context.Context, slot, n int) error {
-	input := r.Make(Source(r.o.Seed, n))
+	input := r.Make(Source(r.options.Seed, n))
 	all, err := r.Compare(ctx, slot, input)
 	if err != nil {
 		return err
@@ -139,9 +139,9 @@ func (r *run[Input, D]) compareInput(ctx context.Context, slot, n int) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tally.Inputs++
-	r.done[n] = true
-	for r.done[r.tally.Next] {
-		delete(r.done, r.tally.Next)
+	r.finishedInputs[n] = true
+	for r.finishedInputs[r.tally.Next] {
+		delete(r.finishedInputs, r.tally.Next)
 		r.tally.Next++
 	}
 	for _, d := range tolerated {
@@ -159,11 +159,11 @@ func (r *run[Input, D]) compareInput(ctx context.Context, slot, n int) error {
 		counted[class] = true
 		r.tally.Classes[class]++
 		if r.tally.Classes[class] == 1 {
-			r.o.First(Found[Input, D]{n, input, d})
+			r.options.First(Found[Input, D]{n, input, d})
 		}
 	}
-	if r.o.Progress != nil {
-		r.o.Progress(r.tally)
+	if r.options.Progress != nil {
+		r.options.Progress(r.tally)
 	}
 	return nil
 }
