@@ -22,7 +22,7 @@ import (
 const (
 	// referenceRequests is the sample size on the reference. With eight endpoints, the chance of missing one is below 1e-9.
 	referenceRequests = 200
-	// initialRealRequests is a small first sample, which finds unexpected results. A larger one follows if it misses an endpoint.
+	// initialRealRequests is the size of the first sample on the real proxy. A larger sample follows if the first misses an endpoint.
 	initialRealRequests = 10
 	// maxMissProbability bounds the probability of missing an endpoint by chance.
 	maxMissProbability = 1e-9
@@ -53,23 +53,23 @@ type Observer struct{}
 
 // Prepare starts the backends and a client pod on each node.
 func (Observer) Prepare(ctx context.Context, side *pair.Side) error {
-	pods := make([]candidate.Pod, backends+nodes)
+	pods := make([]candidate.Pod, backendCount+nodeCount)
 	errs := make([]error, len(pods))
 	var starts sync.WaitGroup
 	for i := range pods {
-		pod := candidate.Pod{PodName: candidate.PodName{Namespace: side.Namespace, Name: fmt.Sprint("client-", i%nodes)}, Node: side.Nodes[i%nodes].Name}
-		if i < backends {
+		pod := candidate.Pod{PodName: candidate.PodName{Namespace: side.Namespace, Name: fmt.Sprint("client-", i%nodeCount)}, Node: side.Nodes[i%nodeCount].Name}
+		if i < backendCount {
 			pod.Name = fmt.Sprint(backendPrefix, i)
 			for _, number := range []int{firstBackendPort, secondBackendPort} {
 				pod.Ports = append(pod.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: number}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: number})
 			}
 		} else {
-			side.ClientPods[i%nodes].Pod = pod.PodName
+			side.ClientPods[i%nodeCount].Pod = pod.PodName
 		}
 		starts.Go(func() { pods[i], errs[i] = side.Plane.StartPod(ctx, pod) })
 	}
 	starts.Wait()
-	side.Backends = pods[:backends]
+	side.Backends = pods[:backendCount]
 	side.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr { // returns the zero Addr for a client that is not a pod
 		for _, pod := range pods {
 			for _, a := range pod.Addresses {
@@ -94,40 +94,40 @@ func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
 	return s
 }
 
-// Compare sends the state's probes to both sides. It retries the real side for up to patience, until its results match the reference's.
+// Compare sends the state's probes to both sides. It retries the real side until its results match the reference's, or the timeout patience expires.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
 	want, err := sendProbes(ctx, reference, s.Probes, referenceRequests)
 	if err != nil {
 		return nil, err
 	}
-	left := make([]int, len(s.Probes))
-	for i := range left {
-		left[i] = i
+	pending := make([]int, len(s.Probes))
+	for i := range pending {
+		pending[i] = i
 	}
-	last := make([]Seen, len(s.Probes))
-	for began := time.Now(); len(left) > 0; {
+	latest := make([]Seen, len(s.Probes))
+	for began := time.Now(); len(pending) > 0; {
 		late := time.Since(began) >= patience
-		allTolerated := len(last[left[0]]) > 0
-		if left, err = retryProbes(ctx, other, s, want, last, left); err != nil {
+		allTolerated := len(latest[pending[0]]) > 0
+		if pending, err = retryProbes(ctx, other, s, want, latest, pending); err != nil {
 			return nil, err
 		}
-		for _, i := range left {
-			allTolerated = allTolerated && toleranceOf(s, &s.Probes[i], want[i], last[i]) != nil
+		for _, i := range pending {
+			allTolerated = allTolerated && toleranceOf(s, &s.Probes[i], want[i], latest[i]) != nil
 		}
 		if late || allTolerated && time.Since(began) > patience/4 {
 			break
 		}
-		if len(left) > 0 {
+		if len(pending) > 0 {
 			if err := pair.Pause(ctx, patience/60); err != nil {
 				return nil, err
 			}
 		}
 	}
 	var differences []pair.Difference
-	for _, i := range left {
-		d := pair.Difference{Test: s.Probes[i], Reference: want[i].String(), Real: last[i].String()}
+	for _, i := range pending {
+		d := pair.Difference{Test: s.Probes[i], Reference: want[i].String(), Real: latest[i].String()}
 		d.Kind = pair.Classify(fmt.Sprintf("%s to %s", s.Probes[i].From, s.Probes[i].To), maskBackendNumbers(d.Reference), maskBackendNumbers(d.Real))
-		if t := toleranceOf(s, &s.Probes[i], want[i], last[i]); t != nil {
+		if t := toleranceOf(s, &s.Probes[i], want[i], latest[i]); t != nil {
 			d.Tolerated = t.Name
 		}
 		differences = append(differences, d)
@@ -135,12 +135,12 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 	return differences, nil
 }
 
-// retryProbes sends the probes whose indexes are in left, stores their results in last, and returns the indexes that still differ.
-func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want, last []Seen, left []int) (still []int, err error) {
+// retryProbes sends the probes whose indexes are in pending, stores their results in latest, and returns the indexes that still differ.
+func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want, latest []Seen, pending []int) (still []int, err error) {
 	byRequestCount := map[int][]int{}
-	for _, i := range left {
+	for _, i := range pending {
 		requests := initialRealRequests
-		if want[i].backendResponses() == 0 {
+		if want[i].countBackendResults() == 0 {
 			requests = 2 // fewer, because an unanswered request may wait for a timeout
 		}
 		byRequestCount[requests] = append(byRequestCount[requests], i)
@@ -156,7 +156,7 @@ func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want
 			return nil, err
 		}
 		for k, i := range indexes {
-			last[i] = seen[k]
+			latest[i] = seen[k]
 			switch {
 			case !isSubset(seen[k], want[i]) || hasAffinity(i) && len(seen[k]) > 1:
 				still = append(still, i)
@@ -170,8 +170,8 @@ func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want
 		if err != nil {
 			return nil, err
 		}
-		last[i] = seen[0]
-		if !isSubset(last[i], want[i]) || len(last[i]) < len(want[i]) {
+		latest[i] = seen[0]
+		if !isSubset(latest[i], want[i]) || len(latest[i]) < len(want[i]) {
 			still = append(still, i)
 		}
 	}

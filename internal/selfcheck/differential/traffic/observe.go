@@ -29,8 +29,8 @@ func (s Seen) String() string {
 	return strings.Join(all, ", ")
 }
 
-// backendResponses returns how many of the results in s name a backend.
-func (s Seen) backendResponses() (n int) {
+// countBackendResults returns how many of the results in s name a backend.
+func (s Seen) countBackendResults() (n int) {
 	for what := range s {
 		if strings.HasPrefix(what, backendPrefix) {
 			n++
@@ -41,8 +41,8 @@ func (s Seen) backendResponses() (n int) {
 
 const backendPrefix = "backend-"
 
-// noAddress is the result of a probe whose destination address does not exist.
-const noAddress = "no such address"
+// noAddressResult is the result of a probe whose destination address does not exist.
+const noAddressResult = "no such address"
 
 // sendProbes sends the given number of requests for each probe, and returns each probe's results.
 func sendProbes(ctx context.Context, p pair.Placed, probes []scenario.Probe, requests int) ([]Seen, error) {
@@ -53,7 +53,7 @@ func sendProbes(ctx context.Context, p pair.Placed, probes []scenario.Probe, req
 		seen[i] = Seen{}
 		probe, exists := p.Probe(probes[i])
 		if !exists {
-			seen[i][noAddress] = true
+			seen[i][noAddressResult] = true
 			continue
 		}
 		probe.Count = requests
@@ -67,19 +67,19 @@ func sendProbes(ctx context.Context, p pair.Placed, probes []scenario.Probe, req
 		return nil, err
 	}
 	for k, all := range outcomes {
-		own := p.AddressOf(sent[k].From, p.Family(probes[indexes[k]].Family))
+		clientIP := p.AddressOf(sent[k].From, p.Family(probes[indexes[k]].Family))
 		for _, o := range all {
 			if o.Result == candidate.Broken {
 				return nil, fmt.Errorf("%s: %s: the prober failed: %s", p.Name, probes[indexes[k]], o.Error)
 			}
-			seen[indexes[k]][describeOutcome(p.Backends, &o, own)] = true
+			seen[indexes[k]][describeOutcome(p.Backends, &o, clientIP)] = true
 		}
 	}
 	return seen, nil
 }
 
-// describeOutcome formats an outcome as an element of Seen. own is the client's IP address, if known, and is used to detect source NAT.
-func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, own netip.Addr) string {
+// describeOutcome formats an outcome as an element of Seen. clientIP, if valid, is used to detect source NAT.
+func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, clientIP netip.Addr) string {
 	switch {
 	case o.HTTP != nil:
 		var health struct {
@@ -102,19 +102,19 @@ func describeOutcome(backends []candidate.Pod, o *candidate.Outcome, own netip.A
 	if o.PodPort != firstBackendPort {
 		text += fmt.Sprintf(":%d", o.PodPort)
 	}
-	if own.IsValid() && own != o.Source.Addr().Unmap() {
+	if clientIP.IsValid() && clientIP != o.Source.Addr().Unmap() {
 		text += " (another client address)"
 	}
 	return text
 }
 
-var backendNumber = regexp.MustCompile(backendPrefix + `\d+`)
+var backendNamePattern = regexp.MustCompile(backendPrefix + `\d+`)
 
 // maskBackendNumbers replaces each "backend-N" in the output of Seen.String with "a backend", so that similar differences group together.
 func maskBackendNumbers(seen string) string {
 	var kinds []string
 	for what := range strings.SplitSeq(seen, ", ") {
-		what = backendNumber.ReplaceAllString(what, "a backend")
+		what = backendNamePattern.ReplaceAllString(what, "a backend")
 		if !slices.Contains(kinds, what) {
 			kinds = append(kinds, what)
 		}

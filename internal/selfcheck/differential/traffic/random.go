@@ -13,14 +13,14 @@ import (
 
 // These limit the size of generated scenarios. Backends are spread evenly over the nodes. Every tier has enough nodes and external IPs.
 const (
-	nodes, backends, externals = scenario.Nodes, scenario.Backends, scenario.Externals
-	maxServices                = scenario.MaxServices
-	maxStates                  = 3
-	maxSlices, maxEndpoints    = 3, 4
-	probesPerState             = 12
+	nodeCount, backendCount, externalIPCount = scenario.Nodes, scenario.Backends, scenario.Externals
+	maxServices                              = scenario.MaxServices
+	maxStates                                = 3
+	maxSlices, maxEndpoints                  = 3, 4
+	probesPerState                           = 12
 )
 
-// The ports that backends listen on, and a closed one.
+// These are the two ports that backends listen on, and a port on which nothing listens.
 const firstBackendPort, secondBackendPort, closedPort = scenario.BackendPort, scenario.SecondBackendPort, 8081
 
 // Random generates a scenario with probes.
@@ -94,14 +94,14 @@ func randomService(r *rand.Rand, id int) scenario.Service {
 		v.Distribution = random.Pick(r, corev1.ServiceTrafficDistributionPreferClose, corev1.ServiceTrafficDistributionPreferSameZone, corev1.ServiceTrafficDistributionPreferSameNode)
 	}
 	if random.One(r, 3) {
-		v.External = []int{r.IntN(externals / 2)}
+		v.External = []int{r.IntN(externalIPCount / 2)}
 	}
 	if v.Type != corev1.ServiceTypeClusterIP || len(v.External) > 0 {
 		v.ExternalLocal = random.One(r, 2)
 	}
 	if v.Type == corev1.ServiceTypeLoadBalancer {
 		for n := r.IntN(3); n > 0; n-- { // zero stands for a load balancer that is not provisioned yet
-			v.Ingress = append(v.Ingress, scenario.Ingress{Address: externals/2 + n - 1, Mode: random.Pick(r, "", "", corev1.LoadBalancerIPModeVIP, corev1.LoadBalancerIPModeProxy)})
+			v.Ingress = append(v.Ingress, scenario.Ingress{Address: externalIPCount/2 + n - 1, Mode: random.Pick(r, "", "", corev1.LoadBalancerIPModeVIP, corev1.LoadBalancerIPModeProxy)})
 		}
 		if random.One(r, 3) {
 			v.Sources = random.Pick(r, []scenario.Source{scenario.Everybody}, []scenario.Source{scenario.Nobody}, []scenario.Source{scenario.FirstPod}, []scenario.Source{scenario.FirstNode}, []scenario.Source{scenario.FirstNode, scenario.FirstPod})
@@ -141,12 +141,12 @@ func randomSlice(r *rand.Rand, s *scenario.State, id int) scenario.Slice {
 }
 
 func randomEndpoint(r *rand.Rand) scenario.Endpoint {
-	e := scenario.Endpoint{Pod: r.IntN(backends), Node: random.Pick(r, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.NoNode, scenario.OtherNode, scenario.UnknownNode)}
+	e := scenario.Endpoint{Pod: r.IntN(backendCount), Node: random.Pick(r, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.OwnNode, scenario.NoNode, scenario.OtherNode, scenario.UnknownNode)}
 	condition := func() *bool { return random.Pick(r, nil, new(true), new(true), new(false)) }
 	switch r.IntN(4) {
 	case 0: // any combination of conditions
 		e.Ready, e.Serving, e.Terminating = condition(), condition(), condition()
-	case 1: // terminating, as controllers write it
+	case 1: // the conditions that controllers set on a terminating endpoint
 		e.Ready, e.Serving, e.Terminating = new(false), new(random.One(r, 2)), new(true)
 	case 2:
 		e.Ready, e.Serving, e.Terminating = new(true), new(true), new(false)
@@ -154,11 +154,11 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 	switch r.IntN(5) {
 	case 0:
 		for range 1 + r.IntN(2) {
-			e.Zones = append(e.Zones, r.IntN(nodes))
+			e.Zones = append(e.Zones, r.IntN(nodeCount))
 		}
 	case 1:
-		e.Nodes = []int{r.IntN(nodes)}
-		e.Zones = []int{r.IntN(nodes)}
+		e.Nodes = []int{r.IntN(nodeCount)}
+		e.Zones = []int{r.IntN(nodeCount)}
 	}
 	return e
 }
@@ -166,7 +166,7 @@ func randomEndpoint(r *rand.Rand) scenario.Endpoint {
 func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 	for range probesPerState {
 		v := random.Pick(r, s.Services...)
-		p := scenario.Probe{From: random.Pick(r, scenario.FromPod, scenario.FromPod, scenario.FromBackend, scenario.FromHost, scenario.FromOutside, scenario.FromOutside), Node: r.IntN(nodes), Service: v.ID, Port: r.IntN(len(v.Ports)), Family: random.Pick(r, v.IPFamilies()...)}
+		p := scenario.Probe{From: random.Pick(r, scenario.FromPod, scenario.FromPod, scenario.FromBackend, scenario.FromHost, scenario.FromOutside, scenario.FromOutside), Node: r.IntN(nodeCount), Service: v.ID, Port: r.IntN(len(v.Ports)), Family: random.Pick(r, v.IPFamilies()...)}
 		to := []scenario.To{scenario.ToClusterIP}
 		if v.Type != corev1.ServiceTypeClusterIP {
 			to = append(to, scenario.ToNodePort)
@@ -190,7 +190,7 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 			if v.ExternalLocal && p.To == scenario.ToNodePort { // the Service API reference lets an internal client get either traffic policy
 				p.From = scenario.FromOutside
 			}
-			p.At = r.IntN(nodes)
+			p.At = r.IntN(nodeCount)
 			if p.From == scenario.FromOutside {
 				p.At = p.Node
 			}

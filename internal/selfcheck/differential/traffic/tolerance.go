@@ -13,8 +13,8 @@ type Tolerance struct {
 	Name string
 	// Why describes what each side does, and Source points to the real implementation's code.
 	Why, Source string
-	// covers reports whether the tolerance applies to a probe's results in a state.
-	covers func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
+	// appliesTo reports whether the tolerance applies to a probe's results in a state.
+	appliesTo func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
 }
 
 // Tolerances lists all tolerances. The first one that matches applies.
@@ -23,7 +23,7 @@ var Tolerances = []Tolerance{
 		Name:   "node-to-outside-address",
 		Why:    "The reference rejects a node's own traffic to an external address of a Service without endpoints. kube-proxy in iptables mode lets it leave the node.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 365-366",
-		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+		appliesTo: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
 			return p.From == scenario.FromHost && (p.To == scenario.ToExternal || p.To == scenario.ToIngress) && (want.isOnly("refused") || want.isOnly("dropped") && len(s.Service(p.Service).Sources) > 0) && (seen.isOnly("unreachable") || seen.isOnly("dropped"))
 		},
 	},
@@ -31,7 +31,7 @@ var Tolerances = []Tolerance{
 		Name:   "source-range-of-nothing",
 		Why:    "For a Service without endpoints, the reference still drops traffic from outside loadBalancerSourceRanges. kube-proxy rejects traffic from all clients.",
 		Source: "pkg/proxy/iptables/proxier.go (v1.37.1) lines 893-896 and 1035-1048",
-		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+		appliesTo: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
 			return p.To == scenario.ToIngress && len(s.Service(p.Service).Sources) > 0 && want.isOnly("dropped") && seen.isOnly("refused")
 		},
 	},
@@ -39,7 +39,7 @@ var Tolerances = []Tolerance{
 		Name:   "hairpin-without-node",
 		Why:    "The reference forwards hairpin traffic. kube-proxy in nftables mode does so only if the endpoint has a nodeName (a known deviation from proxy-hairpin).",
 		Source: "pkg/proxy/nftables/proxier.go (v1.37.1) lines 1347-1358",
-		covers: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
+		appliesTo: func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool {
 			if p.From != scenario.FromBackend || !seen["dropped"] {
 				return false
 			}
@@ -52,8 +52,8 @@ var Tolerances = []Tolerance{
 		Name:   "health-of-other-ports",
 		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
-		covers: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
-			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // the extra endpoints make it healthy
+		appliesTo: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // the extra endpoints make the health check succeed
 				return false
 			}
 			v := s.Service(p.Service)
@@ -74,7 +74,7 @@ func (s Seen) isOnly(what string) bool { return len(s) == 1 && s[what] }
 // toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {
 	for i := range Tolerances {
-		if Tolerances[i].covers(s, p, want, seen) {
+		if Tolerances[i].appliesTo(s, p, want, seen) {
 			return &Tolerances[i]
 		}
 	}
