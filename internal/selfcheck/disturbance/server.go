@@ -67,13 +67,13 @@ func Random(random *rand.Rand, requests int64) Plan {
 
 // Server is the reference API server on a loopback port, with the disturbances of a plan.
 type Server struct {
-	plan     Plan
-	server   *apiserver.Server
-	frontend *httptest.Server
-	client   apiclient.Interface
-	stop     func()
-	requests atomic.Int64
-	down     atomic.Bool
+	plan         Plan
+	server       *apiserver.Server
+	frontend     *httptest.Server
+	client       apiclient.Interface
+	stop         func()
+	requestCount atomic.Int64
+	isDown       atomic.Bool
 }
 
 // Start starts a Server with the given plan and faults, and writes a kubeconfig for it to the given path.
@@ -104,7 +104,7 @@ func Start(plan Plan, faults fault.Set, kubeconfig string) (s *Server, err error
 }
 
 // Requests returns the number of requests that checks have sent in their namespaces.
-func (s *Server) Requests() int64 { return s.requests.Load() }
+func (s *Server) Requests() int64 { return s.requestCount.Load() }
 
 // Close stops the server.
 func (s *Server) Close() error {
@@ -114,21 +114,21 @@ func (s *Server) Close() error {
 	return s.server.Close()
 }
 
-var checkNamespacePath = regexp.MustCompile(`/namespaces/(conformance-[^/]+)/`)
+var namespacePathPattern = regexp.MustCompile(`/namespaces/(conformance-[^/]+)/`)
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if in := checkNamespacePath.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
-		n := s.requests.Add(1)
+	if in := namespacePathPattern.FindStringSubmatch(r.URL.Path); in != nil && strings.HasPrefix(r.UserAgent(), "service-conformance/") && !strings.Contains(in[1], "admission") {
+		n := s.requestCount.Add(1)
 		if n == s.plan.DeletionAt {
 			_ = s.client.CoreV1().Namespaces().Delete(r.Context(), in[1], metav1.DeleteOptions{}) // the namespace may not exist
 		}
 		if n == s.plan.OutageAt {
-			s.down.Store(true)
-			time.AfterFunc(s.plan.Outage, func() { s.down.Store(false) })
+			s.isDown.Store(true)
+			time.AfterFunc(s.plan.Outage, func() { s.isDown.Store(false) })
 			s.frontend.CloseClientConnections()
 		}
 	}
-	if s.down.Load() {
+	if s.isDown.Load() {
 		panic(http.ErrAbortHandler)
 	}
 	s.server.ServeHTTP(w, r)

@@ -36,8 +36,8 @@ type Test struct {
 
 type runResult struct {
 	*report.Report
-	command  string
-	requests int64
+	command      string
+	requestCount int64
 }
 
 // Try generates a Plan from seed, and reports whether the verdicts stay correct under it, first without a fault and then with one.
@@ -73,11 +73,11 @@ func (t *Test) Try(ctx context.Context, seed uint64) (right bool, err error) {
 	return false, fmt.Errorf("no fault fails `%s`", t.controlRun.command)
 }
 
-// compareWithControl repeats the undisturbed run plain under the Plan generated from seed, and prints any verdicts that wrongly changed.
+// compareWithControl repeats an undisturbed control run under the Plan generated from seed, and prints any verdicts that wrongly changed.
 func (t *Test) compareWithControl(ctx context.Context, seed uint64, plain *runResult, bug *fault.Fault) (varied *runResult, right bool, err error) {
 	var plan Plan
 	if t.Disturb {
-		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requests))
+		plan = Random(rand.New(rand.NewPCG(seed, 0)), max(1, plain.requestCount))
 	}
 	if t.Variants {
 		plan.Variants = variant.Draw(seed)
@@ -123,7 +123,7 @@ func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong [
 	return wrong
 }
 
-// run tests a new reference. With a fault, it selects only the requirements that the fault breaks.
+// run runs the checks on a new instance of the reference implementation. With a fault, it selects only the requirements that the fault breaks.
 func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault) (*runResult, error) {
 	arguments := []string{"run", "--strict", "--slow=false", fmt.Sprint("--seed=", seed)}
 	add := func(flag string, values ...string) {
@@ -158,7 +158,7 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 	defer server.Close()
 	result, err := t.runConformance(ctx, append(arguments, "--tier=cluster", "--kubeconfig", kubeconfig))
 	if err == nil {
-		result.requests = server.Requests()
+		result.requestCount = server.Requests()
 	}
 	return result, err
 }
