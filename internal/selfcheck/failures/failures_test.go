@@ -37,7 +37,7 @@ const (
 	maxWidth = 120
 )
 
-// sampleFaults are chosen so that their failure messages cover different formats.
+// sampleFaults names deliberate bugs of the reference implementation, chosen so that their failure messages cover different formats.
 var sampleFaults = []string{
 	"band-offset-255", "band-offset-no-minimum", "band-offset-no-maximum", "lower-band-first", "lower-band-kept", "upgrade-from-lower-band",
 	"duplicate-accepted", "namesake-shares-address", "protocol-change-frees-node-port", "port-names-repeated", "moved-node-port-kept",
@@ -126,14 +126,14 @@ func TestFailures(t *testing.T) {
 	compareWithGolden(t, filepath.Join("testdata", "failures.golden"), trials)
 }
 
-// rerunFaultVariable is the environment variable that makes TestRerun act as a child process, and names the fault to run.
-const rerunFaultVariable = "RERUN_FAULT"
+// rerunFaultEnvVar is the environment variable that makes TestRerun act as a child process, and names the fault to run.
+const rerunFaultEnvVar = "RERUN_FAULT"
 
 // rerunInChild runs the named fault again and returns the output. It needs a child process, because a process can run the checks only once.
 func rerunInChild(t *testing.T, name string) (failures, all string) {
 	t.Helper()
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRerun$")
-	child.Env = append(os.Environ(), rerunFaultVariable+"="+name)
+	child.Env = append(os.Environ(), rerunFaultEnvVar+"="+name)
 	out, err := child.Output()
 	parts := strings.Split(string(out), "\x00")
 	if err != nil || len(parts) != 4 {
@@ -144,7 +144,7 @@ func rerunInChild(t *testing.T, name string) (failures, all string) {
 
 // TestRerun tests rerunInChild, and also serves as its child process.
 func TestRerun(t *testing.T) {
-	name := os.Getenv(rerunFaultVariable)
+	name := os.Getenv(rerunFaultEnvVar)
 	if name == "" {
 		if failures, _ := rerunInChild(t, "type-change-not-held"); !strings.Contains(failures, "FAILED") {
 			t.Errorf("got %q", failures)
@@ -188,7 +188,7 @@ func compareWithGolden(t *testing.T, path string, trials []*faultRun) {
 			t.Errorf("%s: %d lines:\n%s", x.Name, n, all)
 		}
 		for line := range strings.Lines(got) {
-			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > maxWidth && !unbreakableLine.MatchString(line) {
+			if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > maxWidth && !unbreakableLinePattern.MatchString(line) {
 				t.Errorf("%s: this line is too long:\n%s", x.Name, line)
 			}
 		}
@@ -209,22 +209,22 @@ func compareWithGolden(t *testing.T, path string, trials []*faultRun) {
 }
 
 var (
-	// unbreakableLine matches a line with a command or a URL, which may exceed maxWidth.
-	unbreakableLine  = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
-	varyingText      = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
-	actionLines      = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
-	raceWords        = regexp.MustCompile(`concurrent|linearizab`)
-	wordPattern      = regexp.MustCompile(`[a-zA-Z]+`)
-	checkLine        = regexp.MustCompile(`(?m)^  Check +\S+`)
-	scenarioLine     = regexp.MustCompile(`(?m)^  Service +s\d+-`)
-	moreChecksLine   = regexp.MustCompile(`failed in \d+ more check`)
-	moreFailuresLine = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
+	// unbreakableLinePattern matches a line with a command or a URL, which may exceed maxWidth.
+	unbreakableLinePattern = regexp.MustCompile(`^  (Rerun|Script|Source) |<<<`)
+	varyingTextPattern     = regexp.MustCompile(`[0-9a-f]*(:[0-9a-f]*){2,}|[0-9a-f]{8}-[0-9a-f-]{27}|\S+\.go:\d+|[0-9]+`)
+	actionLinesPattern     = regexp.MustCompile(`(?m)^  Action .*\n( {12}.*\n)*`)
+	raceWordsPattern       = regexp.MustCompile(`concurrent|linearizab`)
+	wordPattern            = regexp.MustCompile(`[a-zA-Z]+`)
+	checkLinePattern       = regexp.MustCompile(`(?m)^  Check +\S+`)
+	scenarioLinePattern    = regexp.MustCompile(`(?m)^  Service +s\d+-`)
+	moreChecksPattern      = regexp.MustCompile(`failed in \d+ more check`)
+	moreFailuresPattern    = regexp.MustCompile(`(?m)^(\d+) more failure.*`)
 )
 
 // sameFailures reports whether two outputs describe the same failures. It ignores how many of them are shown in full, which varies with their
 // length. Outputs about a race always match, because the outcome of a race varies.
 func sameFailures(a, b string) bool {
-	if a != "" && b != "" && raceWords.MatchString(actionLines.ReplaceAllString(a+b, "")) {
+	if a != "" && b != "" && raceWordsPattern.MatchString(actionLinesPattern.ReplaceAllString(a+b, "")) {
 		return true
 	}
 	as, aTotal := splitFailures(a)
@@ -235,10 +235,10 @@ func sameFailures(a, b string) bool {
 
 // splitFailures returns the failures that output shows in full, and the total number of failures, including those that it only counts.
 func splitFailures(output string) (entries []string, total int) {
-	if m := moreFailuresLine.FindStringSubmatch(output); m != nil {
+	if m := moreFailuresPattern.FindStringSubmatch(output); m != nil {
 		total, _ = strconv.Atoi(m[1])
 	}
-	entries = strings.Split("\n"+moreFailuresLine.ReplaceAllString(output, ""), "\nFAILED ")[1:]
+	entries = strings.Split("\n"+moreFailuresPattern.ReplaceAllString(output, ""), "\nFAILED ")[1:]
 	return entries, total + len(entries)
 }
 
@@ -249,14 +249,14 @@ func sameWords(a, b string) bool {
 	differs := func(in, part *regexp.Regexp) bool {
 		return in.MatchString(a) && in.MatchString(b) && part.FindString(a) != part.FindString(b)
 	}
-	if differs(moreChecksLine, checkLine) || differs(scenarioLine, scenarioLine) {
-		a, b = checkLine.Split(a, 2)[0], checkLine.Split(b, 2)[0]
+	if differs(moreChecksPattern, checkLinePattern) || differs(scenarioLinePattern, scenarioLinePattern) {
+		a, b = checkLinePattern.Split(a, 2)[0], checkLinePattern.Split(b, 2)[0]
 	}
 	gist := func(text string) []string {
 		if strings.Contains(a+b, "concurrent") {
-			text = actionLines.ReplaceAllString(text, "")
+			text = actionLinesPattern.ReplaceAllString(text, "")
 		}
-		words := wordPattern.FindAllString(varyingText.ReplaceAllString(text, " "), -1)
+		words := wordPattern.FindAllString(varyingTextPattern.ReplaceAllString(text, " "), -1)
 		slices.Sort(words)
 		return slices.Compact(words)
 	}
