@@ -51,7 +51,7 @@ an [external client](../reference/external-client.md) or a disposable cluster: `
 |---|---|--:|--:|
 `
 
-// Markdown returns docs/contributing/e2e-parity.md.
+// Markdown returns the content of docs/contributing/e2e-parity.md.
 func (m *Mapping) Markdown() string {
 	var overview, tables strings.Builder
 	var specs, conformance [len(coverageLabels)]int

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sampleMapping has one valid spec of each class.
+// sampleMapping returns a mapping with one valid spec of each class.
 func sampleMapping() *Mapping {
 	hairpin := []spec.ID{spec.ProxyHairpin}
 	return &Mapping{Release: "v1.2.3", Files: []File{{Name: "a.go", Specs: []Spec{
