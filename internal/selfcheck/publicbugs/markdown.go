@@ -48,7 +48,7 @@ A summary is not enough for the second class, so some bugs that are listed as re
 |---|---|--:|--:|
 `
 
-// Markdown returns the content of docs/contributing/public-bugs.md. It depends only on bugs, so no self-test has to run first.
+// Markdown returns the content of docs/contributing/public-bugs.md. It depends only on its argument, so no self-test has to run first.
 func Markdown(bugs []spec.RealBug) string {
 	var overview, tables strings.Builder
 	caught, distinct := 0, 0

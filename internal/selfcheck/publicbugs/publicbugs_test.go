@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// sampleBugs has one valid entry of each class.
+// sampleBugs returns one valid entry of each class.
 func sampleBugs() []spec.RealBug {
 	bugs := []spec.RealBug{
 		{Issue: "a/b#0", Class: spec.BugReproduced, Basis: spec.BasisSummary, Fault: "f", Evidence: "reports/r.md"},
