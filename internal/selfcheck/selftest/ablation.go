@@ -38,7 +38,7 @@ func (s *session) testWithoutFeature(ctx context.Context, without string) {
 		a.recordClaimedRun(s.run(job{Without: []string{without}}).report(), feature)
 	}
 	a.findProblem(absent.Claimable(feature))
-	s.recordResult(ctx, a.line(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
+	s.recordResult(ctx, a.summaryLine(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
 }
 
 func (a *Ablation) recordUnclaimedRun(r *report.Report) {
@@ -81,7 +81,7 @@ func (a *Ablation) findProblem(claimed bool) {
 	}
 }
 
-func (a *Ablation) line() string {
+func (a *Ablation) summaryLine() string {
 	if a.Problem != "" {
 		return fmt.Sprintf("NOT ISOLATED  %-42s %s", a.Without, a.Problem)
 	}

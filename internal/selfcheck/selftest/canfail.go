@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// candidateFaults has a check and the faults that could make it fail, the most likely first.
+// candidateFaults holds a check and the faults that could make it fail, the most likely first.
 type candidateFaults struct {
 	check  *check.Declaration
 	faults []*fault.Fault
@@ -32,7 +32,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 	slow := s.runInParallel(job{Lacks: s.Lacks, Record: true, Slow: true}, filter(items, func(i durations.Item) bool { return i.Slow }))
 	reach := map[*fault.Fault]reachedChecks{}
 	for _, f := range fault.All() {
-		reach[f] = reachedChecksOf(f, s.reachRun(), slow)
+		reach[f] = reachedChecksOf(f, s.coverageRun(), slow)
 	}
 	var open []candidateFaults
 	for _, d := range check.All() {
@@ -40,12 +40,12 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 		if len(own) > 0 {
 			faults := filter(fault.All(), func(f *fault.Fault) bool { return slices.ContainsFunc(own, reach[f].has) })
 			slices.SortStableFunc(faults, func(a, b *fault.Fault) int { return cmp.Compare(reach[a].count(), reach[b].count()) })
-			open = append(open, candidateFaults{&d, likeliestFirst(faults, &d, s.Hints[d.Name])})
+			open = append(open, candidateFaults{&d, sortFaultsByLikelihood(faults, &d, s.Hints[d.Name])})
 		}
 	}
 	failedBy := func(f *fault.Fault, names []string) (failed []string) {
 		some := filter(items, func(i durations.Item) bool { return slices.Contains(names, i.Name) && reach[f].has(i) })
-		j := s.jobOf(f)
+		j := s.jobForFault(f)
 		j.Only, j.Slow = itemKeys(some), f.Slow || slices.ContainsFunc(some, func(i durations.Item) bool { return i.Slow })
 		for _, r := range s.run(j).Results {
 			own := some[slices.Index(j.Only, resultKey(&r))].Requirements
@@ -62,7 +62,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 			return
 		}
 		why := fmt.Sprintf("with any of the %d faults that reach it", len(c.faults))
-		for _, r := range slices.Concat(slow.Results, s.reachRun().Results) {
+		for _, r := range slices.Concat(slow.Results, s.coverageRun().Results) {
 			if r.Check == c.check.Name {
 				why += fmt.Sprintf("; without one: %s", strings.TrimSpace(string(r.Verdict)+" "+r.Reason))
 				break
@@ -72,7 +72,7 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 	})
 }
 
-// faultsCaughtByCheck returns the names of the faults that catches.tsv lists for each check, by check ID.
+// faultsCaughtByCheck returns the names of the faults that catches.tsv lists for each check, keyed by check ID.
 var faultsCaughtByCheck = sync.OnceValue(func() map[string][]string {
 	byCheck := map[string][]string{}
 	for key, e := range catches.Stored() {
@@ -82,8 +82,8 @@ var faultsCaughtByCheck = sync.OnceValue(func() map[string][]string {
 	return byCheck
 })
 
-// likeliestFirst sorts faults by how likely they are to fail d: hint, then those that d has caught, then those that break its requirements.
-func likeliestFirst(faults []*fault.Fault, d *check.Declaration, hint string) []*fault.Fault {
+// sortFaultsByLikelihood puts the hinted fault first, then the faults that check d has caught, then the faults that break d's requirements.
+func sortFaultsByLikelihood(faults []*fault.Fault, d *check.Declaration, hint string) []*fault.Fault {
 	caught, rank := faultsCaughtByCheck()[spec.DefaultCheckNames().ID(d.Name)], map[*fault.Fault]int{}
 	for _, f := range faults {
 		signs := []bool{f.Name == hint, slices.Contains(caught, f.Name), breaksAny(f, d.Requirements[:1]), breaksAny(f, d.Requirements), true}

@@ -14,7 +14,7 @@ type Card struct {
 	Faults []Score `json:"faults"`
 	// Program is the digest of the binary. Scores are reused only by the same binary.
 	Program string `json:"program,omitempty"`
-	// NeverFailed lists the checks that no fault made fail. FailsWith maps each other check to a fault that did. Both need --complete.
+	// NeverFailed lists the checks that no fault made fail. FailsWith maps each other check to a fault that did. Both are filled only with --complete.
 	NeverFailed []string          `json:"neverFailed"`
 	FailsWith   map[string]string `json:"failsWith,omitempty"`
 	WrongReach  []string          `json:"wrongReach,omitempty"`
@@ -33,7 +33,7 @@ func (c *Card) finish(o *Options) {
 	slices.Sort(c.NeverFailed)
 }
 
-// reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from earlier, and returns the checks that have none.
+// reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from an earlier card, and returns the checks without an entry.
 func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string) {
 	for _, name := range names {
 		switch {
@@ -48,8 +48,8 @@ func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string
 	return open
 }
 
-// minLaw4Percent is the percentage of faults that must fail only the behaviors they break (law 4). Some bugs do affect a second behavior.
-const minLaw4Percent = 95
+// minExactBehaviorPercent is the percentage of faults that must fail only the behaviors they break (law 4). Some bugs do affect a second behavior.
+const minExactBehaviorPercent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.
 func (c *Card) Summary() (text string, passed bool) {
@@ -70,7 +70,7 @@ func (c *Card) Summary() (text string, passed bool) {
 	add(c.Caught, c.Total, 100, "faults caught (law 1)")
 	law(2, 100, "faults that break no MUST exit 0 (law 2)")
 	law(3, 100, "second faults exit 1 under a baseline (law 3)")
-	law(4, minLaw4Percent, "faults fail exactly their rows (law 4)")
+	law(4, minExactBehaviorPercent, "faults fail exactly their rows (law 4)")
 	add(len(filter(c.Ablations, func(a Ablation) bool { return a.Problem == "" })), len(c.Ablations), 100, "features isolated")
 	add(len(filter(c.Declared, func(v DeclaredValue) bool { return v.Problem == "" })), len(c.Declared), 100, "declared values keep a test")
 	add(len(c.FailsWith), len(c.FailsWith)+len(c.NeverFailed), 100, "checks fail with some fault")

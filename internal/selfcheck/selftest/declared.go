@@ -19,13 +19,13 @@ type DeclaredValue struct {
 	Declaration spec.Declarable `json:"declaration"`
 	// Value is empty for a declaration that is left out.
 	Value string `json:"value"`
-	// Caught and Hidden are the faults that are and are not caught, among those that target a check that reads the declaration.
+	// Caught and Hidden list the faults that are caught and missed. Only faults aimed at a check that reads the declaration are tried.
 	Caught  []string `json:"caught"`
 	Hidden  []string `json:"hidden"`
 	Problem string   `json:"problem,omitempty"`
 }
 
-// overriddenDeclarations wraps a candidate, and replaces some of its declarations with values. An empty value removes the declaration.
+// overriddenDeclarations wraps a candidate, and overrides some of its declarations. An empty value in the map removes the declaration.
 type overriddenDeclarations struct {
 	candidate.Candidate
 	values map[spec.Declarable]string
@@ -56,13 +56,13 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 		if bad := describeNotPassed(s.run(base).report(), false); len(bad) > 0 {
 			v.Problem = "the reference fails without a fault: " + joinFirstFew(bad)
 		}
-		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if it passes, keep the reference's default behavior, which more faults can break
+		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if the reference's default behavior also passes, keep it, because more faults can break it
 			base = own
 		}
 		forEachConcurrently(faults, func(f *fault.Fault) {
 			j, list := base, &v.Caught
 			j.Faults, j.Slow, j.Until = []string{f.Name}, f.Slow, &stopCondition{Violates: f.Breaks}
-			if id, _ := s.findCatchingCheck(j, f, s.checks, s.catchingCheck(f), false); id == "" {
+			if id, _ := s.findCatchingCheck(j, f, s.checks, s.catchingCheckID(f), false); id == "" {
 				list = &v.Hidden
 			}
 			s.recordResult(ctx, "", func(*Card) { *list = slices.Sorted(slices.Values(append(*list, f.Name))) })
@@ -70,7 +70,7 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 		if len(v.Hidden) > 0 && len(v.Hidden) == len(all) {
 			v.Problem = cmp.Or(v.Problem, "it hides every fault")
 		}
-		s.recordResult(ctx, v.line(), func(c *Card) { c.Declared = append(c.Declared, v) })
+		s.recordResult(ctx, v.summaryLine(), func(c *Card) { c.Declared = append(c.Declared, v) })
 	})
 }
 
@@ -78,7 +78,7 @@ func (v *DeclaredValue) name() string {
 	return string(v.Declaration) + ": " + cmp.Or(v.Value, "not declared")
 }
 
-func (v *DeclaredValue) line() string {
+func (v *DeclaredValue) summaryLine() string {
 	if v.Problem != "" {
 		return fmt.Sprintf("NOT TESTED  %-44s %s", v.name(), v.Problem)
 	}

@@ -26,7 +26,7 @@ func FindEscapes(ctx context.Context, o Options) (*Card, error) {
 func (s *session) testSetup(ctx context.Context, setup *Setup) {
 	checks := checksByCost(setup.selection())
 	if setup.Quick {
-		checks = onlyQuick(checks)
+		checks = filterQuickChecks(checks)
 	}
 	faultless := s.runInParallel(job{Setup: setup}, checks)
 	if r := faultless.report(); !setup.hasPassingVerdict(r) {
@@ -35,15 +35,15 @@ func (s *session) testSetup(ctx context.Context, setup *Setup) {
 	forEachConcurrently(filter(s.Faults, setup.shouldCatch), func(f *fault.Fault) {
 		key := catches.Key{Fault: f.Name, Setup: setup.Name}
 		known := catches.Stored()[key]
-		e, likely, line := known, cmp.Or(known.Check, s.catchingCheck(f)), ""
+		e, likelyID, line := known, cmp.Or(known.Check, s.catchingCheckID(f)), ""
 		if s.Search {
-			likely = s.catchingCheck(f)
+			likelyID = s.catchingCheckID(f)
 		}
 		if known.Escape == "" || s.Search || s.Recheck {
-			id, found := s.findCatchingCheck(job{Faults: []string{f.Name}, Setup: setup, Until: &stopCondition{FailsRun: true}}, f, checks, likely, known.Escape == "" || s.Complete)
+			id, found := s.findCatchingCheck(job{Faults: []string{f.Name}, Setup: setup, Until: &stopCondition{FailsRun: true}}, f, checks, likelyID, known.Escape == "" || s.Complete)
 			e = catches.Entry{Check: id}
 			if id == "" {
-				e.Escape = whyEscaped(found.report(), s.catchingCheck(f))
+				e.Escape = whyEscaped(found.report(), s.catchingCheckID(f))
 			}
 		}
 		if e.Escape != "" && known.Escape == "" {
@@ -69,13 +69,13 @@ func (s *Setup) hasPassingVerdict(r *report.Report) bool {
 	return r.Verdict == check.Conformant
 }
 
-// whyEscaped explains why the check catcher, which catches a fault on the plain reference, misses it in the setup whose report is here.
-func whyEscaped(here *report.Report, catcher string) string {
-	if slices.ContainsFunc(here.Checks, func(c report.CheckVerdict) bool { return c.Effect == check.Unknown }) {
+// whyEscaped explains why a setup's run missed a fault. checkID names the check that catches the fault on the unrestricted reference implementation.
+func whyEscaped(setupReport *report.Report, checkID string) string {
+	if slices.ContainsFunc(setupReport.Checks, func(c report.CheckVerdict) bool { return c.Effect == check.Unknown }) {
 		return "the run is inconclusive, and exits 2"
 	}
-	id, _, _ := strings.Cut(catcher, " ")
-	for _, c := range here.Checks {
+	id, _, _ := strings.Cut(checkID, " ")
+	for _, c := range setupReport.Checks {
 		switch {
 		case spec.DefaultCheckNames().ID(c.Check) != id:
 		case c.KnownDeviation != nil:

@@ -18,7 +18,7 @@ type job struct {
 	Without []string `json:"without,omitempty"`
 	// Features are the claimed features. Empty means all.
 	Features []string `json:"features,omitempty"`
-	// Lacks are the capabilities that the data plane lacks.
+	// Lacks lists the capabilities to remove from the reference implementation's data plane.
 	Lacks []spec.Capability `json:"lacks,omitempty"`
 	// Behaviors override how the reference behaves where there is a choice. Declared overrides what it declares; "" removes a
 	// declaration.
@@ -45,9 +45,9 @@ type stopCondition struct {
 	FailsRun bool
 }
 
-func (g *stopCondition) metBy(r *check.Result, run *report.Run) bool {
-	return r.Verdict == check.NonConformant && (g.Violates == nil || r.Violates(g.Violates...)) &&
-		(!g.FailsRun || report.NewLive(*run).Judge(*r).Effect == check.NonConformant)
+func (c *stopCondition) isMetBy(r *check.Result, run *report.Run) bool {
+	return r.Verdict == check.NonConformant && (c.Violates == nil || r.Violates(c.Violates...)) &&
+		(!c.FailsRun || report.NewLive(*run).Judge(*r).Effect == check.NonConformant)
 }
 
 // jobOutcome is what a worker process sends back when a job has ended.
@@ -56,7 +56,7 @@ type jobOutcome struct {
 	Results []check.Result
 	// Caught is true if the last result meets the job's Until condition.
 	Caught bool
-	// Readers has the checks that read each declaration.
+	// Readers maps each declaration to the checks that read it.
 	Readers map[spec.Declarable][]string
 	// Reach maps each fault to the checks that it could affect. The entry fault.Outside means that it could affect any check.
 	Reach map[string][]string
@@ -64,7 +64,7 @@ type jobOutcome struct {
 
 func resultKey(r *check.Result) string { return check.DisplayName(r.Check, r.ServiceCIDR) }
 
-// report builds a report from the job's results. For checks that the job did not run, it takes the results in others.
+// report builds a report from the job's results. For checks that the job did not run, it uses the results passed as arguments.
 func (o *jobOutcome) report(others ...check.Result) *report.Report {
 	ran := map[string]bool{}
 	for i := range o.Results {
@@ -74,11 +74,11 @@ func (o *jobOutcome) report(others ...check.Result) *report.Report {
 	return report.Build(o.Run, slices.Concat(o.Results, others))
 }
 
-// describeNotPassed has a line for each failed or inconclusive outcome. With onlyRed, it omits those that do not affect the exit code.
-func describeNotPassed(r *report.Report, onlyRed bool) (lines []string) {
+// describeNotPassed returns a line for each failed or inconclusive outcome. If onlyFatal is true, it omits outcomes that do not affect the exit code.
+func describeNotPassed(r *report.Report, onlyFatal bool) (lines []string) {
 	for _, c := range r.Checks {
 		for _, o := range c.Outcomes {
-			if v := o.State.Verdict(); (v == verdict.Failed || v == verdict.Unknown) && (!onlyRed || c.Effect != "" && isMust(o.Requirement)) {
+			if v := o.State.Verdict(); (v == verdict.Failed || v == verdict.Unknown) && (!onlyFatal || c.Effect != "" && isMust(o.Requirement)) {
 				lines = append(lines, fmt.Sprintf("%s %s in %s", o.Requirement, o.State, spec.DefaultCheckNames().ID(c.Check)))
 			}
 		}

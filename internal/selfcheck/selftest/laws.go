@@ -62,7 +62,7 @@ func brokenBehaviors(f *fault.Fault) (rows []string) {
 
 var quickChecks = sync.OnceValue(quick.Checks)
 
-func onlyQuick(checks []durations.Item) []durations.Item {
+func filterQuickChecks(checks []durations.Item) []durations.Item {
 	return filter(checks, func(i durations.Item) bool { return slices.Contains(quickChecks(), i.Name) })
 }
 
@@ -76,7 +76,7 @@ func (s *session) recordTrial(ctx context.Context, t Trial) {
 	s.recordResult(ctx, fmt.Sprintf("law %d       %-44s %s", t.Law, strings.Join(t.Faults, ","), result), func(c *Card) { c.Trials = append(c.Trials, t) })
 }
 
-// faultsThatBlockSetup has the faults that break no MUST, but keep some checks of MUSTs from setting up, each with the reason. Their runs may be
+// faultsThatBlockSetup lists, with reasons, the faults that break no MUST requirement but make the setup of some MUST checks fail. Their runs may be
 // inconclusive, because exit code 0 would report the untested MUSTs as passed.
 var faultsThatBlockSetup = map[string]string{
 	"external-ips-ipv4-only":      "dual-stack Services with external IPs are rejected",
@@ -91,7 +91,7 @@ var faultsThatBlockSetup = map[string]string{
 
 // testNonMustFault tests law 2: a run with f, which breaks no MUST, must exit 0. It runs every check that f can affect.
 func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
-	j, t := s.jobOf(f), Trial{Law: 2, Faults: []string{f.Name}}
+	j, t := s.jobForFault(f), Trial{Law: 2, Faults: []string{f.Name}}
 	j.Only = itemKeys(s.affectedChecks(f, s.checks))
 	if r := s.run(j).report(s.faultlessRun().Results...); r.ExitCode() == report.ExitUnknown && faultsThatBlockSetup[f.Name] != "" {
 		t.Exempt = "exit 2, because " + faultsThatBlockSetup[f.Name]
@@ -106,10 +106,10 @@ const secondFaultsPerFault = 2
 
 // testMustFault runs --quick with f. Only the behaviors that f breaks may fail (law 4), and the baseline must hide no second fault (law 3).
 func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
-	j, checks := s.jobOf(f), onlyQuick(s.checks)
+	j, checks := s.jobForFault(f), filterQuickChecks(s.checks)
 	j.Only = itemKeys(s.affectedChecks(f, checks))
 	alone := s.run(j).report(filter(s.faultlessRun().Results, func(r check.Result) bool { return slices.Contains(quickChecks(), r.Check) })...)
-	s.recordTrial(ctx, Trial{Law: 4, Faults: j.Faults, Problem: wrongBehaviorVerdicts(f, alone)})
+	s.recordTrial(ctx, Trial{Law: 4, Faults: j.Faults, Problem: describeWrongBehaviorVerdicts(f, alone)})
 	baseline, err := baselineOf(alone)
 	if err != nil {
 		s.recordTrial(ctx, Trial{Law: 3, Faults: j.Faults, Problem: "no baseline: " + err.Error()})
@@ -122,10 +122,10 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	forEachConcurrently(others[:secondFaultsPerFault], func(second *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
 		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &stopCondition{FailsRun: true}}
-		if id, both := s.findCatchingCheck(pair, second, checks, s.catchingCheck(second), true); id == "" {
+		if id, both := s.findCatchingCheck(pair, second, checks, s.catchingCheckID(second), true); id == "" {
 			// The control run needs the baseline too, because a check continues past an expected failure.
 			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
-			t.Problem = hiddenFailures(s.run(control).Results, both.Results)
+			t.Problem = describeHiddenFailures(s.run(control).Results, both.Results)
 			if t.Problem == "" {
 				t.Exempt = "the second adds no failed case to those of the first"
 			}
@@ -134,9 +134,9 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// wrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. It ignores failures that r lists under a
+// describeWrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. It ignores failures that r lists under a
 // behavior although their requirement belongs to another, because r does so only if the failure needs that behavior to occur.
-func wrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
+func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {
 		own := filter(b.Failed, func(id spec.ID) bool { return spec.BehaviorOf(id) == b.Name })
@@ -167,15 +167,15 @@ func failedChecks(results []check.Result) []string {
 	return names
 }
 
-// hiddenFailures describes the failed MUST cases that occur with both faults but not with the first alone, even within the same check.
-func hiddenFailures(first, both []check.Result) string {
+// describeHiddenFailures describes the failed MUST cases that occur with both faults but not with the first alone, even within the same check.
+func describeHiddenFailures(first, both []check.Result) string {
 	known := map[failedCase]int{}
 	for i := range first {
-		maps.Copy(known, failedCases(&first[i]))
+		maps.Copy(known, countFailedCases(&first[i]))
 	}
 	var hidden []string
 	for _, result := range both {
-		for c, n := range failedCases(&result) {
+		for c, n := range countFailedCases(&result) {
 			if n > known[c] {
 				id := spec.DefaultCheckNames().ID(result.Check)
 				hidden = append(hidden, fmt.Sprintf("the baseline hides %s in %s: %s", c.requirement, id, c.facts.Pattern().Describe()))
@@ -193,8 +193,8 @@ type failedCase struct {
 	facts       bug.Facts
 }
 
-// failedCases counts the cases in which r fails a MUST, by kind. If their number varies between runs, each kind counts only once.
-func failedCases(r *check.Result) map[failedCase]int {
+// countFailedCases counts the cases in which r fails a MUST, by kind. If the number of cases varies between runs, each kind counts only once.
+func countFailedCases(r *check.Result) map[failedCase]int {
 	cases := map[failedCase]int{}
 	for _, o := range r.Outcomes {
 		if o.State != verdict.Violated || !isMust(o.Requirement) {

@@ -39,7 +39,7 @@ func TestASecondFaultIsExemptOnlyIfItAddsNoFailedCase(t *testing.T) {
 		"a SHOULD, which never counts": {nil, outcomes{failed(spec.ProxyNoEndpointsRefused, tcp)}, false},
 	} {
 		first, both := []check.Result{{Check: "c", Outcomes: c.first}}, []check.Result{{Check: "c", Outcomes: c.both}}
-		if problem := hiddenFailures(first, both); (problem != "") != c.hidden {
+		if problem := describeHiddenFailures(first, both); (problem != "") != c.hidden {
 			t.Errorf("%s: got the problem %q", name, problem)
 		}
 	}

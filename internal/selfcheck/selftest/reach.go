@@ -29,7 +29,7 @@ func (r reachedChecks) has(i durations.Item) bool {
 		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[check.DisplayName(i.Name, cidr)] })
 }
 
-// count returns the number of checks in r, or MaxInt if the fault can affect every check.
+// count returns the number of checks in the set, or MaxInt if the fault can affect every check.
 func (r reachedChecks) count() int {
 	if r[fault.Outside] {
 		return math.MaxInt
@@ -37,10 +37,10 @@ func (r reachedChecks) count() int {
 	return len(r)
 }
 
-// affectedChecks returns those of checks that f can affect. The others give the same result with and without it. Reach is not recorded for slow
+// affectedChecks filters the given checks to those that f can affect. The others give the same result with and without f. Nothing is recorded for slow
 // checks, so a slow fault is assumed to affect them all.
 func (s *session) affectedChecks(f *fault.Fault, checks []durations.Item) []durations.Item {
-	reach := reachedChecksOf(f, s.reachRun())
+	reach := reachedChecksOf(f, s.coverageRun())
 	return filter(checks, func(i durations.Item) bool { return f.Slow && i.Slow || reach.has(i) })
 }
 
@@ -50,14 +50,14 @@ func Unreached(ctx context.Context, worker, checks []string) (map[*fault.Fault]b
 	s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(checks, i.Name) })
 	unreached := map[*fault.Fault]bool{}
 	for _, f := range fault.All() {
-		unreached[f] = len(s.reachRun().Reach[f.Name]) == 0
+		unreached[f] = len(s.coverageRun().Reach[f.Name]) == 0
 	}
 	return unreached, stop()
 }
 
-// auditReach verifies the recorded reach of f. It runs f against the checks that it supposedly cannot affect, and records any failure.
+// auditReach verifies the record of which checks f can affect. It runs all other checks with f, and records any failure.
 func (s *session) auditReach(ctx context.Context, f *fault.Fault) {
-	j, reached := s.jobOf(f), itemKeys(s.affectedChecks(f, s.checks))
+	j, reached := s.jobForFault(f), itemKeys(s.affectedChecks(f, s.checks))
 	j.Only = filter(itemKeys(s.checks), func(key string) bool { return !slices.Contains(reached, key) })
 	if j.Only == nil {
 		return

@@ -15,7 +15,7 @@ import (
 // Score records whether a check catches a fault on the reference (law 1).
 type Score struct {
 	*fault.Fault
-	// CaughtBy has the first check that failed a requirement that the fault breaks. Red has all requirements that this check failed.
+	// CaughtBy names the first check that failed a requirement that the fault breaks. Red lists all requirements that this check failed.
 	CaughtBy []string  `json:"caughtBy"`
 	Red      []spec.ID `json:"red"`
 	Problem  string    `json:"problem,omitempty"`
@@ -28,15 +28,15 @@ func (s *session) scoreFault(ctx context.Context, f *fault.Fault) {
 		s.recordResult(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier.Faults[i]) })
 		return
 	}
-	j, score := s.jobOf(f), Score{Fault: f, CaughtBy: []string{}}
+	j, score := s.jobForFault(f), Score{Fault: f, CaughtBy: []string{}}
 	j.Until = &stopCondition{Violates: f.Breaks, FailsRun: breaksMust(f)}
-	id, found := s.findCatchingCheck(j, f, s.checks, s.catchingCheck(f), true)
+	id, found := s.findCatchingCheck(j, f, s.checks, s.catchingCheckID(f), true)
 	if id == "" {
 		score.Problem = "no check fails one of its requirements at its level; failed: " + cmp.Or(joinFirstFew(describeNotPassed(found.report(), false)), "nothing")
 	} else {
 		last := &found.Results[len(found.Results)-1]
 		score.CaughtBy, score.Red = []string{last.Check}, filter(last.Requirements, func(id spec.ID) bool { return last.Violates(id) })
-		score.Problem = s.missedPublicBug(f, last)
+		score.Problem = s.describeMissedPublicBug(f, last)
 	}
 	line := fmt.Sprintf("caught      %-44s by %s", f.Name, id)
 	if score.Problem != "" {
@@ -47,13 +47,13 @@ func (s *session) scoreFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// missedPublicBug describes a problem if f imitates a public bug that is listed as caught, but fails none of that bug's requirements.
-func (s *session) missedPublicBug(f *fault.Fault, caught *check.Result) string {
+// describeMissedPublicBug describes a problem if f imitates a public bug that is listed as caught, but fails none of that bug's requirements.
+func (s *session) describeMissedPublicBug(f *fault.Fault, caught *check.Result) string {
 	for _, public := range spec.AllRealBugs() {
 		if public.Fault != f.Name || !public.Class.Caught() || caught.Violates(public.Requirements...) {
 			continue
 		}
-		j := s.jobOf(f)
+		j := s.jobForFault(f)
 		j.Until = &stopCondition{Violates: public.Requirements}
 		if id, _ := s.findCatchingCheck(j, f, s.checks, "", true); id == "" {
 			return "it fails no requirement of " + public.Issue

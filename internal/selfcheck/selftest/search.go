@@ -38,13 +38,13 @@ func breaksAny(f *fault.Fault, ids []spec.ID) bool {
 	return slices.ContainsFunc(ids, func(id spec.ID) bool { return slices.Contains(f.Breaks, id) })
 }
 
-func (s *session) jobOf(f *fault.Fault) job {
+func (s *session) jobForFault(f *fault.Fault) job {
 	return job{Faults: []string{f.Name}, Lacks: s.Lacks, Slow: f.Slow}
 }
 
-// findCatchingCheck runs checks until one meets j.Until, and returns its ID or "". It tries the check with the ID likely first, then the checks of
+// findCatchingCheck runs checks until one meets j.Until, and returns its ID or "". It tries the check named by likelyID first, then the checks of
 // the requirements that f breaks and, if thorough is set, all others that f can affect.
-func (s *session) findCatchingCheck(j job, f *fault.Fault, checks []durations.Item, likely string, thorough bool) (id string, all *jobOutcome) {
+func (s *session) findCatchingCheck(j job, f *fault.Fault, checks []durations.Item, likelyID string, thorough bool) (id string, all *jobOutcome) {
 	all = &jobOutcome{}
 	try := func(some []durations.Item) bool {
 		if len(some) == 0 {
@@ -59,7 +59,7 @@ func (s *session) findCatchingCheck(j job, f *fault.Fault, checks []durations.It
 		return o.Caught
 	}
 	about := func(i durations.Item) bool { return breaksAny(f, i.Requirements) }
-	if !try(filter(checks, func(i durations.Item) bool { return likely != "" && i.ID() == likely })) && !try(filter(checks, about)) && thorough {
+	if !try(filter(checks, func(i durations.Item) bool { return likelyID != "" && i.ID() == likelyID })) && !try(filter(checks, about)) && thorough {
 		rest := s.affectedChecks(f, filter(checks, func(i durations.Item) bool { return !about(i) }))
 		mayFail := func(i durations.Item) bool { return breaksAny(f, i.CanFail()) }
 		try(append(filter(rest, mayFail), slices.DeleteFunc(rest, mayFail)...))
@@ -70,8 +70,8 @@ func (s *session) findCatchingCheck(j job, f *fault.Fault, checks []durations.It
 // Reference is the name of the setup in which the reference has all its capabilities.
 const Reference = "reference"
 
-// catchingCheck returns the ID of the check that catches f on the plain reference, or "" if none is known.
-func (s *session) catchingCheck(f *fault.Fault) string {
+// catchingCheckID returns the ID of the check that catches f on the plain reference, or "" if none is known.
+func (s *session) catchingCheckID(f *fault.Fault) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := catches.Key{Fault: f.Name, Setup: Reference}

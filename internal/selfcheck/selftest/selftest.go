@@ -34,25 +34,25 @@ type Options struct {
 	Setups []Setup
 	// Search looks for each fault's cheapest check again, ignoring catches.tsv. Complete tries all checks even on faults known to escape.
 	Search, Complete bool
-	// CanFail are the names of the checks that some fault must make fail. Hints has the fault to try first for each.
+	// CanFail names the checks that must fail with at least one fault. Hints maps such a name to the fault to try first.
 	CanFail []string
 	Hints   map[string]string
-	// Audited are faults that also run against the checks that they were not recorded to affect, to verify the recording.
+	// Audited lists faults to run with the checks that they are recorded as not affecting, in order to verify that record.
 	Audited []*fault.Fault
 	// Recheck retries the faults that catches.tsv lists as escaping. Search implies it.
 	Recheck bool
 	// Lenient faults break no MUST, and test law 2. Strict faults break one, and test laws 3 and 4. Seed chooses the pairs for law 3.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
-	// Without are the features to disable in the reference, one at a time.
+	// Without lists the features to disable in the reference, one at a time.
 	Without []string
-	// Lacks are spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
+	// Lacks lists spec.DataPlaneCapabilities to remove from the reference, to imitate a cluster without them.
 	Lacks []spec.Capability
 	// Declarations lists the declarations to try with each of their values, to find the faults that a value hides.
 	Declarations []spec.Declarable
 	// Sharded is true if Faults and Declarations are one shard's part. The Declarations are then tried with all faults, not only Faults.
 	Sharded bool
-	// Earlier is the card of an earlier self-test by the same binary. Faults that it caught on the reference, and CanFail checks that it has a
+	// Earlier is the card of an earlier self-test by the same binary. Faults that it lists as caught on the reference, and CanFail checks that it has a
 	// result for, are not tried again.
 	Earlier Card
 	// Out gets a line for each result.
@@ -68,8 +68,8 @@ type session struct {
 	*workerPool
 	// checks are all checks that can run on the reference, the cheapest first.
 	checks []durations.Item
-	// faultlessRun returns the cached run without faults. reachRun is a slower variant that also records which checks each fault can affect.
-	faultlessRun, reachRun func() *jobOutcome
+	// faultlessRun returns the cached run without faults. coverageRun is a slower variant that also records which checks each fault can affect.
+	faultlessRun, coverageRun func() *jobOutcome
 
 	mu   sync.Mutex
 	card Card
@@ -78,8 +78,8 @@ type session struct {
 func startSession(ctx context.Context, o Options) (_ context.Context, _ *session, stop func() error) {
 	s := &session{Options: o, checks: checksByCost(runner.Selection{Slow: true}), card: Card{Faults: []Score{}, NeverFailed: []string{}, FailsWith: map[string]string{}, Table: catches.Table{}}}
 	ctx, s.workerPool, stop = startWorkers(ctx, o.Worker, o.Parallel)
-	s.reachRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks, Record: true}, s.checks) })
-	s.faultlessRun = s.reachRun
+	s.coverageRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks, Record: true}, s.checks) })
+	s.faultlessRun = s.coverageRun
 	if len(o.Lenient)+len(o.Strict)+len(o.CanFail) == 0 {
 		s.faultlessRun = sync.OnceValue(func() *jobOutcome { return s.runInParallel(job{Lacks: o.Lacks}, s.checks) })
 	}
@@ -110,14 +110,14 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	return &s.card, stop()
 }
 
-// recordResult calls enter to update the card, and prints line. It does nothing once the self-test has been canceled.
-func (s *session) recordResult(ctx context.Context, line string, enter func(*Card)) {
+// recordResult passes the scorecard to the callback update, and prints the given line. It does nothing once the self-test has been canceled.
+func (s *session) recordResult(ctx context.Context, line string, update func(*Card)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
 		return
 	}
-	enter(&s.card)
+	update(&s.card)
 	if line != "" && s.Out != nil {
 		fmt.Fprintln(s.Out, line)
 	}

@@ -24,7 +24,7 @@ type Setup struct {
 	Name, Title string
 	// ServiceCIDR is the Service CIDR of the setup's only cluster, or empty for the default set of kind clusters.
 	ServiceCIDR string
-	// Without are the capabilities of the reference that the cluster lacks.
+	// Without lists the capabilities of the reference that the cluster lacks.
 	Without []spec.Capability
 	// Existing is true if the run did not create the cluster. Certificate is true for a certification run on a disposable cluster.
 	Existing, Certificate bool
@@ -33,9 +33,9 @@ type Setup struct {
 }
 
 var (
-	missingOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS, spec.RawSockets}
-	// missingOnTwoWorkers is what an existing single-stack cluster with two workers lacks if the testing machine is its external client.
-	missingOnTwoWorkers = slices.Concat(missingOnKind, []spec.Capability{
+	capabilitiesMissingOnKind = []spec.Capability{spec.VirtualClock, spec.PodObjects, spec.SCTP, spec.NFTablesMode, spec.IPVS, spec.RawSockets}
+	// capabilitiesMissingOnTwoWorkers applies to an existing single-stack cluster with two workers, whose external client is the testing machine.
+	capabilitiesMissingOnTwoWorkers = slices.Concat(capabilitiesMissingOnKind, []spec.Capability{
 		spec.ChosenServiceCIDR, spec.DualStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.RestartControllers, spec.ServiceCIDRController,
 		spec.NarrowLinks, spec.OutsideBackends, spec.OwnNodes, spec.ProxyConfiguration, spec.ThreeNodes, spec.RoutedClient,
 	})
@@ -44,12 +44,12 @@ var (
 // Setups returns the setups that the self-test covers, one for each column of the scorecard. A test compares them with published reports.
 var Setups = sync.OnceValue(func() []Setup { // lazy, so that other commands do not pay for it
 	return []Setup{
-		{Name: "kind", Title: "default kind matrix", Without: missingOnKind},
-		{Name: "quick", Title: "kind with `--quick`", Without: missingOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
+		{Name: "kind", Title: "default kind matrix", Without: capabilitiesMissingOnKind},
+		{Name: "quick", Title: "kind with `--quick`", Without: capabilitiesMissingOnKind, ServiceCIDR: quick.ServiceCIDR(), Quick: true},
 		{Name: "in-use", Title: "cluster in use, /16", ServiceCIDR: "10.96.0.0/16", Existing: true,
-			Without: slices.Concat(missingOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
-		{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: missingOnTwoWorkers, Existing: true, Certificate: true},
-		{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: missingOnTwoWorkers, Existing: true, Certificate: true},
+			Without: slices.Concat(capabilitiesMissingOnTwoWorkers, []spec.Capability{spec.ExhaustibleRange, spec.ManageServiceCIDRs})},
+		{Name: "certificate-16", Title: "certificate, /16", ServiceCIDR: "10.96.0.0/16", Without: capabilitiesMissingOnTwoWorkers, Existing: true, Certificate: true},
+		{Name: "certificate-12", Title: "certificate, /12", ServiceCIDR: "10.96.0.0/12", Without: capabilitiesMissingOnTwoWorkers, Existing: true, Certificate: true},
 	}
 })
 
@@ -94,18 +94,18 @@ func (s *Setup) shouldCatch(f *fault.Fault) bool {
 // imitatedCluster is the reference, restricted to behave like the cluster of a Setup.
 type imitatedCluster struct {
 	*Setup
-	api, nodes  *reference.Reference
-	cidrs       []netip.Prefix
-	description candidate.Description
+	controlPlaneReference, dataPlaneReference *reference.Reference
+	cidrs                                     []netip.Prefix
+	description                               candidate.Description
 }
 
 // Imitate returns a reference that behaves like the setup's cluster.
 func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) {
 	c := &imitatedCluster{Setup: s}
-	if c.api, err = reference.New(o); err != nil {
+	if c.controlPlaneReference, err = reference.New(o); err != nil {
 		return nil, err
 	}
-	what := c.api.Describe()
+	what := c.controlPlaneReference.Describe()
 	what.Implementation, what.DataPlane.Name, what.ProxyMode = catalogues.Kubernetes, catalogues.KubeProxy, candidate.DefaultProxyMode
 	what.Lacks, what.Careful, what.Disposable = s.Without, s.Existing, s.Certificate
 	what.Declarations[spec.LoadBalancers] = "none"
@@ -117,7 +117,7 @@ func (s *Setup) Imitate(o reference.Options) (_ candidate.Candidate, err error) 
 		}
 	}
 	c.description = what
-	if c.nodes, err = reference.New(o); err != nil {
+	if c.dataPlaneReference, err = reference.New(o); err != nil {
 		return nil, err
 	}
 	selection := s.selection()
@@ -137,11 +137,11 @@ func (c *imitatedCluster) ControlPlane(ctx context.Context, request candidate.Re
 		}
 		request.ServiceCIDRs = c.cidrs
 	}
-	return c.api.ControlPlane(ctx, request)
+	return c.controlPlaneReference.ControlPlane(ctx, request)
 }
 
 func (c *imitatedCluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
-	plane, err := c.nodes.DataPlane(ctx, request)
+	plane, err := c.dataPlaneReference.DataPlane(ctx, request)
 	switch {
 	case err != nil:
 		return nil, err
@@ -157,5 +157,5 @@ func (c *imitatedCluster) DataPlane(ctx context.Context, request candidate.DataP
 }
 
 func (c *imitatedCluster) Close(ctx context.Context) error {
-	return errors.Join(c.api.Close(ctx), c.nodes.Close(ctx))
+	return errors.Join(c.controlPlaneReference.Close(ctx), c.dataPlaneReference.Close(ctx))
 }

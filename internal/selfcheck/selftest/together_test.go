@@ -28,7 +28,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 	const externalLocal = "*generated: applies externalTrafficPolicy Local*"
 	cases := []struct {
 		setup, mode, faults, focus string
-		fails                      []spec.ID // none means that the run must exit 0
+		fails                      []spec.ID // the requirements that must fail; if nil, the run must exit 0
 	}{
 		{"kind", candidate.IPVS, ipvsLikeFaults, "proxy-*: *", nil},
 		{"kind", candidate.DefaultProxyMode, "external-local-from-inside", externalLocal, []spec.ID{spec.ProxyExternalLocalFromCluster}},
@@ -41,7 +41,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 	var turns []runner.Turn
 	for i, c := range cases {
 		setup := &Setups()[slices.IndexFunc(Setups(), func(s Setup) bool { return s.Name == c.setup })]
-		cluster := imitateWith(t, setup, c.faults)
+		cluster := imitateWithFaults(t, setup, c.faults)
 		what := cluster.Describe()
 		what.ProxyMode = c.mode // this only selects which known deviations apply
 		expectations, err := report.RunExpectations(&what)
@@ -83,7 +83,7 @@ func TestFaultsTogetherHideNoOther(t *testing.T) {
 	}
 }
 
-func imitateWith(t *testing.T, setup *Setup, names string) candidate.Candidate {
+func imitateWithFaults(t *testing.T, setup *Setup, names string) candidate.Candidate {
 	t.Helper()
 	faults, err := fault.Parse(strings.Fields(names)...)
 	if err != nil {

@@ -19,13 +19,13 @@ import (
 	"github.com/service-conformance/conformance/internal/model/consulted"
 )
 
-// seed is the same in every job, so that scorecards are reproducible.
+// seed is the random seed of every job. It is fixed so that scorecards are reproducible.
 const seed = 1
 
 // RunID is part of every job's namespace names. It is fixed, so that failure messages can be compared with golden files.
 const RunID = "golden"
 
-// Work runs the jobs of its input one after another, and writes the outcome of each. It may be called once per process.
+// Work reads jobs as JSON, runs them one after another, and writes the outcome of each as JSON. It may be called once per process.
 func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 	var jobs []job
 	if err := json.NewDecoder(in).Decode(&jobs); err != nil {
@@ -44,7 +44,7 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 		turns[i] = running[i].turn
 		turns[i].Sink = func(e check.Event) {
 			finishBefore(i)
-			running[i].record(e)
+			running[i].recordEvent(e)
 		}
 	}
 	if len(turns) > 0 {
@@ -57,9 +57,9 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 // runningJob is the state of a job in a worker.
 type runningJob struct {
 	jobOutcome
-	until *stopCondition
-	turn  runner.Turn
-	reach *fault.Reach
+	stopWhen *stopCondition
+	turn     runner.Turn
+	reach    *fault.Reach
 }
 
 // prepareJob builds the reference for a job. The reference starts lazily, when the first check uses it.
@@ -69,7 +69,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	if err = errors.Join(err, unknown); err != nil {
 		return nil, err
 	}
-	w := &runningJob{until: j.Until, jobOutcome: jobOutcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
+	w := &runningJob{stopWhen: j.Until, jobOutcome: jobOutcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
 	if j.Record {
 		w.reach = fault.NewReach()
 		faults = faults.RecordedBy(w.reach)
@@ -107,13 +107,13 @@ func prepareJob(j *job) (*runningJob, error) {
 	return w, err
 }
 
-func (w *runningJob) record(e check.Event) {
+func (w *runningJob) recordEvent(e check.Event) {
 	running := e.DisplayName()
 	if e.Result != nil {
 		for _, d := range consulted.Take() {
 			w.Readers[d] = append(w.Readers[d], running)
 		}
-		running, w.Results, w.Caught = fault.Outside, append(w.Results, *e.Result), w.until != nil && w.until.metBy(e.Result, &w.Run)
+		running, w.Results, w.Caught = fault.Outside, append(w.Results, *e.Result), w.stopWhen != nil && w.stopWhen.isMetBy(e.Result, &w.Run)
 	}
 	if w.reach != nil {
 		w.reach.Begin(running)

@@ -29,7 +29,7 @@ type jobRequest struct {
 	done chan *jobOutcome
 }
 
-// startWorkers returns a context that is canceled if a worker fails. stop stops all workers, and returns the cause of any early end.
+// startWorkers returns a context that is canceled if a worker fails. The returned function stops all workers, and returns the cause of any cancellation.
 func startWorkers(parent context.Context, program []string, parallel int) (_ context.Context, _ *workerPool, stop func() error) {
 	ctx, fail := context.WithCancelCause(parent)
 	w := &workerPool{make(chan jobRequest), fail}
