@@ -1,4 +1,4 @@
-// Package smallcluster tests that certification works on a small cluster: a reference with two nodes and every admission restriction.
+// Package smallcluster tests that certification works on a small cluster: the reference implementation with two nodes and every admission restriction.
 package smallcluster
 
 import (
@@ -40,24 +40,24 @@ func (c *restrictedCluster) DataPlane(ctx context.Context, request candidate.Dat
 		return nil, err
 	}
 	declared := min(cmp.Or(request.Backends, candidate.UsualBackends), candidate.MostBackends)
-	return &podCountingPlane{DataPlane: plane, c: c, backendLimit: declared, backends: map[candidate.PodName]string{}, clients: map[candidate.PodName]string{}}, nil
+	return &podCountingPlane{DataPlane: plane, cluster: c, backendLimit: declared, nodeByBackend: map[candidate.PodName]string{}, nodeByClient: map[candidate.PodName]string{}}, nil
 }
 
 type podCountingPlane struct {
 	candidate.DataPlane
-	c                 *restrictedCluster
-	backendLimit      int
-	mu                sync.Mutex
-	backends, clients map[candidate.PodName]string
+	cluster                     *restrictedCluster
+	backendLimit                int
+	mu                          sync.Mutex
+	nodeByBackend, nodeByClient map[candidate.PodName]string
 }
 
-func (l *podCountingPlane) Nodes() []candidate.Node {
-	return l.DataPlane.Nodes()[:2]
+func (p *podCountingPlane) Nodes() []candidate.Node {
+	return p.DataPlane.Nodes()[:2]
 }
 
-func (l *podCountingPlane) addPodWithinLimit(pods map[candidate.PodName]string, added candidate.Pod, limit int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *podCountingPlane) addPodWithinLimit(pods map[candidate.PodName]string, added candidate.Pod, limit int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	n := 0
 	pods[added.PodName] = added.Node
 	for _, node := range pods {
@@ -65,38 +65,38 @@ func (l *podCountingPlane) addPodWithinLimit(pods map[candidate.PodName]string, 
 			n++
 		}
 	}
-	if n > limit && len(l.c.Describe().Faults) == 0 {
-		l.c.t.Errorf("%s: %s is pod %d of its kind on the node; use fewer, or declare check.Backends", l.c.runningCheck, added.Name, n)
+	if n > limit && len(p.cluster.Describe().Faults) == 0 {
+		p.cluster.t.Errorf("%s: %s is pod %d of its kind on the node; use fewer, or declare check.Backends", p.cluster.runningCheck, added.Name, n)
 	}
 }
 
-func (l *podCountingPlane) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
-	if as.HostNetwork && l.c.admission != nil {
+func (p *podCountingPlane) StartPod(ctx context.Context, as candidate.Pod) (candidate.Pod, error) {
+	if as.HostNetwork && p.cluster.admission != nil {
 		return as, candidate.NoHostNetwork.Err()
 	}
-	pod, err := l.DataPlane.StartPod(ctx, as)
-	l.addPodWithinLimit(l.backends, pod, l.backendLimit)
+	pod, err := p.DataPlane.StartPod(ctx, as)
+	p.addPodWithinLimit(p.nodeByBackend, pod, p.backendLimit)
 	return pod, err
 }
 
-func (l *podCountingPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
-	pod, err := l.DataPlane.LendPod(ctx, node, ports)
-	l.addPodWithinLimit(l.clients, pod, candidate.MostClients)
+func (p *podCountingPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+	pod, err := p.DataPlane.LendPod(ctx, node, ports)
+	p.addPodWithinLimit(p.nodeByClient, pod, candidate.MostClients)
 	return pod, err
 }
 
-func (l *podCountingPlane) Remove(ctx context.Context, name candidate.PodName) error {
-	l.mu.Lock()
-	delete(l.backends, name)
-	l.mu.Unlock()
-	return l.DataPlane.Remove(ctx, name)
+func (p *podCountingPlane) Remove(ctx context.Context, name candidate.PodName) error {
+	p.mu.Lock()
+	delete(p.nodeByBackend, name)
+	p.mu.Unlock()
+	return p.DataPlane.Remove(ctx, name)
 }
 
-func (l *podCountingPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
-	if l.c.admission != nil && slices.ContainsFunc(probes, func(p candidate.Probe) bool { return p.From.Node != "" }) {
+func (p *podCountingPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
+	if p.cluster.admission != nil && slices.ContainsFunc(probes, func(probe candidate.Probe) bool { return probe.From.Node != "" }) {
 		return nil, candidate.NoHostNetwork.Err()
 	}
-	return l.DataPlane.Send(ctx, probes)
+	return p.DataPlane.Send(ctx, probes)
 }
 
 func TestACertificateFitsAndStillFindsBugs(t *testing.T) {
