@@ -21,7 +21,7 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// exportSuffix ends the name of each entry in a snapshot, which is a zip archive with the export data of each package.
+// exportSuffix is the file extension of the entries in a snapshot. A snapshot is a zip archive with the export data of each package.
 const exportSuffix = ".export"
 
 func main() {
@@ -75,7 +75,7 @@ func writeSnapshot(dir, snapshot string) error {
 	for _, p := range api {
 		entry, err := archive.Create(p.Path() + exportSuffix)
 		if err == nil {
-			err = gcexportdata.Write(entry, token.NewFileSet(), p) // an empty file set keeps local paths out
+			err = gcexportdata.Write(entry, token.NewFileSet(), p) // an empty file set keeps local paths out of the snapshot
 		}
 		if err != nil {
 			return err
