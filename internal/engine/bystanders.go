@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// maxLostRequests is the number of requests to bystanders that one check may lose. A lost request is sent again at once, so
+// maxLostRequests is how many requests of unrelated traffic (bystanders) one check may lose. A lost request is resent at once, so
 // only a single, transient loss stays within the budget.
 const maxLostRequests = 1
 
@@ -32,22 +32,22 @@ type bystander struct {
 // bystanders probes the bystanders of a check while scenarios run. The methods of a nil value do nothing.
 type bystanders struct {
 	net *check.Network
-	// untilCheckEnds are probed until the check ends, and untilBatchEnds until the current batch ends.
-	untilCheckEnds, untilBatchEnds []bystander
+	// These hold the bystanders that are probed until the check ends, and those that are probed until the current batch ends.
+	probedUntilCheckEnds, probedUntilBatchEnds []bystander
 	// probesSourcePortReuse enables probeFromSameSourcePort.
 	probesSourcePortReuse bool
-	sent                  int
+	sentCount             int
 	lossMessages          []string
 	suspectServices       []string
-	cases                 []verdict.Case // one for each lost request
+	lossCases             []verdict.Case // one for each lost request
 }
 
-// keepAnswered probes each of the candidates once, and returns those that the expected pod answered.
-func (b *bystanders) keepAnswered(ctx context.Context, candidates []bystander) (all []bystander) {
+// filterAnswered probes each candidate once, and returns the candidates that the expected pod answered.
+func (b *bystanders) filterAnswered(ctx context.Context, candidates []bystander) (all []bystander) {
 	ginkgo.GinkgoHelper()
 	outcomes := b.send(ctx, candidates)
 	for i, c := range candidates {
-		if c.answered(&outcomes[i][0]) {
+		if c.answeredByExpectedPod(&outcomes[i][0]) {
 			all = append(all, c)
 		}
 	}
@@ -66,11 +66,11 @@ func (b *bystanders) send(ctx context.Context, all []bystander) [][]candidate.Ou
 	return b.net.Send(ctx, probes...)
 }
 
-func (by *bystander) answered(o *candidate.Outcome) bool {
+func (by *bystander) answeredByExpectedPod(o *candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod == by.pod
 }
 
-// watchPods adds direct connections from a client to a port of some pods, in each IP family of the cluster.
+// watchPods adds a bystander for a direct connection from the given client to each pod, in each IP family of the cluster.
 func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.Client, port int, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
@@ -84,11 +84,11 @@ func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.
 			}
 		}
 	}
-	b.untilCheckEnds = append(b.untilCheckEnds, b.keepAnswered(ctx, all)...)
+	b.probedUntilCheckEnds = append(b.probedUntilCheckEnds, b.filterAnswered(ctx, all)...)
 }
 
-// watchService adds bystanders for a Service that does not change: from each node, new connections and one that stays open.
-func (b *bystanders) watchService(ctx context.Context, m *member) {
+// watchService adds bystanders for a Service that does not change. Each node makes new connections, and keeps one connection open.
+func (b *bystanders) watchService(ctx context.Context, m *batchMember) {
 	ginkgo.GinkgoHelper()
 	if b == nil || m.stopped || m.rejected {
 		return
@@ -96,13 +96,13 @@ func (b *bystanders) watchService(ctx context.Context, m *member) {
 	var all []bystander
 	for _, p := range m.States[0].Probes {
 		if probe, ok := m.placement.Probe(p); ok {
-			pod := m.placement.Backend(0, m.lastBackend[p]).PodName
+			pod := m.placement.Backend(0, m.lastBackendByProbe[p]).PodName
 			all = append(all, bystander{"a new connection to an unchanged Service", probe, pod})
 			probe.Connection = fmt.Sprintf("bystander of %s", m.placement.DNSName(0))
 			all = append(all, bystander{"an established connection to an unchanged Service", probe, pod})
 		}
 	}
-	b.untilBatchEnds = b.keepAnswered(ctx, all)
+	b.probedUntilBatchEnds = b.filterAnswered(ctx, all)
 }
 
 // probeAll sends a request to each bystander. At the first loss, it records the Services that have just changed as suspects.
@@ -111,13 +111,13 @@ func (b *bystanders) probeAll(ctx context.Context, after string, changed func() 
 	if b == nil {
 		return
 	}
-	b.probeAndRecordLosses(ctx, after, slices.Concat(b.untilCheckEnds, b.untilBatchEnds))
+	b.probeAndRecordLosses(ctx, after, slices.Concat(b.probedUntilCheckEnds, b.probedUntilBatchEnds))
 	if len(b.lossMessages) > 0 && b.suspectServices == nil {
 		b.suspectServices = changed()
 	}
 }
 
-// probeFromSameSourcePort connects to a backend directly, from the source port that has just reached it through a Service.
+// probeFromSameSourcePort connects to a backend directly, from the source port that has just reached that backend through a Service.
 func (b *bystanders) probeFromSameSourcePort(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	if b == nil || !b.probesSourcePortReuse || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
@@ -125,7 +125,7 @@ func (b *bystanders) probeFromSameSourcePort(ctx context.Context, t *trial, o *c
 	}
 	to := netip.AddrPortFrom(pod.Addresses[slices.IndexFunc(pod.Addresses, func(a netip.Addr) bool { return a.Is4() == t.To.Addr().Is4() })], uint16(o.PodPort))
 	what := fmt.Sprintf("a direct connection from the source port of an earlier one to the %s", t.probe.To)
-	for _, direct := range b.keepAnswered(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
+	for _, direct := range b.filterAnswered(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
 		direct.probe.SourcePort = t.SourcePort
 		b.probeAndRecordLosses(ctx, "a client connects through a Service", []bystander{direct})
 	}
@@ -139,42 +139,42 @@ func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all
 	for len(all) > 0 && len(b.lossMessages) <= maxLostRequests {
 		var again []bystander
 		for i, outcomes := range b.send(ctx, all) {
-			if by, o := all[i], &outcomes[0]; !by.answered(o) {
+			if by, o := all[i], &outcomes[0]; !by.answeredByExpectedPod(o) {
 				b.lossMessages = append(b.lossMessages, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
-				b.cases = append(b.cases, verdict.Case{
+				b.lossCases = append(b.lossCases, verdict.Case{
 					Step: after, Subject: fmt.Sprintf("%s, from the %s to %s", by.what, by.probe.From, by.probe.To),
 					Expected: verdict.Observation{Text: "answered by " + by.pod.Name + ", as before"}, Observed: verdict.Observation{Text: strings.TrimSpace(fmt.Sprint(o.Result, " ", o.Pod.Name))},
 				})
 				again = append(again, by)
 			}
 		}
-		b.sent, all = b.sent+len(all), again
+		b.sentCount, all = b.sentCount+len(all), again
 	}
 }
 
-// endBatch forgets the bystanders that are deleted with a batch.
+// endBatch stops probing the bystanders whose Service is deleted at the end of the current batch.
 func (b *bystanders) endBatch() {
 	if b != nil {
-		b.untilBatchEnds = nil
+		b.probedUntilBatchEnds = nil
 	}
 }
 
-// findings records the number of lost requests, and returns a finding if that exceeds maxLostRequests.
+// findings records the number of lost requests, and returns a finding if that number exceeds maxLostRequests.
 func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return nil
 	}
-	check.Record("bystanders", "%d of %d requests were lost; the budget is %d", len(b.lossMessages), b.sent, maxLostRequests)
+	check.Record("bystanders", "%d of %d requests were lost; the budget is %d", len(b.lossMessages), b.sentCount, maxLostRequests)
 	if len(b.lossMessages) <= maxLostRequests {
 		return nil
 	}
 	b.net.PodsLive(ctx)
-	note := fmt.Sprintf("%d of %d such requests were lost, the first when these Services had just changed:", len(b.lossMessages), b.sent)
+	note := fmt.Sprintf("%d of %d such requests were lost, the first when these Services had just changed:", len(b.lossMessages), b.sentCount)
 	return []check.Finding{{
 		Requirement:  spec.ProxyOtherTrafficUnaffected,
-		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lossMessages), b.sent, maxLostRequests, strings.Join(b.lossMessages, "\n")),
-		Observations: b.cases, Context: &verdict.Context{Notes: append([]string{note}, b.suspectServices...)},
+		Message:      fmt.Sprintf("%d of %d requests were lost, and the budget is %d:\n%s", len(b.lossMessages), b.sentCount, maxLostRequests, strings.Join(b.lossMessages, "\n")),
+		Observations: b.lossCases, Context: &verdict.Context{Notes: append([]string{note}, b.suspectServices...)},
 	}}
 }
 
@@ -184,9 +184,9 @@ func (st *Stage) startBystanders(ctx context.Context) {
 	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
 	}
-	st.bystanders = &bystanders{net: st.net, probesSourcePortReuse: st.allBystanders}
+	st.bystanders = &bystanders{net: st.net, probesSourcePortReuse: st.watchesAllBystanders}
 	st.bystanders.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
-	if !st.allBystanders || st.restricted(candidate.NoHostNetwork) {
+	if !st.watchesAllBystanders || st.hasRestriction(candidate.NoHostNetwork) {
 		return
 	}
 	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)

@@ -27,7 +27,7 @@ const (
 	twoPortsEdit      = `Service.ports=[{},{"name":"b","protocol":"TCP"}] `
 )
 
-// triggers are space-separated edits of plainState; "then" starts a new state. In each, the last edit is the one that provokes a bug.
+// Each entry of triggers is a list of space-separated edits to plainState; "then" starts a new state. The last edit could provoke a bug.
 var triggers = []string{
 	`Scenario.states=[{},` + strings.Join(strings.Fields(strings.Replace(plainState, `"ready"`, `"pod":3,"ready"`, 1)), "") + `]`,
 	`State.services=[{},{"id":1,"families":"4"}]`, `State.slices=[]`, `State.slices=[{},{"id":1,"family":4}]`,
@@ -124,7 +124,7 @@ func scenarioAfterEdits(t *testing.T, edits []string) *scenario.Scenario {
 	return &s
 }
 
-// factsAfter writes a scenario to a server that only assigns cluster IPs, and returns the facts of its last probe.
+// factsAfter applies the edits to plainState, simulates writing that scenario to an API server, and returns the facts of the last probe.
 func factsAfter(t *testing.T, edits []string) bug.Facts {
 	s, cluster := scenarioAfterEdits(t, edits), recap.NewCluster()
 	both := func(n int) []netip.Addr {
@@ -182,6 +182,6 @@ func factsAfter(t *testing.T, edits []string) bug.Facts {
 		sent.SourcePort = 1
 	}
 	facts := cluster.Route(&sent, from, to).Facts
-	facts.When.Add((&trial{member: &member{Scenario: *s}, probe: p}).circumstances(len(s.States) - 1))
+	facts.When.Add((&trial{batchMember: &batchMember{Scenario: *s}, probe: p}).hiddenSettings(len(s.States) - 1))
 	return facts
 }

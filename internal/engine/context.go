@@ -38,14 +38,14 @@ func (t *trial) addScenarioDetails(c verdict.Case, index int, broken spec.ID) ve
 		c.Destination.Detail = "from before the last step"
 	}
 	c.Step = "the objects are created"
-	if index > 0 { // say "changed", because the batch's own step text also describes its other members
+	if index > 0 { // replace the batch's step text, which also describes the batch's other scenarios
 		c.Step = "the objects are changed"
 	}
 	return c
 }
 
-// circumstances returns the settings of the states up to index that do not show in the stored Service and endpoints, such as a restart.
-func (t *trial) circumstances(index int) (s bug.Settings) {
+// hiddenSettings returns the settings of t.States[:index+1] that the stored Service and endpoints do not show, such as a proxy restart.
+func (t *trial) hiddenSettings(index int) (s bug.Settings) {
 	s.Flag("timedSession", t.session != nil)
 	for _, state := range t.States[:index+1] {
 		s.Flag("services", slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.ID != t.probe.Service }))
@@ -65,13 +65,13 @@ func (t *trial) circumstances(index int) (s bug.Settings) {
 	return s
 }
 
-// contextOf returns the report context of f: the objects and steps of its scenario, and the settings that the failure needs.
+// reportContextOf returns the report context of f: the objects and steps of its scenario, and the settings that the failure needs.
 // If the scenario was not shrunk, it adds a note on what all findings of the same requirement have in common.
-func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
+func (tb *testbed) reportContextOf(f *finding, all []finding) *verdict.Context {
 	context := tb.contextFromReplay(f.placement, f.scenario)
 	context.Notes = append(context.Notes, f.notes...)
 	all = slices.DeleteFunc(slices.Clone(all), func(g finding) bool { return g.requirement != f.requirement })
-	if f.passing == nil && len(all) > 1 {
+	if f.passingVariants == nil && len(all) > 1 {
 		shared := tb.traits(f)
 		for i := range all {
 			own := tb.traits(&all[i])
@@ -82,7 +82,7 @@ func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
 		}
 	}
 	var sets [][]string
-	for _, variant := range f.passing {
+	for _, variant := range f.passingVariants {
 		if lastProbe(variant) != lastProbe(f.scenario) || scenario.LosesEndpoints(f.scenario, variant) {
 			continue
 		}
@@ -101,11 +101,11 @@ func (tb *testbed) contextOf(f *finding, all []finding) *verdict.Context {
 	return context
 }
 
-// describeServices returns a line for each Service of a batch in the state at index, with the settings that set it apart.
-func (tb *testbed) describeServices(batch []*member, index int) (lines []string) {
+// describeServices returns a line for each Service of the batch in States[index], with the settings that not all Services share.
+func (tb *testbed) describeServices(batch []*batchMember, index int) (lines []string) {
 	var services []verdict.Service
 	for _, m := range batch {
-		if !m.control && index < len(m.States) && len(m.States[index].Probes) > 0 {
+		if !m.isControl && index < len(m.States) && len(m.States[index].Probes) > 0 {
 			services = append(services, tb.contextFromReplay(m.placement, scenario.Scenario{States: m.States[:index+1]}).Services...)
 		}
 	}
@@ -118,9 +118,9 @@ func (tb *testbed) describeServices(batch []*member, index int) (lines []string)
 	return lines
 }
 
-// traits returns the kind of traffic of a finding, and the settings of its Service.
+// traits returns the protocol, IP family, kind of client and kind of destination of f, followed by the settings of the probed Service.
 func (tb *testbed) traits(f *finding) []string {
-	traits := []string{f.seen.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.seen.Client.Kind + " client", f.seen.Destination.Kind}
+	traits := []string{f.reportedCase.Destination.Protocol, fmt.Sprint("IPv", lastProbe(f.scenario).Family), f.reportedCase.Client.Kind + " client", f.reportedCase.Destination.Kind}
 	if services := tb.contextFromReplay(f.placement, f.scenario).Services; len(services) > 0 {
 		traits = append(traits, services[0].Settings...)
 	}

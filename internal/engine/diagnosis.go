@@ -24,85 +24,85 @@ type diagnosis struct {
 	triggers []verdict.Trigger // the settings that provoke each failure shrunk so far
 }
 
-// cause is a failure that is reported, with the probes that it probably explains.
+// cause is a failure to report, together with the other failed probes that probably come from the same bug.
 type cause struct {
-	// finding is the failure after shrinking and the choice of its requirement. observed is the failure as it was first seen.
+	// finding is the failure after it was shrunk and assigned to a requirement. originalFinding is the failure as it was first seen.
 	finding
-	observed finding
-	known    bool
-	// probes holds the facts of the other failed probes that this cause explains.
-	probes []bug.Facts
+	originalFinding finding
+	knownDeviation  bool
+	// explainedProbes holds the facts of the other failed probes that this cause explains.
+	explainedProbes []bug.Facts
 }
 
 // explains reports whether c accounts for f, so that f needs no diagnosis. inHistory means that every Service of a scenario is under test.
 func (c *cause) explains(f *finding, inHistory bool) bool {
-	first := &c.observed
+	first := &c.originalFinding
 	switch {
-	case c.level() < f.level() || f.isKnownDeviation():
+	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
 		return false
-	case c.known:
-		return check.KnownBug(c.requirement, f.seen.Facts) || c.invalidates(f)
-	case c.control:
+	case c.knownDeviation:
+		return check.KnownBug(c.requirement, f.reportedCase.Facts) || c.invalidates(f)
+	case c.isControl:
 		return c.isControlOf(f)
-	case f.control:
+	case f.isControl:
 		return lastProbe(f.scenario).Family == 6
 	}
 	sameStep := inHistory && first.placement == f.placement && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.dependsOnPin && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
-	return bug.Same(first.requirement, f.requirement, first.phase() < f.phase() || sameStep || losesSessionsAnyway)
+	return bug.Same(first.requirement, f.requirement, first.phaseIndex() < f.phaseIndex() || sameStep || losesSessionsAnyway)
 }
 
 // isControlOf reports whether c is the failure of a control: a plain Service that must work for the probe of f to be meaningful.
 func (c *cause) isControlOf(f *finding) bool {
-	return c.control && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
+	return c.isControl && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
 }
 
 // invalidates reports whether f merely repeats a known deviation of the control Service c, and so says nothing about the Service under test.
 func (c *cause) invalidates(f *finding) bool {
-	return c.known && c.isControlOf(f) && c.seen.Facts.Observed == f.seen.Facts.Observed
+	return c.knownDeviation && c.isControlOf(f) && c.reportedCase.Facts.Observed == f.reportedCase.Facts.Observed
 }
 
-// groupByCause assigns each failed probe to a cause. It calls examine for the probes that no earlier cause explains.
-func groupByCause(all []finding, inHistory bool, examine func(finding) (finding, bool)) (causes []*cause) {
+// groupByCause assigns each failed probe to a cause. It calls shrinkAndAssign for the probes that no earlier cause explains.
+func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*cause) {
 	for done, f := range all {
 		check.Progress(done, len(all), "failures diagnosed")
 		i := slices.IndexFunc(causes, func(c *cause) bool { return c.explains(&f, inHistory) })
 		if i < 0 {
-			named, counts := examine(f)
-			if !counts {
+			named, hasRequirement := shrinkAndAssign(f)
+			if !hasRequirement {
 				check.Record("only an external IP deviates from "+string(f.requirement), "%s", named.message)
 				continue
 			}
-			if k := slices.IndexFunc(causes, func(c *cause) bool { return c.known && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
+			if k := slices.IndexFunc(causes, func(c *cause) bool { return c.knownDeviation && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
 				named.requirement = causes[k].requirement
 			}
-			i, causes = len(causes), append(causes, &cause{finding: named, observed: f, known: named.isKnownDeviation()})
+			i, causes = len(causes), append(causes, &cause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
 		}
-		if c := causes[i]; f.seen.Facts != c.seen.Facts && !c.invalidates(&f) {
-			c.probes = bug.Add(c.probes, f.seen.Facts)
+		if c := causes[i]; f.reportedCase.Facts != c.reportedCase.Facts && !c.invalidates(&f) {
+			c.explainedProbes = bug.Add(c.explainedProbes, f.reportedCase.Facts)
 		}
 	}
 	return causes
 }
 
-// absorbs reports whether later should be merged into c, because it breaks the same requirement or is a side effect of c.
+// absorbs reports whether the later cause should be merged into c, because it breaks the same requirement as c or is a side effect of c.
 func (c *cause) absorbs(later *cause) bool {
-	sideEffect := !c.known && (c.requirement == later.repeats || later.reduction == naming.PassesAlone)
-	// Causes are not merged under a requirement with a known symptom, because the report compares that symptom with each case.
-	return c.known == later.known && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
+	sideEffect := !c.knownDeviation && (c.requirement == later.repeatOf || later.reduction == naming.PassesAlone)
+	// Do not merge under a requirement that has a known deviation, because the report compares the deviation's symptom with each case.
+	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
 // mergeCauses leaves one cause for each bug, with the known deviations last.
 func mergeCauses(causes []*cause) (merged []*cause) {
-	for _, known := range []bool{false, true} {
+	for _, knownDeviation := range []bool{false, true} {
 		for _, c := range causes {
 			switch i := slices.IndexFunc(merged, func(m *cause) bool { return m.absorbs(c) }); {
-			case c.known != known:
+			case c.knownDeviation != knownDeviation:
 			case i < 0:
 				merged = append(merged, c)
 			default:
-				for _, facts := range append(c.probes, c.seen.Facts) {
-					merged[i].probes = bug.Add(merged[i].probes, facts)
+				for _, facts := range append(c.explainedProbes, c.reportedCase.Facts) {
+					merged[i].explainedProbes = bug.Add(merged[i].explainedProbes, facts)
 				}
 			}
 		}
@@ -110,36 +110,36 @@ func mergeCauses(causes []*cause) (merged []*cause) {
 	return merged
 }
 
-// diagnose returns what the check reports for its failed probes.
+// diagnose shrinks and groups the failed probes, and returns the findings for the check to report.
 func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.Finding) {
 	ginkgo.GinkgoHelper()
 	check.Record("failed probes", "%d", len(all))
 	st.bystanders = nil
 	d, canSync := &diagnosis{Stage: st}, st.plainServicesWork(ctx, all)
-	st.derived, st.timesSessions = true, false
+	st.isDiagnosing, st.testsSessionTimeouts = true, false
 	for i := range all {
-		if f := &all[i]; f.control && canSync { // only dual-stack Services fail, so shrinking uses the primary family
-			st.families = "4"
+		if f := &all[i]; f.isControl && canSync { // only dual-stack Services fail, so shrinking uses the primary family
+			st.controlFamilies = "4"
 			if f.requirement == spec.ProxyClusterIPReachable {
 				f.requirement = spec.ProxyDualStackAddresses
 			}
 		}
 	}
-	if canSync && st.env.AwaitIngress == nil { // otherwise each attempt would provision a load balancer
+	if canSync && st.env.AwaitIngress == nil { // do not shrink if each attempt would provision a load balancer
 		d.deadline = st.now().Add(shrinkTimePerCheck)
-		all = d.withoutForcedBackends(ctx, all)
+		all = d.retestWithoutAffinity(ctx, all)
 	}
 	slices.SortStableFunc(all, func(a, b finding) int {
-		return cmp.Or(b.level()-a.level(), a.phase()-b.phase(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
+		return cmp.Or(b.requirementLevel()-a.requirementLevel(), a.phaseIndex()-b.phaseIndex(), st.diagnosisOrder(&a)-st.diagnosisOrder(&b))
 	})
-	for _, c := range mergeCauses(groupByCause(all, st.ofHistories, func(f finding) (finding, bool) { return d.examine(ctx, f) })) {
-		c.seen.Similar = c.probes
+	for _, c := range mergeCauses(groupByCause(all, st.runsHistories, func(f finding) (finding, bool) { return d.shrinkAndAssign(ctx, f) })) {
+		c.reportedCase.Similar = c.explainedProbes
 		r := check.Finding{
-			Requirement: c.requirement, Message: c.message, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.seen},
+			Requirement: c.requirement, Message: c.message, Uses: featuresOf(c.scenario), Observations: []verdict.Case{c.reportedCase},
 			Commands: append(st.env.Commands(0, c.scenario), fmt.Sprintf("# then connect %s", lastProbe(c.scenario))),
 		}
 		if !slices.ContainsFunc(reported, func(r check.Finding) bool { return r.Requirement == c.requirement }) { // the report shows only one context per requirement
-			r.Context = st.contextOf(&c.finding, all)
+			r.Context = st.reportContextOf(&c.finding, all)
 			r.Context.Commands = r.Commands
 		}
 		reported = append(reported, r)
@@ -147,30 +147,30 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	return reported
 }
 
-// plainServicesWork reports whether plain Services of the primary IP family work, because shrinking waits for them.
+// plainServicesWork reports whether plain Services of the primary IP family work. Shrinking needs them to detect a proxy sync.
 func (st *Stage) plainServicesWork(ctx context.Context, all []finding) bool {
 	ginkgo.GinkgoHelper()
-	failedInPrimary := slices.ContainsFunc(all, func(f finding) bool { return f.control && lastProbe(f.scenario).Family != 6 })
-	return !failedInPrimary || st.families != "4" && st.awaitProxySync(ctx, "4") && !st.awaitProxySync(ctx, st.families)
+	failedInPrimary := slices.ContainsFunc(all, func(f finding) bool { return f.isControl && lastProbe(f.scenario).Family != 6 })
+	return !failedInPrimary || st.controlFamilies != "4" && st.awaitProxySync(ctx, "4") && !st.awaitProxySync(ctx, st.controlFamilies)
 }
 
-// examine shrinks a finding, if shrinking is enabled, and chooses its requirement. It returns false if no requirement covers the probe.
-func (d *diagnosis) examine(ctx context.Context, observed finding) (finding, bool) {
+// shrinkAndAssign shrinks a finding, if shrinking is enabled, and chooses its requirement. It returns false if no requirement covers the probe.
+func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding) (finding, bool) {
 	ginkgo.GinkgoHelper()
-	f := observed
-	timed := f.requirement == spec.ProxyAffinityTimeout || f.requirement == spec.ProxyAffinityTimeoutDefault // each attempt would wait for dozens of timeouts
-	if !d.deadline.IsZero() && !timed && !f.control && !f.isKnownDeviation() && d.repeatedRequirement(&f) == "" {
+	f := originalFinding
+	timed := f.requirement == spec.ProxyAffinityTimeout || f.requirement == spec.ProxyAffinityTimeoutDefault // too slow to shrink: each attempt would wait for dozens of affinity timeouts
+	if !d.deadline.IsZero() && !timed && !f.isControl && !f.isKnownDeviation() && d.repeatedRequirement(&f) == "" {
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	if id := d.repeatedRequirement(&observed); id != "" && !reduced && f.repeats == "" { // the probe may have had a shortened wait, so report it only under the requirement that already failed
-		f = observed
-		f.repeats = id
+	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.repeatOf == "" { // the probe may have had a shortened wait, so report the failure only under the requirement that already failed
+		f = originalFinding
+		f.repeatOf = id
 		f.addNote("the scenario was not reduced, because this requirement has already failed")
 	}
-	f, counts := d.assignRequirement(f)
-	if counts && reduced && !f.isKnownDeviation() {
+	f, hasRequirement := d.assignRequirement(f)
+	if hasRequirement && reduced && !f.isKnownDeviation() {
 		d.shareTrigger(&f)
 	}
-	return f, counts
+	return f, hasRequirement
 }

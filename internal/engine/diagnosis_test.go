@@ -18,25 +18,27 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 	}{
 		"two bugs":                         {[]finding{{requirement: reachable}, {requirement: affinity}}, []spec.ID{reachable, affinity}},
 		"one bug twice":                    {[]finding{{requirement: affinity}, {requirement: affinity}}, []spec.ID{affinity}},
-		"a broken plain Service":           {[]finding{{requirement: reachable, control: true}, {requirement: affinity}}, []spec.ID{reachable}},
-		"a SHOULD on a plain Service":      {[]finding{{requirement: should, control: true}, {requirement: affinity}}, []spec.ID{should, affinity}},
-		"a broken dual-stack Service":      {[]finding{{requirement: spec.ProxyDualStackAddresses, control: true}, {requirement: affinity}}, []spec.ID{spec.ProxyDualStackAddresses, affinity}},
+		"a broken plain Service":           {[]finding{{requirement: reachable, isControl: true}, {requirement: affinity}}, []spec.ID{reachable}},
+		"a SHOULD on a plain Service":      {[]finding{{requirement: should, isControl: true}, {requirement: affinity}}, []spec.ID{should, affinity}},
+		"a broken dual-stack Service":      {[]finding{{requirement: spec.ProxyDualStackAddresses, isControl: true}, {requirement: affinity}}, []spec.ID{spec.ProxyDualStackAddresses, affinity}},
 		"a side effect":                    {[]finding{{requirement: affinity}, {requirement: reachable, reduction: naming.PassesAlone}, {requirement: reachable}}, []spec.ID{affinity}},
-		"a SHOULD with the same trigger":   {[]finding{{requirement: affinity}, {requirement: should, repeats: affinity}}, []spec.ID{affinity}},
+		"a SHOULD with the same trigger":   {[]finding{{requirement: affinity}, {requirement: should, repeatOf: affinity}}, []spec.ID{affinity}},
 		"a MUST that passes when repeated": {[]finding{{requirement: should}, {requirement: reachable, reduction: naming.PassesAlone}}, []spec.ID{should, reachable}},
 	} {
 		for i := range c.probes {
-			c.probes[i].scenario, c.probes[i].seen.Facts = coverage.PlainIn("4", false), bug.Facts{Observed: bug.Status(i)}
+			c.probes[i].scenario, c.probes[i].reportedCase.Facts = coverage.PlainIn("4", false), bug.Facts{Observed: bug.Status(i)}
 		}
 		causes := mergeCauses(groupByCause(c.probes, false, func(f finding) (finding, bool) {
-			f.seen.Facts.From = "pod" // shrinking changes the facts
+			f.reportedCase.Facts.From = "pod" // shrinking changes the facts
 			return f, true
 		}))
 		if !slices.EqualFunc(causes, c.want, func(c *cause, id spec.ID) bool { return c.requirement == id }) {
 			t.Errorf("%s: %d causes, want %v", name, len(causes), c.want)
 		}
 		for i, f := range c.probes {
-			if !slices.ContainsFunc(causes, func(c *cause) bool { return slices.Contains(c.probes, f.seen.Facts) && c.level() >= f.level() }) {
+			if !slices.ContainsFunc(causes, func(c *cause) bool {
+				return slices.Contains(c.explainedProbes, f.reportedCase.Facts) && c.requirementLevel() >= f.requirementLevel()
+			}) {
 				t.Errorf("%s: probe %d is lost", name, i)
 			}
 		}
@@ -46,13 +48,13 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 func TestAKnownFailureOfAControlExplainsNoOtherResult(t *testing.T) {
 	probe := func(observed string) finding {
 		f := finding{requirement: spec.ProxyClusterIPReachable, scenario: coverage.PlainIn("4", false)}
-		f.seen.Facts.Observed = observed
+		f.reportedCase.Facts.Observed = observed
 		return f
 	}
-	control := cause{finding: probe(bug.NoAnswer), known: true}
-	control.control = true
+	controlCause := cause{finding: probe(bug.NoAnswer), knownDeviation: true}
+	controlCause.isControl = true
 	for observed, want := range map[string]bool{bug.NoAnswer: true, bug.AffinityLost: false, bug.RemoteEndpoint: false} {
-		if got := control.explains(new(probe(observed)), false); got != want {
+		if got := controlCause.explains(new(probe(observed)), false); got != want {
 			t.Errorf("explains %s: %t", observed, got)
 		}
 	}

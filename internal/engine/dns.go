@@ -32,7 +32,7 @@ func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scena
 	for i := range scenarios[0].States {
 		var lookups []check.Lookup
 		for k, placement := range placements {
-			tb.apply(ctx, placement, i, true)
+			tb.applyState(ctx, placement, i, true)
 			if len(scenarios[k].States[0].Slices) > 0 && !scenarios[k].States[0].Services[0].Mirrored {
 				tb.net.CopySlicesToEndpoints(ctx, placement.Stored()[0])
 			}

@@ -24,24 +24,24 @@ import (
 func NewTimingStage(net *check.Network) *Stage {
 	kit.SettableTimeout(net)
 	st := NewStage(net)
-	st.timesSessions = true
+	st.testsSessionTimeouts = true
 	return st
 }
 
-// awaitAndTime is like await, but also fails the trials whose session expires too early or never.
-func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) []check.Observation {
+// awaitAndTestTimeouts is like awaitTrials, but also fails the trials whose session expires too early or never.
+func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	if st.singleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.control }) {
-		st.awaitProxySync(ctx, st.families) // wait for the proxies first: polling this many probes is costly, and a session begun before an update may keep its old timeout
+	if st.usesSingleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.isControl }) {
+		st.awaitProxySync(ctx, st.controlFamilies) // wait for the proxies first: polling this many probes is costly, and a session begun before an update may keep its old timeout
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.awaitProxySync(ctx, st.families) // sync again: the first sync shows only that the change has begun, and probes cannot detect a re-created Service
+			st.awaitProxySync(ctx, st.controlFamilies) // sync again: the first sync shows only that the change has begun, and probes cannot detect a re-created Service
 		}
-		if !st.timesSessions {
+		if !st.testsSessionTimeouts {
 			st.connectFirst(ctx, trials)
 		}
 	}
 	start := st.net.Now()
-	seen := st.await(ctx, what, trials)
+	seen := st.awaitTrials(ctx, what, trials)
 	var watched []int
 	var all []sessions.Session
 	for i := range trials {
@@ -85,14 +85,14 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 			again[len(again)-1].Shots = check.TrialsUntil(0.5)
 		}
 	}
-	for k, o := range st.await(ctx, "the clients were idle", again) {
+	for k, o := range st.awaitTrials(ctx, "the clients were idle", again) {
 		if o.Failure != "" {
 			seen[doubtful[k]], failed = o, true
 		}
 	}
 	for _, timeout := range slices.Sorted(maps.Keys(held)) {
 		check.Record(fmt.Sprintf("timeout of %.0f s", timeout.Seconds()), "%d connections within it kept their pod, and %d clients moved after it", held[timeout], expired[timeout])
-		if st.timesSessions && !failed && (held[timeout] == 0 || expired[timeout] == 0 && timeout < sessions.Budget) && !slices.ContainsFunc(seen, hasFailed) {
+		if st.testsSessionTimeouts && !failed && (held[timeout] == 0 || expired[timeout] == 0 && timeout < sessions.Budget) && !slices.ContainsFunc(seen, hasFailed) {
 			check.TooSlow("too few clients reconnected in time to test a session affinity timeout of %s", timeout)
 		}
 	}
@@ -101,14 +101,14 @@ func (st *Stage) awaitAndTime(ctx context.Context, what string, trials []trial) 
 
 func hasFailed(o check.Observation) bool { return o.Failure != "" }
 
-// sessionOf returns the session of a probe to a Service, or nil if its timeout is not watched.
-func (st *Stage) sessionOf(m *member, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
-	if !out.Expires && (!st.timesSessions || out.Choices < 2) {
+// sessionOf returns the affinity session to watch for probe p of Service v, or nil if the session's timeout is not tested.
+func (st *Stage) sessionOf(m *batchMember, v *scenario.Service, p scenario.Probe, out *oracle.Outcome) *sessions.Session {
+	if !out.Expires && (!st.testsSessionTimeouts || out.Choices < 2) {
 		return nil
 	}
 	timeout := cmp.Or(v.AffinityTimeout, corev1.DefaultClientIPServiceAffinitySeconds)
 	s := &sessions.Session{Timeout: time.Duration(timeout) * time.Second, Choices: out.Choices, Pool: [4]any{m, p.Node, p.Port, p.Family}}
-	if st.timesSessions {
+	if st.testsSessionTimeouts {
 		fromHost, protocol := p.From == scenario.FromHost, v.Ports[p.Port].Protocol
 		for i, trait := range []any{[3]any{p.To, fromHost, v.Type == ""}, [2]any{p.To, fromHost}, nil, v.Type, p.To, [2]any{p.To, p.At}, p.Port, p.Family, protocol} {
 			s.Groups = append(s.Groups, [3]any{timeout, i, trait}, [3]any{m, i, trait})
@@ -137,11 +137,11 @@ func (tb *testbed) recordTimeoutFailure(t *trial, s *sessions.Session, o *check.
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
-// withoutForcedBackends retests each "session did not expire" finding without affinity. If the client still always gets one backend, it
-// reports that imbalance instead. It stops at the first finding that it cannot replace, since the timeout requirement then fails anyway.
-func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []finding {
+// retestWithoutAffinity reruns each "session did not expire" finding without affinity. If the client still gets only one backend, the finding
+// is replaced by that imbalance. The loop stops at the first finding that cannot be replaced, since the timeout requirement then fails anyway.
+func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
-	kept := func(f finding) bool { return f.seen.Facts.Observed == bug.AffinityKept }
+	kept := func(f finding) bool { return f.reportedCase.Facts.Observed == bug.AffinityKept }
 	for i := slices.IndexFunc(all, kept); i >= 0 && d.now().Before(d.deadline); i = slices.IndexFunc(all, kept) {
 		stuck, plain := all[i], scenario.Clone(all[i].scenario)
 		for _, state := range plain.States {
@@ -154,13 +154,13 @@ func (d *diagnosis) withoutForcedBackends(ctx context.Context, all []finding) []
 			}
 		}
 		found := d.runWithPortRetries(ctx, []scenario.Scenario{plain}, true)
-		if len(found) != 1 || found[0].control || found[0].seen.Facts.Observed != bug.Unbalanced {
+		if len(found) != 1 || found[0].isControl || found[0].reportedCase.Facts.Observed != bug.Unbalanced {
 			break
 		}
-		if found[0].level() < stuck.level() { // replacing a failed MUST with a SHOULD would let the run pass
+		if found[0].requirementLevel() < stuck.requirementLevel() { // replacing a failed MUST with a SHOULD would let the run pass
 			break
 		}
-		if skipped := d.tally.skipped; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skipped > skipped { // the proxy may pin clients to a backend on every Service
+		if skippedProbes := d.tally.skippedProbes; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skippedProbes > skippedProbes { // the proxy may pin clients to a backend on every Service
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {

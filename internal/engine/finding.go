@@ -21,28 +21,28 @@ type finding struct {
 	// requirement is at first the requirement that the probe broke. diagnosis.assignRequirement may replace it with a more specific one.
 	requirement spec.ID
 	message     string
-	control     bool
-	// seen is the probe's result. placement has the object names, addresses and ports that it ran with.
-	seen      verdict.Case
-	placement *scenario.Placement
-	// passing are the smaller variants of the scenario that passed.
-	passing []scenario.Scenario
-	notes   []string
+	isControl   bool
+	// reportedCase is the probe's result. placement holds the object names, addresses and ports that the scenario ran with.
+	reportedCase verdict.Case
+	placement    *scenario.Placement
+	// passingVariants are the smaller variants of the scenario that passed.
+	passingVariants []scenario.Scenario
+	notes           []string
 	// unanswered is set if no backend answered.
 	unanswered bool
 	// dependsOnPin is set if the failure depends on which backend session affinity happened to choose.
 	dependsOnPin bool
 	reduction    naming.Reduction
-	// repeats is set if this is another instance of an earlier failure. It is the requirement of that failure.
-	repeats spec.ID
+	// repeatOf is the requirement of the earlier failure that this finding repeats, or "" if the failure is new.
+	repeatOf spec.ID
 }
 
 func (f *finding) addNote(text string) {
 	f.message, f.notes = f.message+"\n"+text, append(slices.Clip(f.notes), text)
 }
 
-// phase returns 0 if the probe failed after the planned change, and 1 if it failed in the epilogue (a later deletion or repetition).
-func (f *finding) phase() int {
+// phaseIndex returns 0 if the probe failed after the planned change, and 1 if it failed in the epilogue (a later deletion or repetition).
+func (f *finding) phaseIndex() int {
 	if f.scenario.States[len(f.scenario.States)-1].Epilogue {
 		return 1
 	}
@@ -51,15 +51,15 @@ func (f *finding) phase() int {
 
 func (st *Stage) requirementChooser() *naming.Check {
 	return &naming.Check{
-		History: st.ofHistories, Plan: st.singleBatch, Updated: st.updatedRequirement, Plain: st.plainRequirement, Subject: st.subject,
+		History: st.runsHistories, Plan: st.usesSingleBatch, Updated: st.updatedRequirement, Plain: st.plainRequirement, Subject: st.subjectRequirement,
 		CanTest: func(id spec.ID) bool { return st.net.CanTest(id) && st.supports(id) },
 	}
 }
 
-// assignRequirement returns f with the requirement to report it under, or false if no requirement covers it.
+// assignRequirement returns f with the requirement to report f under, or false if no requirement covers the failed probe.
 func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
 	id := d.requirementChooser().Name(naming.Failure{
-		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.control, Repeats: f.repeats,
+		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.isControl, Repeats: f.repeatOf,
 	})
 	f.requirement = cmp.Or(id, f.requirement)
 	return f, id != ""
@@ -68,24 +68,24 @@ func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
 // isKnownDeviation reports whether a finding, without shrinking, would be reported as a known deviation of the implementation.
 func (f *finding) isKnownDeviation() bool {
 	id := naming.OutsideCore(lastProbe(f.scenario), f.requirement)
-	return check.KnownInAnyForm(id) || check.KnownBug(id, f.seen.Facts)
+	return check.KnownInAnyForm(id) || check.KnownBug(id, f.reportedCase.Facts)
 }
 
 // lacksEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.
 func (f *finding) lacksEndpoints() bool {
-	return f.seen.Facts.Observed == bug.NoAnswer || f.seen.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
+	return f.reportedCase.Facts.Observed == bug.NoAnswer || f.reportedCase.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
 }
 
-func (f *finding) level() int { return bug.Level(f.requirement) }
+func (f *finding) requirementLevel() int { return bug.Level(f.requirement) }
 
 // diagnosisOrder returns a sort key. Findings with a lower key are diagnosed first, because they are more likely to show the root cause.
 func (st *Stage) diagnosisOrder(f *finding) int {
 	switch probe := lastProbe(f.scenario); {
-	case f.control && probe.Family == 6: // a dual-stack failure proves nothing about the primary family
+	case f.isControl && probe.Family == 6: // a dual-stack failure proves nothing about the primary family
 		return 4
-	case f.control:
+	case f.isControl:
 		return -2
-	case st.ofHistories && f.requirement == st.subject: // the history was written for this requirement
+	case st.runsHistories && f.requirement == st.subjectRequirement: // the history was written for this requirement
 		return -1
 	case f.requirement == spec.ProxyAffinityBackendAdded: // sessions may be lost without any change
 		return 3

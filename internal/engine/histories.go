@@ -18,12 +18,12 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 )
 
-// raceBoundError is the probability that the reported upper bound on the frequency of a race is wrong.
-const raceBoundError = 0.01
+// raceBoundErrorProbability is the accepted probability that the reported upper bound on the frequency of a race is wrong.
+const raceBoundErrorProbability = 0.01
 
-// World returns the generator of histories for this implementation and cluster.
+// World returns the generator of histories (multi-step scenarios) for this implementation and cluster.
 func (sc *scope) World() *histories.World {
-	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // with PodObjects, there is no kubelet for node changes to disturb
+	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // with PodObjects no kubelet runs, so nodes can safely leave and join
 }
 
 // AddNode adds a node for this check alone, and makes it the node that the scenarios modify.
@@ -32,7 +32,7 @@ func (tb *testbed) AddNode(ctx context.Context) {
 	shared := tb.net.Nodes()
 	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
 	tb.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], tb.net.AddNode(ctx, candidate.ProxyConfiguration{})}
-	tb.withoutZones = tb.withoutZones || shared[other].Zone == shared[0].Zone
+	tb.lacksZones = tb.lacksZones || shared[other].Zone == shared[0].Zone
 	check.Must(tb.env.ControlNode(ctx, tb.net.OwnNodes(), tb.net.Has(spec.PodObjects)))
 }
 
@@ -81,9 +81,9 @@ func (st *Stage) Explore(ctx context.Context) {
 	var scenarios []scenario.Scenario
 	var findings []finding
 	st.net.Explore(func() bool {
-		scenarios = world.Colliding(st.net.Rand())[1:] // the first is always the same
+		scenarios = world.Colliding(st.net.Rand())[1:] // skip the first history, which is not random
 		st.prepareHistories(ctx, len(scenarios))
-		st.freeNodePort = nodePortPicker(st.net)
+		st.pickFreeNodePort = nodePortPicker(st.net)
 		if count == 0 {
 			st.start(ctx, scenarios)
 			st.startBystanders(ctx)
@@ -93,13 +93,13 @@ func (st *Stage) Explore(ctx context.Context) {
 		for _, s := range scenarios {
 			st.tally.statesPlanned += len(s.States)
 		}
-		for _, batch := range st.batches(scenarios) {
+		for _, batch := range st.splitIntoBatches(scenarios) {
 			findings = append(findings, st.runWithPortRetries(ctx, batch, true)...)
 		}
 		return len(findings) == 0
 	})
 	check.Record("histories", "%d; the last of them are counted below", count)
-	st.conclude(ctx, scenarios, len(scenarios), 0, findings)
+	st.reportVerdict(ctx, scenarios, len(scenarios), 0, findings)
 }
 
 func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
@@ -111,12 +111,12 @@ func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
 	return false
 }
 
-// prepareHistories sets up the stage for count histories. They request cluster IPs from the dynamic band, as other checks use the static one.
+// prepareHistories sets up the stage for histories. They request cluster IPs from the dynamic band, because other checks use the static band.
 func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()
 	cidr := st.net.CIDROf(st.net.PrimaryFamily())
 	bands, taken := check.BandsOf(cidr), map[netip.Addr]bool{}
-	st.ofHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
+	st.runsHistories, st.env.FreeClusterIPs = true, func() []netip.Addr {
 		used := st.net.AddressesInUse(ctx, cidr)
 		maps.Copy(used, taken)
 		free := scenario.SimilarAddresses(bands.DynamicFirst, bands.Last, used, st.net.Rand())
@@ -131,8 +131,8 @@ func (st *Stage) prepareHistories(ctx context.Context, count int) {
 // RunRaces passes cluster IPs from deleted Services to new ones, many times.
 func (st *Stage) RunRaces(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	st.races = true
+	st.provokesRaces = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-		st.tally.handOvers, 100*check.ShareMissed(st.tally.handOvers, raceBoundError), 100*raceBoundError)
+		st.tally.handOverCount, 100*check.ShareMissed(st.tally.handOverCount, raceBoundErrorProbability), 100*raceBoundErrorProbability)
 }

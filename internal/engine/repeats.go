@@ -13,24 +13,24 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failedMusts are requirements that other checks have failed. A probe that fails one again needs no long wait and no shrinking.
-type failedMusts []spec.ID
+// failedMustIDs lists the MUST requirements that other checks have failed. A repeated failure needs no long wait and no shrinking.
+type failedMustIDs []spec.ID
 
-// alreadyFailed returns the MUSTs that have failed so far. It returns nil with provisioned load balancers, whose failures may be new ones.
-func (st *Stage) alreadyFailed() failedMusts {
+// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil with provisioned load balancers, whose failures may be new ones.
+func (st *Stage) alreadyFailedMusts() failedMustIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
 	}
 	return check.AlreadyFailed()
 }
 
-// genericRequirements are broken by many unrelated bugs: no backend answers on a cluster IP, or something goes wrong on a
+// genericRequirements can be broken by many unrelated bugs: no backend responds on a cluster IP, or something goes wrong on a
 // shared address. Only shrinking shows which setting is at fault.
 var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// repeatedBy returns the already failed requirement that p fails again, or "". broken is the requirement that p broke.
-// It returns "" for a known deviation, and for genericRequirements, which withoutTriggers handles.
-func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
+// requirementRepeatedBy returns the already failed requirement that p fails again, or "". The parameter broken is the requirement that p broke.
+// It returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
+func (failed failedMustIDs) requirementRepeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	if len(failed) == 0 || broken == "" || slices.Contains(genericRequirements, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
 		return ""
 	}
@@ -40,17 +40,16 @@ func (failed failedMusts) repeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	return ""
 }
 
-// repeatedRequirement returns the already failed requirement that f fails again, or "".
 func (d *diagnosis) repeatedRequirement(f *finding) spec.ID {
-	if f.control {
+	if f.isControl {
 		return ""
 	}
-	return d.alreadyFailed().repeatedBy(lastProbe(f.scenario), f.requirement)
+	return d.alreadyFailedMusts().requirementRepeatedBy(lastProbe(f.scenario), f.requirement)
 }
 
 // shareTrigger publishes the settings that provoke a fully shrunk finding, so that later findings of any check can be compared with them.
 func (d *diagnosis) shareTrigger(f *finding) {
-	if traits := scenario.Trigger(f.scenario, f.passing); len(traits) > 0 && d.triggersApply() {
+	if traits := scenario.Trigger(f.scenario, f.passingVariants); len(traits) > 0 && d.triggersApply() {
 		t := verdict.Trigger{Requirement: f.requirement, Traits: traits, Unanswered: f.unanswered}
 		d.triggers = append(d.triggers, t)
 		check.SharedTriggers(t)
@@ -58,16 +57,16 @@ func (d *diagnosis) shareTrigger(f *finding) {
 }
 
 // triggersApply reports whether the scenario alone determines the result, so that triggers from other checks apply.
-func (m *mode) triggersApply() bool { return !m.ofHistories && m.aroundWrites == nil }
+func (m *stageMode) triggersApply() bool { return !m.runsHistories && m.aroundWrites == nil }
 
-// withoutTriggers reruns f without each known trigger (the settings that provoked an earlier failure). If it then passes, f is marked
+// rerunWithoutTriggers reruns f without each known trigger (the settings that provoked an earlier failure). If it then passes, f is marked
 // as a repeat of that failure. If it still fails, it has another cause, and the finding of the rerun is returned.
-func (d *diagnosis) withoutTriggers(ctx context.Context, f finding) finding {
+func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
 	if !d.triggersApply() || f.dependsOnPin { // a single pass would prove nothing
 		return f
 	}
-	failed := d.alreadyFailed()
+	failed := d.alreadyFailedMusts()
 	for i, t := range slices.Concat(d.triggers, check.SharedTriggers()) {
 		// Skip a trigger of a different requirement level, unless its requirement is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
@@ -78,15 +77,17 @@ func (d *diagnosis) withoutTriggers(ctx context.Context, f finding) finding {
 		if len(variants) == 0 || len(variants) > d.maxBatchSize() {
 			continue
 		}
-		skipped := d.tally.skipped
+		skippedProbes := d.tally.skippedProbes
 		rest := d.runWithPortRetries(ctx, variants, true)
-		if len(rest) == 0 && d.tally.skipped == skipped {
+		if len(rest) == 0 && d.tally.skippedProbes == skippedProbes {
 			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
-			f.repeats = t.Requirement
+			f.repeatOf = t.Requirement
 			f.addNote("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
 			return f
 		}
-		k := slices.IndexFunc(rest, func(g finding) bool { return !g.control && !g.isKnownDeviation() && g.level() == f.level() })
+		k := slices.IndexFunc(rest, func(g finding) bool {
+			return !g.isControl && !g.isKnownDeviation() && g.requirementLevel() == f.requirementLevel()
+		})
 		if k < 0 {
 			break
 		}

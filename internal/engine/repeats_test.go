@@ -8,9 +8,9 @@ import (
 )
 
 func TestAFailureOnASharedAddressIsReducedEvenIfSharingHasFailed(t *testing.T) {
-	failed := failedMusts{spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRanges}
+	failed := failedMustIDs{spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRanges}
 	for broken, want := range map[spec.ID]spec.ID{spec.ProxyLoadBalancerAddressShared: "", spec.ProxyLoadBalancerSourceRanges: spec.ProxyLoadBalancerSourceRanges} {
-		if got := failed.repeatedBy(scenario.Probe{To: scenario.ToIngress}, broken); got != want {
+		if got := failed.requirementRepeatedBy(scenario.Probe{To: scenario.ToIngress}, broken); got != want {
 			t.Errorf("%s repeats %q, want %q", broken, got, want)
 		}
 	}

@@ -30,7 +30,7 @@ type Row struct {
 	// Services is the order in which a step writes the Services. The default is the order of their first mention.
 	Services []string
 
-	// For rows with explicit expectations: TwoZones puts nodes 0 and 1 in different zones, and Decoys are backends that no step mentions.
+	// These apply to rows that list expected results. TwoZones puts nodes 0 and 1 in different zones. Decoys are extra backends that no step uses.
 	TwoZones bool
 	Decoys   []steps.Backend
 	// Spare lists backends on node 1 that are omitted in a cluster with fewer than three nodes. Expected results must not mention them.
@@ -65,7 +65,7 @@ func Declare(r Row) {
 	})...)
 }
 
-func (r *Row) build(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
+func (r *Row) buildPlan(list steps.Steps, supports func(...spec.ID) bool) *steps.Plan {
 	plan, err := list.Build(steps.Builder{Supports: supports, Names: r.Services})
 	if err == nil {
 		err = plan.Verify()
@@ -83,7 +83,7 @@ func (r *Row) run(ctx context.Context, net *check.Network) {
 		return
 	}
 	st := NewStage(net)
-	st.subject = r.Requirement
+	st.subjectRequirement = r.Requirement
 	var scenarios []scenario.Scenario
 	planned := len(r.Steps)
 	if r.Steps.HasTraffic() {
@@ -99,7 +99,7 @@ func (r *Row) run(ctx context.Context, net *check.Network) {
 func (r *Row) scenarioPerStep(st *Stage) (scenarios []scenario.Scenario) {
 	for _, step := range r.Steps {
 		whole := true
-		plan := r.build(steps.Steps{step}, func(ids ...spec.ID) bool {
+		plan := r.buildPlan(steps.Steps{step}, func(ids ...spec.ID) bool {
 			whole = whole && (ids[0] == spec.ProxyUDPForwarded || st.supports(ids...))
 			return st.supports(ids...)
 		})
@@ -110,10 +110,10 @@ func (r *Row) scenarioPerStep(st *Stage) (scenarios []scenario.Scenario) {
 	return scenarios
 }
 
-// prepareHistoryScenario prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns none
+// prepareHistoryScenario prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns nil
 // if the requirement is not supported.
 func (r *Row) prepareHistoryScenario(ctx context.Context, st *Stage) []scenario.Scenario {
-	draft := r.build(r.Steps, func(...spec.ID) bool { return false }).States
+	draft := r.buildPlan(r.Steps, func(...spec.ID) bool { return false }).States
 	if draft[0].Services[0].Provisioned {
 		st.Provision(ctx)
 		st.skipUnlessLoadBalancerIPHonored(ctx)
@@ -131,7 +131,7 @@ func (r *Row) prepareHistoryScenario(ctx context.Context, st *Stage) []scenario.
 		return nil
 	}
 	st.prepareHistories(ctx, 1)
-	return []scenario.Scenario{st.World().Probed(r.build(r.Steps, st.supports).Builder, r.Ignores)}
+	return []scenario.Scenario{st.World().Probed(r.buildPlan(r.Steps, st.supports).Builder, r.Ignores)}
 }
 
 // DiagnosingHistories is the option that checks of histories (see RunHistories) need in addition to Diagnosing.

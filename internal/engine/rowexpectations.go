@@ -23,14 +23,14 @@ import (
 type rowRun struct {
 	net *check.Network
 	env scenario.Environment
-	// pods are the numbers of the row's backends.
-	pods []int
+	// backendNumbers lists the backend pods that the row uses.
+	backendNumbers []int
 }
 
 func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 	r = new(*r)
 	r.Steps = slices.DeleteFunc(slices.Clone(r.Steps), func(s steps.Step) bool { return s.Feature != "" && !net.Claims(s.Feature) })
-	plan := r.build(r.Steps, func(ids ...spec.ID) bool {
+	plan := r.buildPlan(r.Steps, func(ids ...spec.ID) bool {
 		return ids[0] != spec.ProxyLoadBalancerReachable || net.Has(spec.LoadBalancer)
 	})
 	run := &rowRun{net: net, env: scenario.Environment{
@@ -51,7 +51,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 		var cases []check.Case
 		for _, p := range plan.Probes[index] {
 			sent, exists := placement.Probe(p.Probe)
-			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // Expect leaves out node ports that are not claimed
+			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // net.Expect skips node ports if the implementation does not claim that feature
 				check.Abort("Service %s has no %s in the family %s", plan.Names[p.Service], p.To, run.env.Family(p.Family))
 			}
 			if p.Unused.Number == steps.FirstNodePort {
@@ -68,7 +68,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 			for _, c := range step.Synced {
 				clients = append(clients, run.env.Client(c.From, c.Node))
 			}
-			cases = append(cases, kit.CaughtUp(ctx, net, run.env.Backends[run.pods[0]], clients...)...)
+			cases = append(cases, kit.CaughtUp(ctx, net, run.env.Backends[run.backendNumbers[0]], clients...)...)
 		}
 		if step.Decides != "" {
 			check.Deciding(func() { net.Expect(ctx, step.Text, cases...) }, step.Decides)
@@ -78,7 +78,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 	}
 }
 
-// reserveAddresses reserves the row's external addresses in the Network, so that its control probes use different ones.
+// reserveAddresses reserves the row's external addresses in the Network, so that the Network's control probes use other addresses.
 func (run *rowRun) reserveAddresses(plan *steps.Plan) {
 	reserved := map[int]int{}
 	for _, state := range plan.States {
@@ -107,8 +107,8 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 			delete(labels, b.Pod)
 		}
 	}
-	run.pods = slices.SortedFunc(maps.Keys(labels), func(a, b int) int { return cmp.Or(a%scenario.Nodes-b%scenario.Nodes, a-b) })
-	nodes, targets, senders := slices.Clone(run.pods), map[int]bool{check.BackendPort: true}, map[int]bool{}
+	run.backendNumbers = slices.SortedFunc(maps.Keys(labels), func(a, b int) int { return cmp.Or(a%scenario.Nodes-b%scenario.Nodes, a-b) })
+	nodes, targets, senders := slices.Clone(run.backendNumbers), map[int]bool{check.BackendPort: true}, map[int]bool{}
 	for index, step := range r.Steps {
 		clients := slices.Clone(step.Synced)
 		for _, p := range plan.Probes[index] {
@@ -132,10 +132,10 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
 	unselected := "app" // the default app label, which a proxy might wrongly match with a Service's name
-	if slices.ContainsFunc(run.pods, func(n int) bool { return labels[n] != nil }) {
+	if slices.ContainsFunc(run.backendNumbers, func(n int) bool { return labels[n] != nil }) {
 		unselected = "backend"
 	}
-	for _, number := range run.pods {
+	for _, number := range run.backendNumbers {
 		app := cmp.Or(labels[number]["app"], unselected)
 		pod := candidate.Pod{PodName: candidate.PodName{Name: net.Name(app)}, Node: env.Nodes[number%scenario.Nodes].Name, Labels: map[string]string{"app": app}, AnyName: true}
 		pod.HostNetwork = number >= scenario.Backends
@@ -147,10 +147,10 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 		env.Backends[number] = pod
 	}
-	started := make([]bool, scenario.Nodes+len(run.pods))
+	started := make([]bool, scenario.Nodes+len(run.backendNumbers))
 	check.Concurrently(len(started), func(i int) {
 		if i >= scenario.Nodes {
-			number := run.pods[i-scenario.Nodes]
+			number := run.backendNumbers[i-scenario.Nodes]
 			run.changePod(ctx, number, scenario.Absent, plan.States[0].Pods[number])
 		} else if senders[i] {
 			env.ClientPods[i] = net.ClientPod(ctx, env.Nodes[i].Name)
@@ -161,12 +161,12 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		check.Abort("backends or clients did not start")
 	}
 	env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {
-		return net.SourceIP(ctx, client, env.Backends[run.pods[0]], family)
+		return net.SourceIP(ctx, client, env.Backends[run.backendNumbers[0]], family)
 	}
 }
 
 func (run *rowRun) changePods(ctx context.Context, from, to *scenario.State) {
-	for _, number := range run.pods {
+	for _, number := range run.backendNumbers {
 		run.changePod(ctx, number, from.Pods[number], to.Pods[number])
 	}
 }
@@ -233,10 +233,10 @@ func (run *rowRun) expectedResult(p *steps.Probe, from candidate.Client) check.W
 		steps.KindDeclared: func(...candidate.Pod) check.Want { return run.net.NoEndpoints(run.net.Declared(p.Declaration)) },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
-	if !want.Silent && len(pods) > 0 && len(pods) < len(run.pods) { // enough requests to see a wrong backend
-		want.Shots = max(want.Shots, kit.OnlyBy(len(run.pods)).Shots)
+	if !want.Silent && len(pods) > 0 && len(pods) < len(run.backendNumbers) { // send enough requests to detect a wrong backend
+		want.Shots = max(want.Shots, kit.OnlyBy(len(run.backendNumbers)).Shots)
 	}
-	if p.Unused != (steps.Unused{}) { // each request may have to time out
+	if p.Unused != (steps.Unused{}) { // send only one request, because it may last until its timeout
 		want.Shots = 1
 	}
 	switch family := run.env.Family(p.Family); {

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/naming"
 )
 
-// Diagnosing marks a check that works out which requirement a failure breaks. It gets time for several failing batches, and for shrinking them.
+// Diagnosing is the option for a check that works out which requirement a failure breaks. It allows time for shrinking several failed batches.
 var Diagnosing check.Option = func(d *check.Declaration) {
 	check.Timeout(15 * time.Minute)(d)
 	check.MayFail(WithoutTimeout...)(d)
@@ -34,7 +34,7 @@ const ProvisionedWidth = 2
 func (sc *scope) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	kit.NeedBalancers(sc.net)
-	sc.convergenceTimeout, sc.subject = kit.BalancersBound, spec.ProxyLoadBalancerCreated
+	sc.convergenceTimeout, sc.subjectRequirement = kit.BalancersBound, spec.ProxyLoadBalancerCreated
 	sc.env.LoadBalancerClass, sc.env.LoadBalancerAnnotations = sc.net.LoadBalancerSettings()
 	var ports sync.Map
 	sc.env.LoadBalancerPort = func(number int32) int32 {
@@ -79,7 +79,7 @@ func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	st.RunScenarios(ctx, scenarios, len(rows), reduced, updated)
 }
 
-// RunClasses tests each coverage class whose requirements are supported. finish adds the final edits to the scenario of classes[index].
+// RunClasses tests each coverage class whose requirements are supported. The callback finish edits the scenario of classes[index].
 func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	var scenarios []scenario.Scenario
@@ -91,51 +91,50 @@ func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finis
 	st.RunScenarios(ctx, scenarios, len(classes), len(classes)-len(scenarios), "")
 }
 
-// RunScenarios runs the scenarios and gives the check its verdict. planned and reduced count the scenarios that were planned,
-// and that were cut down or left out. updated is the requirement of the field that the scenarios update, if there is one.
+// RunScenarios runs the scenarios and gives the check its verdict. The parameter planned counts all planned scenarios, and reduced
+// counts those that were cut down or left out. The parameter updated is the requirement for the field that the scenarios update, or "".
 func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, updated spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
 		st.tally.statesPlanned += len(s.States)
 		for _, feature := range featuresOf(s) {
-			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims records the use
-				st.families = "46"
+			if st.net.Claims(feature) && feature == spec.FeatureDualStack { // Claims is called for every feature, because it also records that the check uses the feature
+				st.controlFamilies = "46"
 			}
 		}
 	}
 	st.updatedRequirement = updated
 	var findings []finding
 	if len(scenarios) > 0 {
-		batches := st.batches(scenarios)
+		batches := st.splitIntoBatches(scenarios)
 		st.net.NeedAddresses(ctx, len(batches[0]))
 		st.start(ctx, scenarios)
 		st.startBystanders(ctx)
 		st.tally.advance(0)
 		for _, batch := range batches {
-			findings = append(findings, st.runWithPortRetries(ctx, batch, updated == "" || st.singleBatch)...)
+			findings = append(findings, st.runWithPortRetries(ctx, batch, updated == "" || st.usesSingleBatch)...)
 		}
 	}
-	st.tally.advance(st.tally.statesPlanned - st.tally.statesDone) // count the states that failures have cut off
-	st.conclude(ctx, scenarios, planned, reduced, findings)
+	st.tally.advance(st.tally.statesPlanned - st.tally.statesDone) // complete the progress line with the states that were skipped after failures
+	st.reportVerdict(ctx, scenarios, planned, reduced, findings)
 }
 
-// conclude gives the check its verdict once its scenarios have run.
-func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, findings []finding) {
+func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenario, planned, reduced int, findings []finding) {
 	ginkgo.GinkgoHelper()
-	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supported)), func(id spec.ID) bool { return st.supported[id] })
-	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.tally.passed, st.tally.passedInEpilogue, st.tally.skipped)
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(st.supportByRequirement)), func(id spec.ID) bool { return st.supportByRequirement[id] })
+	check.Record("scenarios", "%d of %d ran; %d probes held after the planned change and %d after later ones, and %d could not be sent", len(scenarios), planned, st.tally.passedProbes, st.tally.passedEpilogueProbes, st.tally.skippedProbes)
 	if len(missing) > 0 {
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
-	complete := st.tally.passed > 0 && st.tally.unfinished == 0
+	complete := st.tally.passedProbes > 0 && st.tally.unfinishedScenarios == 0
 	disturbed := st.bystanders.findings(ctx)
 	if len(findings) > 0 {
 		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {
 		check.FailWith(complete, disturbed...)
 	}
-	if st.tally.unfinished > 0 {
-		check.TooSlow("%d of %d scenarios did not finish: in each of %d attempts, another Service took a node port that they were about to request", st.tally.unfinished, len(scenarios), portAttempts)
+	if st.tally.unfinishedScenarios > 0 {
+		check.TooSlow("%d of %d scenarios did not finish: in each of %d attempts, another Service took a node port that they were about to request", st.tally.unfinishedScenarios, len(scenarios), maxPortAttempts)
 	}
 	if complete {
 		return
@@ -151,7 +150,7 @@ func (st *Stage) conclude(ctx context.Context, scenarios []scenario.Scenario, pl
 	if len(st.env.Externals) == 0 || !st.net.Has(spec.RoutedClient) {
 		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client with routes through the nodes")
 	}
-	if st.withoutZones {
+	if st.lacksZones {
 		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
 	}
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
@@ -173,6 +172,6 @@ func (sc *scope) Planner(rule *coverage.Rule) *coverage.Planner {
 // RunPlan runs the scenarios planned for the requirement rule. It creates their Services together, so that they share each wait.
 func (st *Stage) RunPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	st.singleBatch = true
+	st.usesSingleBatch = true
 	st.RunScenarios(ctx, plan, len(plan), 0, rule)
 }

@@ -14,10 +14,10 @@ import (
 // scope determines which requirements and probes a check can test, given the testbed and the features that the implementation claims.
 type scope struct {
 	*testbed
-	// subject is the requirement under test. If set, scenarios may use the core profile even if unclaimed, and core failures count against subject.
-	subject     spec.ID
-	supported   map[spec.ID]bool
-	restriction candidate.Restriction // the last cluster restriction that caused a case to be skipped
+	// subjectRequirement is the requirement under test. If set, scenarios may rely on an unclaimed core profile, whose failures then count against it.
+	subjectRequirement   spec.ID
+	supportByRequirement map[spec.ID]bool
+	restriction          candidate.Restriction // the last cluster restriction that caused a case to be skipped
 }
 
 // twoNodeRequirements are the requirements that need at least two nodes to be tested.
@@ -30,13 +30,13 @@ var twoNodeRequirements = []spec.ID{
 func (sc *scope) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if id == coverage.HostBackends {
-			if !sc.net.Has(spec.TwoNodes) || sc.restricted(candidate.NoHostNetwork) {
+			if !sc.net.Has(spec.TwoNodes) || sc.hasRestriction(candidate.NoHostNetwork) {
 				return false
 			}
 			continue
 		}
-		if _, known := sc.supported[id]; !known {
-			ok := sc.net.CanTest(id) || sc.subject != "" && sc.net.CanRelyOn(id)
+		if _, known := sc.supportByRequirement[id]; !known {
+			ok := sc.net.CanTest(id) || sc.subjectRequirement != "" && sc.net.CanRelyOn(id)
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(sc.env.Externals) > 0
@@ -45,19 +45,19 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 			case spec.FeatureDualStack:
 				ok = ok && sc.net.CIDROf(sc.net.OtherFamily()).IsValid()
 			case spec.FeatureTrafficDistribution:
-				ok = ok && (!sc.withoutZones || id == spec.ProxyTrafficDistributionLocalFirst)
+				ok = ok && (!sc.lacksZones || id == spec.ProxyTrafficDistributionLocalFirst)
 			}
-			sc.supported[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(twoNodeRequirements, id))
+			sc.supportByRequirement[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(twoNodeRequirements, id))
 		}
-		if !sc.supported[id] {
+		if !sc.supportByRequirement[id] {
 			return false
 		}
 	}
 	return true
 }
 
-// restricted calls check.Restricted. It also remembers r, to give as the reason if the check ends up with nothing to test.
-func (sc *scope) restricted(r candidate.Restriction) bool {
+// hasRestriction calls check.Restricted. It also saves r as the reason to report if the check ends up with nothing to test.
+func (sc *scope) hasRestriction(r candidate.Restriction) bool {
 	if !check.Restricted(r) {
 		return false
 	}
@@ -72,12 +72,12 @@ func (sc *scope) hasClient(from scenario.From) bool {
 	return len(sc.env.Externals) > 0 && (sc.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && sc.net.Has(spec.ExternalClient))
 }
 
-// canSend reports whether the environment and the claim allow a probe with this expected outcome to be tested.
+// canSend reports whether the environment and the implementation's claimed features allow testing probe p with the expected outcome out.
 func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.From == scenario.FromOutside && p.To != scenario.ToNodePort && p.To != scenario.ToHealth && !sc.net.Has(spec.RoutedClient) {
 		return false
 	}
-	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.restricted(candidate.OverwrittenStatus) || p.From == scenario.FromHost && sc.restricted(candidate.NoHostNetwork) {
+	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.hasRestriction(candidate.OverwrittenStatus) || p.From == scenario.FromHost && sc.hasRestriction(candidate.NoHostNetwork) {
 		return false
 	}
 	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasClient(p.From))
@@ -85,7 +85,7 @@ func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 
 // Lifecycle returns the builder of scenario epilogues, such as deletion. On a cluster in use, no Service requests a released address.
 func (sc *scope) Lifecycle() *coverage.Lifecycle {
-	sc.describeCluster()
+	sc.initOracleCluster()
 	return &coverage.Lifecycle{Cluster: &sc.cluster, Inherit: !sc.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {
 		return sc.canSend(p, out) && (p.From != scenario.FromHost || sc.net.Declared(spec.HostAccess) == "served")
 	}}

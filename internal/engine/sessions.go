@@ -16,8 +16,8 @@ import (
 // This file tracks clients with session affinity from their first connection, and across the states of a scenario. A
 // client that has moved stays with its new pod, so retrying until convergence would neither reveal nor undo the move.
 
-// pin is the backend of a client's session.
-type pin struct {
+// sessionPin records the backend that session affinity has pinned a client to.
+type sessionPin struct {
 	backend int
 	// state is the index of the scenario state in which the backend answered.
 	state int
@@ -25,11 +25,11 @@ type pin struct {
 
 // startsSession reports whether a trial is the first traffic to a new Service, whose clients cannot have a session yet.
 func (t *trial) startsSession() bool {
-	return !slices.ContainsFunc(t.States[:t.index], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
+	return !slices.ContainsFunc(t.States[:t.stateIndex], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
 }
 
 // connectFirst makes the first connection of each client to a new Service. It uses one address and port for each client, because
-// concurrent connections may each begin a session. Nodes are left out, because an implementation need not serve them.
+// concurrent connections may each begin a session. Host-network clients are skipped, because an implementation need not serve them.
 func (tb *testbed) connectFirst(ctx context.Context, trials []trial) {
 	ginkgo.GinkgoHelper()
 	var first []*trial
@@ -37,7 +37,7 @@ func (tb *testbed) connectFirst(ctx context.Context, trials []trial) {
 	connected := map[[3]any]bool{}
 	for i := range trials {
 		t := &trials[i]
-		if client := [3]any{t.member, t.From, t.probe.Family}; t.expected.Session.Lasts && t.startsSession() && len(t.pins) == 0 && !connected[client] && t.probe.From != scenario.FromHost {
+		if client := [3]any{t.batchMember, t.From, t.probe.Family}; t.expected.Session.Lasts && t.startsSession() && len(t.sessionPins) == 0 && !connected[client] && t.probe.From != scenario.FromHost {
 			connected[client], first = true, append(first, t)
 			probes = append(probes, candidate.Probe{From: t.From, To: t.To, Protocol: t.Protocol, Unconnected: t.Unconnected})
 		}
@@ -47,59 +47,59 @@ func (tb *testbed) connectFirst(ctx context.Context, trials []trial) {
 	}
 	for i, outcomes := range tb.net.Send(ctx, probes...) {
 		if backend := tb.backendOf(&outcomes[0]); backend >= 0 {
-			first[i].pins[first[i].probe.Path()] = pin{backend, first[i].index}
+			first[i].sessionPins[first[i].probe.Path()] = sessionPin{backend, first[i].stateIndex}
 		}
 	}
 }
 
-// followSessions fails the trials that passed although their client has left its backend. observe sends trials again.
+// followSessions fails each passed trial whose client has left its pinned backend. The callback observe resends trials.
 func (st *Stage) followSessions(trials []trial, seen []check.Observation, observe func([]trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	var moved []int
 	var again []trial
-	pins := map[*trial]pin{} // two trials may share a path
+	sessionPins := map[*trial]sessionPin{} // two trials may share a path
 	for i := range trials {
 		t, o := &trials[i], &seen[i]
 		if !t.expected.Session.Lasts || hasFailed(*o) || len(o.Outcomes) == 0 {
 			continue
 		}
-		was, pinned := t.pins[t.probe.Path()]
+		was, pinned := t.sessionPins[t.probe.Path()]
 		is, session := st.backendOf(&o.Outcomes[0]), t.expected.Session
-		continued := pinned && was.state == t.index-1
+		continued := pinned && was.state == t.stateIndex-1
 		if continued {
-			t.moved = t.expected.Moved(was.backend, is)
-		} else if pinned && was.state == t.index {
-			t.moved = t.expected.MovedAfterFirst(was.backend, is)
+			t.brokenByMove = t.expected.Moved(was.backend, is)
+		} else if pinned && was.state == t.stateIndex {
+			t.brokenByMove = t.expected.MovedAfterFirst(was.backend, is)
 		}
 		switch {
-		case t.moved != "":
+		case t.brokenByMove != "":
 			st.describeMove(t, was, is, o)
 			moved, again = append(moved, i), append(again, *t)
 			last := &again[len(again)-1]
-			last.Shots, last.moved = check.TrialsUntil(0.5), ""
-		// Record the pin only if no change that could end the session is still in flight. With singleBatch, the stage has waited for that.
-		case st.singleBatch, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
-			pins[t] = pin{is, t.index}
+			last.Shots, last.brokenByMove = check.TrialsUntil(0.5), ""
+		// Record the pin only if no change that could end the session is still in flight. With usesSingleBatch, the proxies have already synced.
+		case st.usesSingleBatch, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
+			sessionPins[t] = sessionPin{is, t.stateIndex}
 		}
 	}
-	for t, p := range pins {
-		t.pins[t.probe.Path()] = p
+	for t, p := range sessionPins {
+		t.sessionPins[t.probe.Path()] = p
 	}
 	if len(again) == 0 {
 		return
 	}
 	for k, o := range observe(again) { // resend, in case affinity does not work at all on that path
 		if hasFailed(o) {
-			seen[moved[k]], trials[moved[k]].moved = o, ""
+			seen[moved[k]], trials[moved[k]].brokenByMove = o, ""
 		}
 	}
 }
 
 // describeMove rewrites o to report that the client moved from its pinned backend to another.
-func (tb *testbed) describeMove(t *trial, was pin, is int, o *check.Observation) {
+func (tb *testbed) describeMove(t *trial, was sessionPin, is int, o *check.Observation) {
 	from, to := tb.env.Backends[was.backend].Name, tb.env.Backends[is].Name
 	observed, since := bug.WrongEndpoint, "before the change"
-	if was.state == t.index {
+	if was.state == t.stateIndex {
 		observed, since = bug.AffinityLost, "on its first connection"
 	}
 	c := &o.Case
@@ -110,7 +110,7 @@ func (tb *testbed) describeMove(t *trial, was pin, is int, o *check.Observation)
 
 // dependsOnSession reports whether a failed trial might have passed if its client had been given another backend.
 func (tb *testbed) dependsOnSession(t *trial, o *check.Observation) bool {
-	was, pinned := t.pins[t.probe.Path()]
-	return t.moved != "" || pinned && was.state < t.index && !t.expected.Backends.Has(was.backend) &&
+	was, pinned := t.sessionPins[t.probe.Path()]
+	return t.brokenByMove != "" || pinned && was.state < t.stateIndex && !t.expected.Backends.Has(was.backend) &&
 		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return tb.backendOf(&o) != was.backend })
 }

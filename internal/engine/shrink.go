@@ -31,8 +31,8 @@ func shrinkBudgetSpent() bool {
 	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkPerRun
 }
 
-// shrinkDeadline returns the deadline for one finding. With a virtual clock, that is the deadline for all
-// findings: nothing waits there, and the result should not depend on the load.
+// shrinkDeadline returns the deadline for shrinking one finding. With a virtual clock, it returns the deadline for the whole check,
+// because simulated waits take no real time, and the result should not depend on the machine's load.
 func (d *diagnosis) shrinkDeadline() time.Time {
 	if own := d.now().Add(check.Bounded(d.net.Patiently(shrinkTimePerFinding))); own.Before(d.deadline) && !d.net.Simulated() {
 		return own
@@ -44,23 +44,23 @@ func (d *diagnosis) shrinkDeadline() time.Time {
 // Some bugs depend on the order of generated names, and show only every other time.
 const passesToRuleOut = 6
 
-// shrink reduces the scenario of f as long as it still fails. Its probes have no controls, so it accepts only failures at the same
-// requirement level. If a smaller scenario breaks a higher level, a full run with controls has to confirm that.
+// shrink reduces the scenario of f as long as it still fails. The attempts send no control probes, so only failures of the same
+// level (MUST or SHOULD) are accepted. A failure of a higher level must be confirmed by a full run with control probes.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
-	f = d.withoutTriggers(ctx, f)
-	if f.repeats != "" {
+	f = d.rerunWithoutTriggers(ctx, f)
+	if f.repeatOf != "" {
 		return f
 	}
 	minimal, found := true, f
 	copies := 1 // how many copies of each scenario run side by side
-	if d.races {
+	if d.provokesRaces {
 		copies = coverage.GroupSize
 	} else if f.dependsOnPin {
 		copies = d.maxBatchSize()
 	}
 	var higher *finding
-	var passing []scenario.Scenario // those that passed since the scenario last got smaller
+	var passingVariants []scenario.Scenario // the variants that passed since the scenario last got smaller
 	try := func(candidates []scenario.Scenario) (results []*finding) {
 		minimal = higher == nil && d.now().Before(deadline) && d.repeatedRequirement(&found) == "" && !shrinkBudgetSpent()
 		if !minimal {
@@ -68,7 +68,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
 			for range 2 { // controllers may need a second sync
-				minimal = minimal && d.awaitProxySync(ctx, d.families)
+				minimal = minimal && d.awaitProxySync(ctx, d.controlFamilies)
 				if found.dependsOnPin {
 					d.connectFirst(ctx, trials)
 				}
@@ -88,42 +88,42 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 				switch g := &m.findings[0]; {
 				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // a different failure
 				case g.isKnownDeviation() && g.unanswered != f.unanswered: // a different failure, and a known deviation, which would hide the original one
-				case g.seen.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // a different failure, or a proxy that is still catching up
-				case g.level() == f.level():
+				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // a different failure, or a proxy that is still catching up
+				case g.requirementLevel() == f.requirementLevel():
 					result = g
-				case g.level() > f.level():
+				case g.requirementLevel() > f.requirementLevel():
 					higher = cmp.Or(higher, g)
 				}
 			}
 			results = append(results, result)
 			if len(m.findings) == 0 && !m.rejected {
-				passing = append(passing, m.Scenario)
+				passingVariants = append(passingVariants, m.Scenario)
 			}
 		}
 		if slices.ContainsFunc(results, func(f *finding) bool { return f != nil }) {
-			passing = nil
+			passingVariants = nil
 		}
 		return results
 	}
-	admit := func(current, smaller scenario.Scenario) bool { // with session affinity, the endpoints of every state matter, so unset no condition
+	admit := func(current, smaller scenario.Scenario) bool { // with session affinity, the endpoints of every state matter, so never unset an endpoint condition
 		return d.worthTrying(current, smaller) && (!found.dependsOnPin || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
 	_, f = scenario.Shrink(f.scenario, f, max(1, d.maxBatchSize()/copies), admit, try)
-	f.passing = passing
+	f.passingVariants = passingVariants
 	if higher != nil {
 		started := d.now()
-		if confirmed := d.runWithPortRetries(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].control {
+		if confirmed := d.runWithPortRetries(ctx, []scenario.Scenario{higher.scenario}, true); len(confirmed) == 1 && confirmed[0].requirement == higher.requirement && !confirmed[0].isControl {
 			return d.shrink(ctx, confirmed[0], deadline.Add(d.now().Sub(started)))
 		}
 	}
 	// The remaining settings explain the failure only if the scenario also fails on its own.
 	deadline, minimal = d.now().Add(shrinkTimePerFinding), minimal && !d.needsRealIdleTime(f.scenario)
-	for passes := 1; minimal && higher == nil && d.awaitProxySync(ctx, d.families); passes++ { // the sync settles the last deletions
+	for passes := 1; minimal && higher == nil && d.awaitProxySync(ctx, d.controlFamilies); passes++ { // the sync lets the proxies process the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
 		if passes == passesToRuleOut {
-			f.reduction, f.passing = naming.PassesAlone, nil
+			f.reduction, f.passingVariants = naming.PassesAlone, nil
 			f.addNote("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 			return f
 		}
@@ -136,15 +136,15 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	return f
 }
 
-// runCandidates runs scenarios, side by side if they have the same idle times and node events. For each scenario, it returns
+// runCandidates runs scenarios, side by side if they agree on whether they idle and on their node events. For each scenario, it returns
 // a copy that failed in the last state, or else the first copy.
-func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*member) {
+func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*batchMember) {
 	ginkgo.GinkgoHelper()
-	var members []*member
-	var batches [][]*member
+	var members []*batchMember
+	var batches [][]*batchMember
 	for i := range len(all) * copies {
 		m := d.newMember(all[i/copies], false)
-		k := slices.IndexFunc(batches, func(batch []*member) bool {
+		k := slices.IndexFunc(batches, func(batch []*batchMember) bool {
 			return batch[0].Idles() == m.Idles() && (d.env.Node == nil || batch[0].SameNodeEvents(m.Scenario))
 		})
 		members = append(members, m)
@@ -157,12 +157,12 @@ func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, 
 		d.runStates(ctx, batch, false, observe)
 	}
 	for same := range slices.Chunk(members, copies) {
-		tried = append(tried, same[max(0, slices.IndexFunc(same, (*member).failedInLastState))])
+		tried = append(tried, same[max(0, slices.IndexFunc(same, (*batchMember).failedInLastState))])
 	}
 	return tried
 }
 
-func (m *member) failedInLastState() bool {
+func (m *batchMember) failedInLastState() bool {
 	return len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States)
 }
 
@@ -178,7 +178,7 @@ func (d *diagnosis) worthTrying(current, smaller scenario.Scenario) bool {
 	special := after.Premise != before.Premise && (after.Premise == spec.ProxyReadyUnsetUsed || after.Premise == spec.ProxyConditionUnset) ||
 		before.Backends != 0 && after.Backends == 0 || hasUnnumberedPort(smaller) && !hasUnnumberedPort(current) ||
 		slices.Contains(after.Requirements(), spec.ProxyEndpointPortNameMatched) && !slices.Contains(before.Requirements(), spec.ProxyEndpointPortNameMatched)
-	if lastProbe(smaller).To == scenario.ToNodePort && !d.supports(spec.ProxyNodePortReachable) || d.races && !histories.Shorter(smaller, current) {
+	if lastProbe(smaller).To == scenario.ToNodePort && !d.supports(spec.ProxyNodePortReachable) || d.provokesRaces && !histories.Shorter(smaller, current) {
 		return false
 	}
 	return specified && !special && !d.needsRealIdleTime(smaller) && d.supports(after.Requirements()...)
@@ -191,27 +191,27 @@ func (tb *testbed) needsRealIdleTime(s scenario.Scenario) bool {
 // hasUnnumberedPort reports whether an EndpointSlice has a port without a number. That crashes some proxies, so shrinking
 // must not introduce one.
 func hasUnnumberedPort(s scenario.Scenario) bool {
-	return anySlice(s, func(l scenario.Slice) bool {
+	return hasSliceMatching(s, func(l scenario.Slice) bool {
 		return slices.ContainsFunc(l.Ports, func(p scenario.SlicePort) bool { return p.Number == 0 })
 	})
 }
 
 func hasUnsetCondition(s scenario.Scenario) bool {
-	return anySlice(s, func(l scenario.Slice) bool {
+	return hasSliceMatching(s, func(l scenario.Slice) bool {
 		return slices.ContainsFunc(l.Endpoints, func(e scenario.Endpoint) bool { return e.Ready == nil || e.Serving == nil || e.Terminating == nil })
 	})
 }
 
-func anySlice(s scenario.Scenario, is func(scenario.Slice) bool) bool {
+func hasSliceMatching(s scenario.Scenario, is func(scenario.Slice) bool) bool {
 	return slices.ContainsFunc(s.States, func(state scenario.State) bool { return slices.ContainsFunc(state.Slices, is) })
 }
 
 // awaitProxySync waits until a new, plain Service of these IP families works on every node, and reports whether it did.
 func (st *Stage) awaitProxySync(ctx context.Context, families string) bool {
 	ginkgo.GinkgoHelper()
-	control := st.newMember(coverage.PlainIn(families, false), true)
-	st.runStates(ctx, []*member{control}, false, func(_ string, trials []trial) []check.Observation {
+	controlMember := st.newMember(coverage.PlainIn(families, false), true)
+	st.runStates(ctx, []*batchMember{controlMember}, false, func(_ string, trials []trial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})
-	return !control.stopped && !control.rejected
+	return !controlMember.stopped && !controlMember.rejected
 }

@@ -17,46 +17,45 @@ import (
 // Stage runs the generated scenarios of one check.
 type Stage struct {
 	scope
-	mode
+	stageMode
 	tally      tally
 	bystanders *bystanders
 	now        func() time.Time // the clock that limits shrinking
 }
 
-// mode is how a stage writes and probes its scenarios.
-type mode struct {
-	// plainRequirement fails if a plain Service is unreachable. updatedRequirement covers the field that the scenarios update, if any.
+// stageMode holds the options that control how a Stage writes and probes its scenarios.
+type stageMode struct {
+	// plainRequirement is reported if a plain Service is unreachable. updatedRequirement covers the field that the scenarios update, if any.
 	plainRequirement, updatedRequirement spec.ID
-	// families are the IP families of the control Services that show that the proxies have caught up. A proxy may sync each separately.
-	families string
+	// controlFamilies ("4" or "46") are the IP families of the control Services that detect a proxy sync. A proxy may sync each family separately.
+	controlFamilies string
 	// aroundWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
 	aroundWrites func(write func())
-	// allBystanders also watches the kinds of unrelated traffic that are too costly to watch in every check.
-	allBystanders bool
-	// ofHistories means that every Service of a scenario is under test, not only Service 0. races means that the scenarios provoke races.
-	ofHistories, races bool
-	// singleBatch runs the scenarios in one batch, as far as the external addresses suffice. timesSessions tests their affinity timeouts.
-	singleBatch, timesSessions bool
-	// derived is set during diagnosis, when the scenarios are edited versions of the planned ones and the API server may reject them.
-	derived bool
+	// watchesAllBystanders makes the stage also watch the kinds of unrelated traffic that are too costly to watch in every check.
+	watchesAllBystanders bool
+	// runsHistories means that every Service of a scenario is under test, not only Service 0. provokesRaces is set by RunRaces.
+	runsHistories, provokesRaces bool
+	// usesSingleBatch runs the scenarios in as few batches as the external addresses allow. testsSessionTimeouts tests their affinity timeouts.
+	usesSingleBatch, testsSessionTimeouts bool
+	// isDiagnosing is set during diagnosis, when the scenarios are edited versions of the planned ones and the API server may reject them.
+	isDiagnosing bool
 }
 
 // NewStage returns a stage on the first three nodes. It starts nothing yet.
 func NewStage(net *check.Network) *Stage {
-	tb := &testbed{net: net, freeNodePort: nodePortPicker(net), convergenceTimeout: check.ConvergenceBound, env: scenario.Environment{
+	tb := &testbed{net: net, pickFreeNodePort: nodePortPicker(net), convergenceTimeout: check.ConvergenceBound, env: scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
 		Nodes: [scenario.Nodes]candidate.Node(net.Nodes()), Externals: net.Plane().ExternalAddresses(),
 	}}
 	if !net.ToleratesLongestNames() {
 		tb.env.MaxServiceName = hazard.MaxServiceName
 	}
-	tb.withoutZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(tb.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
-	return &Stage{scope: scope{testbed: tb, supported: map[spec.ID]bool{}}, mode: mode{plainRequirement: spec.ProxySelectorlessSlicesUsed, families: "4"}, now: time.Now}
+	tb.lacksZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(tb.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
+	return &Stage{scope: scope{testbed: tb, supportByRequirement: map[spec.ID]bool{}}, stageMode: stageMode{plainRequirement: spec.ProxySelectorlessSlicesUsed, controlFamilies: "4"}, now: time.Now}
 }
 
-// batches divides scenarios into groups that run side by side.
-func (st *Stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
-	if !st.singleBatch {
+func (st *Stage) splitIntoBatches(scenarios []scenario.Scenario) [][]scenario.Scenario {
+	if !st.usesSingleBatch {
 		return slices.Collect(slices.Chunk(scenarios, st.maxBatchSize()))
 	}
 	var inner, outer []scenario.Scenario
@@ -74,7 +73,7 @@ func (st *Stage) batches(scenarios []scenario.Scenario) [][]scenario.Scenario {
 // WriteWhileStopped makes the stage write each batch while the proxy of a node is stopped, and start the proxy afterward.
 func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 	st.env.Nodes = [scenario.Nodes]candidate.Node{node, st.net.Nodes()[0], st.net.Nodes()[1]}
-	st.withoutZones = true // kube-proxy can miss its zone at startup; a separate check tests that
+	st.lacksZones = true // kube-proxy can miss its zone at startup; a separate check tests that
 	st.plainRequirement = spec.ProxyGapFollowed
 	st.aroundWrites = func(write func()) {
 		check.Must(st.net.OwnNodes().StopProxy(ctx, node.Name))
@@ -84,4 +83,4 @@ func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 }
 
 // WatchAllBystanders makes the stage also watch the kinds of unrelated traffic that are too costly to watch in every check.
-func (st *Stage) WatchAllBystanders() { st.allBystanders = true }
+func (st *Stage) WatchAllBystanders() { st.watchesAllBystanders = true }

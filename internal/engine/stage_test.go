@@ -23,8 +23,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/coverage"
 )
 
-// job is a run of one check against the reference.
-type job struct {
+// checkJob is a run of one check against the reference implementation.
+type checkJob struct {
 	faults  string
 	body    func(context.Context, *Stage)
 	want    int // the exit code
@@ -49,8 +49,8 @@ func scenarioWithService(v scenario.Service) scenario.Scenario {
 	return s
 }
 
-// runShuffled returns a check body that runs three scenarios in a seeded order. Its fake clock allows about the given rounds of shrinking.
-func runShuffled(rounds int) func(context.Context, *Stage) {
+// shuffledScenariosBody returns a check body that runs three scenarios in a seeded order. A fake clock limits shrinking to about that many rounds.
+func shuffledScenariosBody(rounds int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		all := []scenario.Scenario{
 			scenarioWithService(scenario.Service{InternalLocal: true, Distribution: "PreferClose", Labeled: true}),
@@ -63,11 +63,11 @@ func runShuffled(rounds int) func(context.Context, *Stage) {
 	}
 }
 
-// stealingPorts returns a check body in which other Services take the first count node ports that the session affinity scenario picks.
-func stealingPorts(count int) func(context.Context, *Stage) {
+// portStealingBody returns a check body in which other Services take the node ports that a scenario picks, up to the given count.
+func portStealingBody(count int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
-		pick, left := st.freeNodePort, count
-		st.freeNodePort = func(ctx context.Context) int32 {
+		pick, left := st.pickFreeNodePort, count
+		st.pickFreeNodePort = func(ctx context.Context) int32 {
 			port := pick(ctx)
 			left--
 			if left >= 0 {
@@ -84,10 +84,10 @@ func stealingPorts(count int) func(context.Context, *Stage) {
 
 // Ginkgo can run specs only once per process, so this one test runs all jobs.
 func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
-	jobs := map[string]*job{
-		"a lost port":           {body: stealingPorts(1), want: report.ExitConformant},
-		"a lost port and a bug": {body: stealingPorts(1), faults: "no-affinity", want: report.ExitNonConformant},
-		"only lost ports":       {body: stealingPorts(100), want: report.ExitUnknown},
+	jobs := map[string]*checkJob{
+		"a lost port":           {body: portStealingBody(1), want: report.ExitConformant},
+		"a lost port and a bug": {body: portStealingBody(1), faults: "no-affinity", want: report.ExitNonConformant},
+		"only lost ports":       {body: portStealingBody(100), want: report.ExitUnknown},
 	}
 	for faults, want := range map[string]int{
 		"internal-local-with-distribution-unserved":             report.ExitNonConformant,
@@ -98,7 +98,7 @@ func TestOnlyTheImplementationDecidesTheExitCode(t *testing.T) {
 		"client-address-always-rewritten internal-local-with-distribution-unserved": report.ExitNonConformant,
 	} {
 		for _, rounds := range []int{1, 5, 8, 1000} {
-			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &job{faults: faults, body: runShuffled(rounds), want: want}
+			jobs[fmt.Sprintf("%s, %d rounds", faults, rounds)] = &checkJob{faults: faults, body: shuffledScenariosBody(rounds), want: want}
 		}
 	}
 	var turns []runner.Turn

@@ -6,9 +6,9 @@ import "github.com/service-conformance/conformance/framework/check"
 type tally struct {
 	statesDone, statesPlanned int
 	// These count probes: those that passed in the last planned state, those that passed in an epilogue, and those that could not be sent.
-	passed, passedInEpilogue, skipped int
-	handOvers                         int // cluster IPs passed from a deleted Service to a new one
-	unfinished                        int // planned scenarios that lost a node port in every attempt
+	passedProbes, passedEpilogueProbes, skippedProbes int
+	handOverCount                                     int // cluster IPs passed from a deleted Service to a new one
+	unfinishedScenarios                               int // planned scenarios that lost their chosen node port to another Service in every attempt
 }
 
 // advance adds to the number of tested states, and updates the progress line.

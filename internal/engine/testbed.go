@@ -19,16 +19,16 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// testbed is the pods, nodes, addresses and ports on which scenarios run.
+// testbed holds the pods, nodes, addresses and ports on which scenarios run.
 type testbed struct {
 	net                *check.Network
 	env                scenario.Environment
 	cluster            oracle.Cluster
 	convergenceTimeout time.Duration // how long a change may take
-	withoutZones       bool          // if set, scenarios use no topology hints
-	slots              int           // the number of scenarios placed so far; each gets a slot for its names and addresses
-	freeNodePort       func(context.Context) int32
-	// sourcePorts are the source ports of probes with SamePort, by client and destination. They are consecutive.
+	lacksZones         bool          // if set, scenarios use no topology hints
+	usedSlotCount      int           // the number of scenarios placed so far; each gets a slot for its names and addresses
+	pickFreeNodePort   func(context.Context) int32
+	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
 	sourcePorts     map[candidate.Probe]int
 	firstSourcePort int
 }
@@ -36,7 +36,7 @@ type testbed struct {
 // UseTwoNodes puts the backends of the third node on the second.
 func (tb *testbed) UseTwoNodes() { tb.env.Nodes[2] = tb.env.Nodes[1] }
 
-func (tb *testbed) describeCluster() {
+func (tb *testbed) initOracleCluster() {
 	tb.cluster = oracle.Cluster{TwoNodes: tb.env.Nodes[1].Name == tb.env.Nodes[2].Name, NodelessEndpoints: tb.net.Declared(spec.NodelessEndpoints), UDPFlows: tb.net.Declared(spec.UDPFlows)}
 	for i, node := range tb.env.Nodes {
 		tb.cluster.Zones[i] = node.Zone
@@ -53,10 +53,9 @@ func (tb *testbed) maxBatchSize() int {
 	return min(coverage.GroupSize, tb.env.Capacity())
 }
 
-// start starts the backends and client pods that the scenarios need.
 func (tb *testbed) start(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
-	tb.describeCluster()
+	tb.initOracleCluster()
 	tb.startBackends(ctx, scenarios)
 	for i, node := range tb.env.Nodes {
 		tb.env.ClientPods[i] = tb.net.ClientPod(ctx, node.Name)
@@ -76,7 +75,7 @@ func (tb *testbed) start(ctx context.Context, scenarios []scenario.Scenario) {
 		}
 		return addresses[source{client, family}]
 	}
-	tb.env.FreeNodePort = func() int32 { return tb.freeNodePort(ctx) }
+	tb.env.FreeNodePort = func() int32 { return tb.pickFreeNodePort(ctx) }
 }
 
 // startBackends starts the backends that the scenarios use. They come from the shared pool unless they need a second port.
@@ -91,20 +90,20 @@ func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scena
 	tb.env.Backends = pods
 }
 
-// apply writes the state at index, and reports whether the API server accepted it. lostPort means that another Service took a
-// node port between its choice and the request. If required is set, any other rejection ends the check as unknown.
-func (tb *testbed) apply(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostPort bool) {
+// applyState writes the state at index, and reports whether the API server accepted it. lostNodePort means that another Service took a
+// chosen node port before it was requested. If the parameter required is true, any other rejection ends the check as unknown.
+func (tb *testbed) applyState(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostNodePort bool) {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)
 	for id, err := range rejected {
 		if p.LostNodePort(id, tb.net.NodePortsInUse(ctx)) {
-			lostPort = true
+			lostNodePort = true
 		} else if required {
 			check.Abort("a setup request of the check was rejected: %v", err)
 		}
 	}
-	return len(rejected) == 0, lostPort
+	return len(rejected) == 0, lostNodePort
 }
 
 // The source ports of generated probes lie below kit.FirstChosenPort. Each check starts at a random offset, because checks share client pods.

@@ -25,16 +25,16 @@ const requestsPerBriefProbe = 2
 
 // trial is one probe of one scenario state, with its expected outcome.
 type trial struct {
-	*member
+	*batchMember
 	probe scenario.Probe
-	// index is the index of the probe's state.
-	index    int
-	expected *oracle.Outcome
-	// moved is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
-	moved spec.ID
-	// violation returns the requirement that the outcomes break, or "". complete means that they cover all requests of the probe.
-	violation func(outcomes []candidate.Outcome, complete bool) spec.ID
-	// requirements are the requirements that violation can return.
+	// stateIndex is the index of the probe's state.
+	stateIndex int
+	expected   *oracle.Outcome
+	// brokenByMove is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
+	brokenByMove spec.ID
+	// findViolation returns the requirement that the outcomes break, or "". Pass complete=true if the outcomes cover all requests of the probe.
+	findViolation func(outcomes []candidate.Outcome, complete bool) spec.ID
+	// requirements are the requirements that findViolation can return.
 	requirements []spec.ID
 	// session is set if the trial's affinity timeout is tested too.
 	session *sessions.Session
@@ -43,7 +43,7 @@ type trial struct {
 
 // brokenRequirement returns the requirement that the outcomes of a failed trial break.
 func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
-	if id := cmp.Or(t.moved, t.violation(outcomes, false), t.violation(outcomes, true)); id != "" || t.session == nil {
+	if id := cmp.Or(t.brokenByMove, t.findViolation(outcomes, false), t.findViolation(outcomes, true)); id != "" || t.session == nil {
 		return id
 	}
 	if t.session.Timeout == time.Duration(corev1.DefaultClientIPServiceAffinitySeconds)*time.Second {
@@ -53,14 +53,13 @@ func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 }
 
 func (t *trial) knownToBreak(id spec.ID) bool {
-	return !t.control && (check.KnownToBreak(id) || check.KnownToBreak(naming.OutsideCore(t.probe, id)))
+	return !t.isControl && (check.KnownToBreak(id) || check.KnownToBreak(naming.OutsideCore(t.probe, id)))
 }
 
-// showsKnownBug reports whether the failure of a trial is a known deviation.
 func (t *trial) showsKnownBug(o check.Observation) bool {
 	id := t.brokenRequirement(o.Outcomes)
 	o.Case.Facts.Breaks = id
-	return !t.control && id != "" && o.Known(naming.OutsideCore(t.probe, id))
+	return !t.isControl && id != "" && o.Known(naming.OutsideCore(t.probe, id))
 }
 
 func casesOf(trials []trial) []check.Case {
@@ -71,7 +70,7 @@ func casesOf(trials []trial) []check.Case {
 	return cases
 }
 
-func (st *Stage) buildTrials(batch, active []*member, index int, flows, counts bool) (trials []trial) {
+func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, countsInResults bool) (trials []trial) {
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
@@ -80,19 +79,19 @@ func (st *Stage) buildTrials(batch, active []*member, index int, flows, counts b
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)
 			probe, exists := m.placement.Probe(p)
-			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *member) bool { return other.placement.Claims(probe) }) {
+			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *batchMember) bool { return other.placement.Claims(probe) }) {
 				continue
 			}
 			if !st.canSend(p, &out) {
-				if counts {
-					st.tally.skipped++
+				if countsInResults {
+					st.tally.skippedProbes++
 				}
 				continue
 			}
-			t := trial{member: m, probe: p, index: index, expected: &out, violation: st.violationFunc(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
+			t := trial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.violationFunc(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
-			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, true) == "" }}
-			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.violation(os, false) == "" }}
+			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, true) == "" }}
+			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
 			want.Text, want.Shots = st.describeExpected(&out)
 			want.AboutSource, want.AboutPort = out.KeepsSource, out.Port != scenario.BackendPort && out.Backends != 0
 			if p.Brief {
@@ -103,17 +102,17 @@ func (st *Stage) buildTrials(batch, active []*member, index int, flows, counts b
 			}
 			if change := m.describeDeletion(index); change != "" && p.Service == 0 {
 				want.Text += ", as the Service " + change
-			} else if change != "" && !st.ofHistories {
+			} else if change != "" && !st.runsHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// Silent needs a control probe to a pod, which a load balancer's client may not reach. Its success before the deletion is control enough.
+			// Silent triggers a control probe to a pod, which a load balancer's client may not reach. That client's success before the deletion suffices.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)
 			}
 			t.Case = check.Case{
 				From: probe.From, To: probe.To, Protocol: probe.Protocol, Path: probe.Path, Connection: probe.Connection, Unconnected: probe.Unconnected,
-				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want, Circumstances: t.circumstances(index),
+				SourcePort: probe.SourcePort, Wire: probe.Wire, ToExternalIP: p.To == scenario.ToExternal, Want: want, Circumstances: t.hiddenSettings(index),
 			}
 			trials = append(trials, t)
 		}
@@ -121,7 +120,7 @@ func (st *Stage) buildTrials(batch, active []*member, index int, flows, counts b
 	return trials
 }
 
-func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observation, index int, counts bool) {
+func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observation, index int, countsInResults bool) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
@@ -132,7 +131,7 @@ func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observ
 			observed.Violated == spec.ProxyTerminatingAvoided && index > 0 && o.Case.Facts.When.Get("sessionAffinity") == "ClientIP"
 		requirement := st.requirementChooser().Observe(observed)
 		f := finding{
-			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, control: t.control, seen: t.addScenarioDetails(o.Case, index, requirement), placement: t.placement,
+			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, isControl: t.isControl, reportedCase: t.addScenarioDetails(o.Case, index, requirement), placement: t.placement,
 			dependsOnPin: st.dependsOnSession(t, &o),
 			unanswered:   !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
@@ -143,19 +142,19 @@ func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observ
 		t.failedProbes = append(t.failedProbes, t.probe)
 		return
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
-		t.lastBackend[t.probe] = st.backendOf(&o.Outcomes[0])
-		if counts && t.SourcePort != 0 && t.lastBackend[t.probe] < scenario.Backends {
-			st.bystanders.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackend[t.probe]])
+		t.lastBackendByProbe[t.probe] = st.backendOf(&o.Outcomes[0])
+		if countsInResults && t.SourcePort != 0 && t.lastBackendByProbe[t.probe] < scenario.Backends {
+			st.bystanders.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackendByProbe[t.probe]])
 		}
 	}
 	switch {
-	case !counts || t.control:
+	case !countsInResults || t.isControl:
 	case o.Outcomes == nil:
-		st.tally.skipped++
+		st.tally.skippedProbes++
 	case t.States[index].Epilogue:
-		st.tally.passedInEpilogue++
+		st.tally.passedEpilogueProbes++
 	case index == len(t.States)-1 || t.States[index+1].Epilogue:
-		st.tally.passed++
+		st.tally.passedProbes++
 	}
 }
 
@@ -190,7 +189,7 @@ func (tb *testbed) violationFunc(out *oracle.Outcome, probe *candidate.Probe, fa
 
 const clientAddressSuffix = ", seen from the client's address"
 
-// describeExpected returns the text of an expected outcome, and the number of requests that it takes to test it.
+// describeExpected returns a description of the expected outcome, and the number of requests needed to test that outcome.
 func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests int) {
 	var pods []candidate.Pod
 	var names []string
