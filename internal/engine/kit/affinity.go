@@ -36,7 +36,7 @@ func ManyClients(gateway string) []candidate.Client {
 	return clients
 }
 
-// FromEach returns a case from each client to one destination, with no expectation yet.
+// FromEach returns a check.Case from each client to one destination, with no expectation yet.
 func FromEach(clients []candidate.Client, to netip.AddrPort, protocol corev1.Protocol) []check.Case {
 	cases := make([]check.Case, len(clients))
 	for i, c := range clients {
@@ -63,7 +63,7 @@ func Settle(ctx context.Context, net *check.Network, what string, cases []check.
 	return chosen
 }
 
-// Stay asserts that each case is still answered by the same pod as before. chosen is the result of Settle.
+// Stay asserts that each case is still answered by the pod that Settle returned for it. Pass the result of Settle as chosen.
 func Stay(ctx context.Context, net *check.Network, what string, cases []check.Case, chosen []candidate.PodName) {
 	ginkgo.GinkgoHelper()
 	for i := range cases {

@@ -47,7 +47,7 @@ func BackendsAndClients(ctx context.Context, net *check.Network, app string, nod
 			clients = ClientPods(ctx, net)
 		}
 	})
-	if pods == nil || clients == nil { // the goroutine has failed the check
+	if pods == nil || clients == nil { // the goroutine that started the pod has already failed the check
 		check.Abort("backends or clients did not start")
 	}
 	return pods, clients
@@ -120,7 +120,7 @@ func Once(cases []check.Case) []check.Case {
 	return cases
 }
 
-// ExactlyBy expects each of the pods to answer, and no other. It sends enough probes to detect a wrong endpoint among n.
+// ExactlyBy expects each of the pods to respond, and no other pod. It sends enough probes to detect one wrong endpoint among n endpoints.
 func ExactlyBy(n int, pods ...candidate.Pod) check.Want {
 	want := check.AnsweredByEach(pods...)
 	want.Shots = max(want.Shots, OnlyBy(n).Shots)

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// AsDeclared skips the check unless d is declared as value. It is "not tested" if d is undeclared, and "not applicable" for another value.
+// AsDeclared skips the check unless the implementation declares the given value for d: as "not tested" if d is undeclared, else "not applicable".
 func AsDeclared(net *check.Network, d spec.Declarable, value string) {
 	ginkgo.GinkgoHelper()
 	switch declared := net.Declared(d); declared {

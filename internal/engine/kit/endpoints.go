@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Converge retries assert until it passes or check.ConvergenceBound is over. what describes the change that the controllers must follow.
+// Converge calls assert until it passes or check.ConvergenceBound elapses. The parameter what describes the change being waited for.
 func Converge(ctx context.Context, net *check.Network, what string, assert func(g Gomega)) {
 	ginkgo.GinkgoHelper()
 	net.Converge(ctx, what, check.ConvergenceBound, assert)
@@ -32,7 +32,7 @@ func ExpectSlices(ctx context.Context, net *check.Network, svc *corev1.Service, 
 	Converge(ctx, net, what, func(g Gomega) { assert(g, SlicesNaming(ctx, net, svc)) })
 }
 
-// SlicesNaming returns the EndpointSlices whose kubernetes.io/service-name label names the Service.
+// SlicesNaming returns the EndpointSlices whose kubernetes.io/service-name label is the name of svc.
 func SlicesNaming(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	named := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + svc.Name}
@@ -126,7 +126,7 @@ func EndpointOf(found []discoveryv1.EndpointSlice, pod candidate.Pod) (*discover
 	return nil, nil
 }
 
-// ConditionValue formats an endpoint condition. unset is the value that the API reference gives a nil condition.
+// ConditionValue formats an endpoint condition. The parameter unset is the documented meaning of a nil condition.
 func ConditionValue(condition *bool, unset bool) string {
 	if condition == nil {
 		return fmt.Sprint(unset)
@@ -134,7 +134,7 @@ func ConditionValue(condition *bool, unset bool) string {
 	return fmt.Sprint(*condition)
 }
 
-// EndpointsObject reads the Endpoints object with the name of the Service; nil if there is none.
+// EndpointsObject returns the Endpoints object that has the same name as the Service, or nil if there is none.
 func EndpointsObject(ctx context.Context, net *check.Network, svc *corev1.Service) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	object, err := net.Client().CoreV1().Endpoints(svc.Namespace).Get(ctx, svc.Name, metav1.GetOptions{})

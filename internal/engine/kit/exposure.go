@@ -132,8 +132,8 @@ func ToOutside(addresses []netip.Addr, want check.Want, clients ...candidate.Cli
 	return cases
 }
 
-// EveryAddress returns cases for all addresses of a Service from ExposeOutside: from the inside clients to its cluster
-// IP, and from the others to its node ports, external IP and load balancer IP.
+// EveryAddress returns cases for all addresses of a Service from ExposeOutside. The first list of clients probes the cluster
+// IP, and the second list probes the node ports, the external IP and the load balancer IP.
 func EveryAddress(net *check.Network, svc *corev1.Service, addresses []netip.Addr, want check.Want, inside, others []candidate.Client) []check.Case {
 	return slices.Concat(ToClusterIP(svc, want, inside...), ToNodePorts(net, svc, want, others...), ToOutside(addresses, want, others...))
 }

@@ -17,14 +17,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unbroken asserts that every TCP connection from the clients to the address meets want while change runs. If the
+// Unbroken asserts that every TCP connection from the clients to the address has the wanted result while change() runs. If the
 // Service is new, call Settled first.
 func Unbroken(ctx context.Context, net *check.Network, to netip.AddrPort, want check.Want, change func(), clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
 	EveryRequest(ctx, net, change, Connections(EachWay(to, want, clients...))...)
 }
 
-// EveryRequest has each client send probes back to back while change runs, and asserts that every probe meets its
+// EveryRequest has each client send probes back to back while change() runs, and asserts that every probe meets its
 // case's Want. If a case names a Connection, each probe is a request on that connection.
 func EveryRequest(ctx context.Context, net *check.Network, change func(), cases ...check.Case) {
 	ginkgo.GinkgoHelper()

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// DeletesNode is called by checks that delete a Node. It ends them as not tested if real kubelets run, which would not re-create the Node.
+// DeletesNode must be called before deleting a Node. It ends the check as not tested if real kubelets run, since they would not re-create the Node.
 func DeletesNode(net *check.Network) {
 	ginkgo.GinkgoHelper()
 	if !net.Has(spec.PodObjects) { // with PodObjects, no kubelet runs
@@ -28,7 +28,7 @@ func NodeAddresses(net *check.Network) (all []netip.Addr) {
 	return all
 }
 
-// InOtherZone returns the index of a node that is in another zone than the first.
+// InOtherZone returns the index of a node that is in a different zone from the first node.
 func InOtherZone(net *check.Network) int {
 	ginkgo.GinkgoHelper()
 	all := net.Nodes()

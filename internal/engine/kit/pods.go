@@ -53,7 +53,7 @@ func Listening(ctx context.Context, net *check.Network, app string, numbers []in
 	return ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}}, numbers, nodes...)
 }
 
-// ListeningOn is Listening for pods that are copied from a template pod. They are named after its app label.
+// ListeningOn is Listening for pods that are copied from a template pod. The pods are named after the template's app label.
 func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	ports := TCPAndUDP(numbers...)
@@ -74,7 +74,7 @@ func OwnBackends(ctx context.Context, net *check.Network, labels map[string]stri
 		pods[i] = net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("pod")}, Node: nodes[i], Labels: labels})
 	})
 	for _, p := range pods {
-		if len(p.Addresses) == 0 { // the goroutine has failed the check
+		if len(p.Addresses) == 0 { // the goroutine that started the pod has already failed the check
 			check.Abort("a backend did not start")
 		}
 	}
@@ -103,7 +103,7 @@ func CreatePodObject(ctx context.Context, net *check.Network, object *corev1.Pod
 	check.Must(candidate.SetStatus(ctx, pods, created))
 }
 
-// RemovePodObject removes a Pod object at once, if it is there.
+// RemovePodObject deletes a Pod object with no grace period. A missing Pod is not an error.
 func RemovePodObject(ctx context.Context, net *check.Network, name string) {
 	ginkgo.GinkgoHelper()
 	err := candidate.Delete(ctx, net.Client().CoreV1().Pods(net.Namespace()), name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))})

@@ -2,7 +2,7 @@ package kit
 
 import "github.com/service-conformance/conformance/internal/model/steps"
 
-// These clients and ports are used by several rows.
+// These clients and ports are shared by several table-driven checks (engine.Row).
 var (
 	InCluster = steps.From(steps.Pods(), steps.Hosts())
 	FourPorts = steps.Ports(steps.TCP("p0", 80, 8080), steps.UDP("p1", 81, 9090), steps.TCP("p2", 82, 9091), steps.UDP("p3", 83, 9092))

@@ -31,7 +31,7 @@ func WithoutSelector() check.ServiceOption {
 // ExposedAt returns address a with the port of an Exposed Service.
 func ExposedAt(a netip.Addr) netip.AddrPort { return netip.AddrPortFrom(a, ExposedPort) }
 
-// WithHintsEnabled replaces trafficDistribution with the annotation, for a release that lacks the field.
+// WithHintsEnabled replaces trafficDistribution with the topology-mode annotation on Kubernetes versions before 1.31.
 func WithHintsEnabled(net *check.Network, svc *corev1.Service) *corev1.Service {
 	if svc.Spec.TrafficDistribution != nil && !net.OfVersion(">=1.31") {
 		svc.Spec.TrafficDistribution, svc.Annotations = nil, map[string]string{corev1.AnnotationTopologyMode: "Auto"}

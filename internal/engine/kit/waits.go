@@ -14,8 +14,8 @@ import (
 // MissBound is how long DNS may keep a negative answer or an outdated PTR record. Cluster DNS servers cache both for at most 30 s.
 const MissBound = check.ConvergenceBound + 15*time.Second
 
-// CaughtUp creates a marker Service, and returns cases that pass once the clients' nodes serve it, and so have applied
-// all earlier changes. Without them, expecting no answer proves little, because the proxy may just be lagging.
+// CaughtUp creates a marker Service, and returns cases that pass once the clients' nodes serve that Service, and so have applied
+// all earlier changes. Without these cases, expecting no response proves little, because the proxy may just be lagging.
 func CaughtUp(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) []check.Case {
 	ginkgo.GinkgoHelper()
 	defer net.Aside()()
