@@ -27,15 +27,15 @@ var requirementsByHostBits = map[int][]spec.ID{
 }
 
 const (
-	// unreservedCount is how many addresses stay free at the start of each upper band. It is the whole upper band of an IPv4 /26.
+	// unreservedCount is how many addresses stay free at the start of each upper band. It equals the size of the upper band of an IPv4 /26.
 	unreservedCount = 46
 	// minCIDRShare is the smallest share of all allocations that a ServiceCIDR in use is assumed to get. kube-apiserver iterates over
 	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
 	minCIDRShare = 1. / 16
-	// maxAmbiguity bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
-	maxAmbiguity = 0.2
+	// maxAmbiguityProbability bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
+	maxAmbiguityProbability = 0.2
 
-	smallCIDRHint = "of at most a /20"
+	smallCIDRSizeText = "of at most a /20"
 )
 
 // FillAddedCIDRs adds ServiceCIDRs of several sizes, and tests the boundary between the lower and upper band of each.
@@ -48,17 +48,17 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 		fills, remove := addReservedCIDRs(ctx, cp, sizes)
 		allocateFromAddedCIDRs(ctx, cp, fills)
 		var lower netip.Addr
-		largest := largestUpperFirst(fills)
+		largest := largestFillInBandOrder(fills)
 		cp.Unlisted(func() {
 			if largest != nil {
-				lower = largest.lowerAfterRelease(ctx, cp)
+				lower = largest.lowerAddressAfterRelease(ctx, cp)
 			}
 			remove()
 		})
 		if lower.IsValid() {
-			check.Separately(func() { largest.expectUpperAgain(lower) }, spec.AllocUpperBandFirst)
+			check.Separately(func() { largest.expectUpperBandReused(lower) }, spec.AllocUpperBandFirst)
 		}
-		sizes = assertAddedBands(fills, attempt == check.TrialsUntil(1-maxAmbiguity))
+		sizes = assertAddedBands(fills, attempt == check.TrialsUntil(1-maxAmbiguityProbability))
 	}
 }
 
@@ -80,8 +80,8 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 			continue
 		}
 		f := fills[i]
-		f.rest = append(f.rest, ClusterIP(a))
-		if len(f.rest) <= unreservedCount+minBandSize {
+		f.sequentialAddrs = append(f.sequentialAddrs, ClusterIP(a))
+		if len(f.sequentialAddrs) <= unreservedCount+minBandSize {
 			idle = 0
 			needed++
 		}
@@ -89,7 +89,7 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)
 	for _, f := range fills {
 		f.abortIfShared(ctx, cp)
-		check.RecordAddresses("added ServiceCIDR "+f.cidr.String(), fmt.Sprintf("%d allocations, with %d addresses of the upper band reserved", len(f.rest), len(f.reserved)), f.cidr, f.rest, 0)
+		check.RecordAddresses("added ServiceCIDR "+f.cidr.String(), fmt.Sprintf("%d allocations, with %d addresses of the upper band reserved", len(f.sequentialAddrs), len(f.reservedAddrs)), f.cidr, f.sequentialAddrs, 0)
 	}
 }
 
@@ -112,14 +112,14 @@ func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 	for _, f := range fills {
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
 		switch {
-		case len(f.rest) < unreservedCount:
-			check.NeedOtherServiceCIDR(smallCIDRHint, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.rest), f.cidr)
-		case len(f.rest) < unreservedCount+minBandSize:
+		case len(f.sequentialAddrs) < unreservedCount:
+			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.sequentialAddrs), f.cidr)
+		case len(f.sequentialAddrs) < unreservedCount+minBandSize:
 			// This prevents a certificate but is not a failure, because the server may prefer the upper band of another ServiceCIDR.
 			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",
-				f.cidr, len(f.rest)-unreservedCount)
+				f.cidr, len(f.sequentialAddrs)-unreservedCount)
 		case !f.fitsAnotherOffset():
-		case lastAttempt, slices.IsSortedFunc(f.rest[unreservedCount:], func(a, b netip.Addr) int { return b.Compare(a) }):
+		case lastAttempt, slices.IsSortedFunc(f.sequentialAddrs[unreservedCount:], func(a, b netip.Addr) int { return b.Compare(a) }):
 			check.InPart("the order of allocations from "+f.cidr.String()+" fits the band offset, but others too", about...)
 		default:
 			again = append(again, hostBits(f.cidr))
@@ -134,7 +134,7 @@ func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 func (f *Filled) fitsAnotherOffset() bool {
 	lowest := check.AddressPlus(f.bands.DynamicFirst, big.NewInt(unreservedCount))
 	boundary := lowest
-	for _, addr := range f.rest {
+	for _, addr := range f.sequentialAddrs {
 		boundary = boundary.Prev()
 		if addr.Less(lowest) {
 			lowest = addr

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves all but the start of its upper band. remove
+// addReservedCIDRs adds a ServiceCIDR for each number of host bits, and reserves all but the start of its upper band. The returned function
 // deletes the ServiceCIDRs, the reservations and the Services of the check. It is also called when the check ends.
 func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) (fills []*Filled, remove func()) {
 	ginkgo.GinkgoHelper()
@@ -28,7 +28,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	ginkgo.DeferCleanup(remove)
 	allowed := func(err error) {
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			check.NeedOtherServiceCIDR(smallCIDRHint, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
+			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
 		}
 		check.Must(err)
 	}
@@ -57,9 +57,9 @@ func removeAddedCIDRs(ctx context.Context, cp *check.ControlPlane, names []strin
 	check.Must(cp.DeleteServices(ctx))
 	reserved := 0
 	for _, f := range fills {
-		reserved += len(f.reserved)
+		reserved += len(f.reservedAddrs)
 	}
-	removeReserved(ctx, cp, reserved)
+	deleteReservations(ctx, cp, reserved)
 	// A ServiceCIDR that outlasts the wait is terminating, so nothing is allocated from it, and the end of the run reports it.
 	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*CIDRDeletion, true, func(ctx context.Context) (bool, error) {
 		names = slices.DeleteFunc(names, func(name string) bool {

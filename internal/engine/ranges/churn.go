@@ -21,9 +21,9 @@ import (
 // The bands can be tested without filling a range. Services are created and deleted again, a few at a time, until a
 // server without bands would almost certainly have allocated a value of the lower band.
 const (
-	// sampleClients is how many clients sample cluster IPs, each holding one at a time. Node ports are sampled by one client,
+	// sampleClientCount is how many clients sample cluster IPs, each holding one at a time. Node ports are sampled by one client,
 	// nodePortsPerService at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
-	sampleClients       = 8
+	sampleClientCount   = 8
 	nodePortsPerService = 32
 	// maxSampleSize bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
 	maxSampleSize = 6000
@@ -32,7 +32,7 @@ const (
 	// quickPortSampleSize is the node port sample size in a run without slow checks, if other checks fill the range on dedicated API servers.
 	quickPortSampleSize = 4 * nodePortsPerService
 	// namesPerClient is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
-	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues a name only once, so this bounds the backlog that delays others.
+	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues each name only once, so reusing names bounds its backlog.
 	namesPerClient = 32
 	// maxHeldAddresses limits how many upper-band addresses are requested explicitly beforehand, to test that dynamic allocation skips them.
 	maxHeldAddresses = 64
@@ -53,9 +53,9 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	}
 	held := holdUpperAddresses(ctx, cp, min(maxHeldAddresses, b.Offset, free.Upper/8))
 	taken := cp.AddressesInUse(ctx, cidr)
-	addrs := churnAddresses(ctx, cp, n, sampleClients)
+	addrs := sampleByCreateAndDelete(ctx, cp, n, sampleClientCount)
 	maps.Copy(taken, cp.AddressesInUse(ctx, cidr))
-	different := distinct(addrs)
+	different := distinctAddresses(addrs)
 	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses (%d distinct), starting with %v", len(addrs), len(different), addrs[:min(len(addrs), 8)]), cidr, different, 0)
 	check.Deciding(func() {
 		for _, addr := range addrs {
@@ -64,7 +64,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	}, spec.AllocDynamicInRange)
 	check.Deciding(func() {
 		for _, addr := range addrs {
-			Expect(addr, check.As("a dynamically allocated cluster IP").After(afterDynamicCreates, len(addrs))).To(check.BeInRange(cidr))
+			Expect(addr, check.As("a dynamically allocated cluster IP").After(dynamicCreatesFormat, len(addrs))).To(check.BeInRange(cidr))
 		}
 	}, spec.AllocDynamicNotNetworkOrBroadcast)
 	check.Deciding(func() {
@@ -79,17 +79,17 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	}
 	check.Deciding(func() {
 		if slices.ContainsFunc(addrs, b.InStatic) {
-			RoomIn(ctx, cp, cidr).Need() // others may have filled the upper band meanwhile
+			RoomIn(ctx, cp, cidr).Need() // other Services may have filled the upper band meanwhile
 		}
 		subject := bandSubject(check.Upper, cidr, addrs, 0)
 		for _, addr := range addrs {
-			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.lower, free.Upper)
+			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.freeInLower, free.Upper)
 		}
 	}, bounds.staticBandRequirements(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
 	allocateAfterLowerAddress(ctx, cp)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
-		// Skip this if other Services may fill whole quarters of the band, or above a /16, which another requirement covers.
+		// Skip the spread test if other Services may fill whole quarters of the band, or if the CIDR exceeds a /16 (a separate requirement).
 		if LastRequestable(b).IsValid() && free.Upper > int(b.DynamicCount().Int64())/2 {
 			expectSpread(cidr, addrs)
 		}
@@ -106,13 +106,13 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 	}
 	taken := map[int]bool{}
 	room := func() Room {
-		free := Room{what: fmt.Sprintf("node port range %d-%d", first, last), lower: lower, Upper: last - first + 1 - lower}
+		free := Room{rangeName: fmt.Sprintf("node port range %d-%d", first, last), freeInLower: lower, Upper: last - first + 1 - lower}
 		for port := range cp.NodePortsInUse(ctx) {
 			taken[int(port)] = true
 			switch i := int(port) - first; {
 			case i < 0 || int(port) > last:
 			case i < lower:
-				free.lower--
+				free.freeInLower--
 			default:
 				free.Upper--
 			}
@@ -123,20 +123,20 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 	n := free.sampleSize()
 	if n > quickPortSampleSize && cp.Has(spec.ChosenServiceCIDR) && !check.SlowAsked() {
 		n = quickPortSampleSize
-		check.InPart(fmt.Sprintf("a sample of %d covers little of the %s", n, free.what), spec.AllocNodePortUpperBandFirst)
+		check.InPart(fmt.Sprintf("a sample of %d covers little of the %s", n, free.rangeName), spec.AllocNodePortUpperBandFirst)
 	}
 	ports := createAndDelete(ctx, cp, n, 1, spec.AllocNodePortDeleteReleases, func() *corev1.Service {
 		return check.Service(cp.Name("sample"), check.Unserved(), WithNodePorts(nodePortsPerService))
 	}, NodePorts)
 	after := room()
-	bounds := newPortSample(free.what, first, last, ports, slices.Collect(maps.Keys(taken)))
+	bounds := newPortSample(free.rangeName, first, last, ports, slices.Collect(maps.Keys(taken)))
 	check.InPart(bounds.recordBounds(), spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		if slices.Min(ports) < first+lower {
 			after.Need()
 		}
 		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
-			len(ports), free.lower, free.Upper)
+			len(ports), free.freeInLower, free.Upper)
 	}, bounds.staticBandRequirements(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
 	allocateAfterLowerPort(ctx, cp, room)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocNodePortBandOffset)
@@ -148,7 +148,7 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 	}, spec.AllocNodePortRandom)
 }
 
-// holdUpperAddresses requests up to n random addresses of the upper band, and returns those that it got.
+// holdUpperAddresses requests up to n random addresses of the upper band, and returns the addresses that the server granted.
 func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (held []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	for range n {
@@ -160,9 +160,9 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 	return held
 }
 
-// churnAddresses creates and deletes Services to sample n cluster IPs. Dry runs would not do: kube-apiserver gives them the network address
+// sampleByCreateAndDelete samples n cluster IPs. Dry runs would not do: kube-apiserver gives a dry run the network address
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
-func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
+func sampleByCreateAndDelete(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
 	if usesBitmapAndIPAddress(cp) { // a concurrent create could pick an address that a delete has only half released; alloc-history-explained tests that
 		clients = 1
@@ -172,7 +172,7 @@ func churnAddresses(ctx context.Context, cp *check.ControlPlane, n, clients int)
 }
 
 // createAndDelete creates Services and deletes each at once, until at least n values were allocated. One client creates the first Services,
-// so that their order can be tested, and then the clients run concurrently. release is the requirement to fail if the range runs out.
+// so that the order can be tested. Then all clients run concurrently. If the range runs out, the requirement passed as release fails.
 func createAndDelete[T any](ctx context.Context, cp *check.ControlPlane, n, clients int, release spec.ID, service func() *corev1.Service, of func(*corev1.Service) []T) []T {
 	ginkgo.GinkgoHelper()
 	var mu sync.Mutex

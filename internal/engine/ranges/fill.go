@@ -22,13 +22,13 @@ import (
 type Filled struct {
 	cidr  netip.Prefix
 	bands check.Bands
-	// alreadyInUse holds the addresses that were already in use, and reserved those that the check reserved with IPAddress objects.
-	alreadyInUse, reserved map[netip.Addr]bool
-	// bulk holds the addresses allocated to concurrent clients while the upper band had room. rest holds those that a single
+	// alreadyInUse holds the addresses in use before the fill. reservedAddrs holds those that the check reserved with IPAddress objects.
+	alreadyInUse, reservedAddrs map[netip.Addr]bool
+	// concurrentAddrs holds the addresses allocated to concurrent clients while the upper band had room. sequentialAddrs holds those that a single
 	// client got afterward, in order.
-	bulk, rest []netip.Addr
-	// overtaken counts, for each index of bulk, the addresses that other clients received during that request.
-	overtaken map[int]int
+	concurrentAddrs, sequentialAddrs []netip.Addr
+	// overtakenCounts maps each index of concurrentAddrs to the number of addresses that other clients received during that request.
+	overtakenCounts map[int]int
 	// finalRejection is the response to the create that found the CIDR full. earlyRejection is any rejection while the upper band had room.
 	finalRejection, earlyRejection check.Response
 }
@@ -38,12 +38,12 @@ const (
 	LargestFill = 1 << 16
 	// maxQuickFillSize is the size of the largest CIDR that a run without slow checks fills: a /20.
 	maxQuickFillSize = 1 << 12
-	// maxQuickReservedSize replaces maxQuickFillSize if most addresses can be reserved. A /19 is the smallest CIDR with a capped band offset.
+	// maxQuickReservedSize is the limit if IPAddress objects can reserve most addresses. A /19 is the smallest CIDR with a capped band offset.
 	maxQuickReservedSize = 1 << 13
 	// maxPlainFillSize is the largest CIDR size that a run without slow checks fills entirely with Services. Larger CIDRs are partly reserved
 	// with IPAddress objects. It is a /23, so that the fill includes addresses that end in .0 and .255.
 	maxPlainFillSize = 1 << 9
-	fillClients      = 8
+	fillClientCount  = 8
 	// sequentialTailSize is how many upper-band addresses are left for a single client, so that their allocation order can be observed.
 	sequentialTailSize = 16
 )
@@ -69,26 +69,26 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 		check.NeedSlow("filling Service CIDR %s takes minutes on a real server, unlike a /20", f.cidr)
 	}
 	if usable := f.bands.Usable.Int64(); cp.Has(spec.ManageServiceCIDRs) && (usable > largestPlainFill() && usable <= maxQuickReservedSize && f.canReserve(ctx, cp) || usable > maxQuickReservedSize) {
-		f.reserveInside(ctx, cp)
+		f.reserveMostOfUpperBand(ctx, cp)
 	}
 	f.fillConcurrently(ctx, cp, f.FreeIn(check.Upper)-sequentialTailSize)
-	most := int(f.bands.Usable.Int64()) - len(f.reserved) + 1
-	for len(f.bulk)+len(f.rest) <= most {
+	most := int(f.bands.Usable.Int64()) - len(f.reservedAddrs) + 1
+	for len(f.concurrentAddrs)+len(f.sequentialAddrs) <= most {
 		a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 		if !a.Accepted() {
 			f.finalRejection = a
 			break
 		}
-		f.rest = append(f.rest, ClusterIP(a))
-		check.Progress(len(f.rest), most-1-len(f.alreadyInUse)-len(f.bulk), "last addresses")
+		f.sequentialAddrs = append(f.sequentialAddrs, ClusterIP(a))
+		check.Progress(len(f.sequentialAddrs), most-1-len(f.alreadyInUse)-len(f.concurrentAddrs), "last addresses")
 	}
 	f.abortIfShared(ctx, cp)
 	f.abortIfReserved()
-	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.bulk)+len(f.rest), min(len(f.rest), 2*sequentialTailSize), f.rest[max(0, len(f.rest)-2*sequentialTailSize):])
+	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.concurrentAddrs)+len(f.sequentialAddrs), min(len(f.sequentialAddrs), 2*sequentialTailSize), f.sequentialAddrs[max(0, len(f.sequentialAddrs)-2*sequentialTailSize):])
 	if f.finalRejection.Code != 0 {
 		words += "; then " + f.finalRejection.String()
 	}
-	check.RecordAddresses("addresses handed out", words, f.cidr, slices.Concat(f.bulk, f.rest), len(f.bulk))
+	check.RecordAddresses("addresses handed out", words, f.cidr, slices.Concat(f.concurrentAddrs, f.sequentialAddrs), len(f.concurrentAddrs))
 	return f
 }
 
@@ -110,18 +110,18 @@ func (f *Filled) fillConcurrently(ctx context.Context, cp *check.ControlPlane, n
 	var next atomic.Int64
 	var mu sync.Mutex
 	var refused check.Response
-	f.overtaken = map[int]int{}
-	check.Concurrently(fillClients, func(int) {
+	f.overtakenCounts = map[int]int{}
+	check.Concurrently(fillClientCount, func(int) {
 		for int(next.Add(1)) <= n {
 			mu.Lock()
-			received := len(f.bulk)
+			received := len(f.concurrentAddrs)
 			mu.Unlock()
 			a := cp.Create(ctx, check.Service(cp.Name("fill"), check.Unserved(), cp.InBulk(ctx)))
 			mu.Lock()
 			if a.Accepted() {
-				f.overtaken[len(f.bulk)] = len(f.bulk) - received
-				f.bulk = append(f.bulk, ClusterIP(a))
-				check.Progress(len(f.bulk), n, "addresses")
+				f.overtakenCounts[len(f.concurrentAddrs)] = len(f.concurrentAddrs) - received
+				f.concurrentAddrs = append(f.concurrentAddrs, ClusterIP(a))
+				check.Progress(len(f.concurrentAddrs), n, "addresses")
 			} else {
 				refused = a
 			}
@@ -140,7 +140,7 @@ func (f *Filled) FreeIn(band check.Band) int {
 	if band == check.Upper {
 		in, size = f.bands.InDynamic, int(f.bands.DynamicCount().Int64())
 	}
-	for _, taken := range []map[netip.Addr]bool{f.alreadyInUse, f.reserved} {
+	for _, taken := range []map[netip.Addr]bool{f.alreadyInUse, f.reservedAddrs} {
 		for addr := range taken {
 			if in(addr) {
 				size--
@@ -151,4 +151,4 @@ func (f *Filled) FreeIn(band check.Band) int {
 }
 
 // All returns every allocated address, in a new slice.
-func (f *Filled) All() []netip.Addr { return slices.Concat(f.bulk, f.rest) }
+func (f *Filled) All() []netip.Addr { return slices.Concat(f.concurrentAddrs, f.sequentialAddrs) }

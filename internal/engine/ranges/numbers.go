@@ -16,11 +16,11 @@ import (
 // Numbers are the documented sizes and bounds of a Service CIDR. They are literals, not computed, so that a fill tests the formula.
 type Numbers struct {
 	CIDR string
-	// Usable is the number of usable addresses, and Lower the size of the lower band, which is 0 if there are no bands.
+	// Usable is the number of usable addresses. Lower is the size of the lower band, which is 0 if there are no bands.
 	Usable, Lower int
 	// LowerEnd is the last address of the lower band, and Last the last usable address of the CIDR.
 	LowerEnd, Last string
-	// OfSize lists the requirements that document Usable. OfLast does so for Last, and OfBands for Lower and LowerEnd.
+	// OfSize lists the requirements that document Usable. OfLast lists those for Last, and OfBands those for Lower and LowerEnd.
 	OfSize, OfLast, OfBands []spec.ID
 }
 
@@ -60,7 +60,7 @@ func (n Numbers) Filling() check.Option {
 	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.sizeRequirements(), n.OfLast, n.OfBands))))
 	Filled := combineOptions(bandedFillOptions, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
 	switch {
-	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // its numbers follow from the formula and its maximum
+	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // the band sizes of this CIDR follow from the offset formula and its cap
 		return combineOptions(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
 			spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused,
 		}, n.OfSize, n.OfLast)...))
@@ -77,7 +77,7 @@ func (n Numbers) StartsEarly() bool {
 	return maxQuickFillSize < n.Usable && n.Usable <= maxQuickReservedSize
 }
 
-// FillingOthers is like Filling, for the Service CIDRs under test (built in, or from --service-cidr) for which documented returns false.
+// FillingOthers is like Filling, for the Service CIDRs under test (built in, or from --service-cidr) that the predicate does not match.
 func FillingOthers(documented func(cidr string) bool) check.Option {
 	return combineOptions(bandedFillOptions, check.Also(spec.AllocDynamicSkipsStatic), check.Deepens(), check.Needs(spec.SmallServiceCIDR),
 		check.OnEachServiceCIDR(slices.DeleteFunc(check.ServiceCIDRMatrix(check.Fill), documented)...))
@@ -90,7 +90,7 @@ func (n Numbers) sizeRequirements() []spec.ID {
 	return n.OfSize
 }
 
-// ExpectNumbers asserts that the fill has the order of the bands, and the documented numbers.
+// ExpectNumbers asserts that the fill allocated the upper band before the lower band, and that the sizes and bounds match n.
 func (f *Filled) ExpectNumbers(n Numbers) {
 	ginkgo.GinkgoHelper()
 	if n.Lower == 0 {
@@ -115,7 +115,7 @@ func (f *Filled) ExpectFormula() {
 
 func (f *Filled) expectSize(n Numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reserved), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
+	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reservedAddrs), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
 }
 
 func (f *Filled) expectLast(n Numbers) {
@@ -131,7 +131,7 @@ func (f *Filled) expectBands(n Numbers) {
 	Expect(dynamic, check.As("addresses allocated before the first one from the lower band of %s, which ends at %s", f.cidr, end).After(AfterFill)).To(BeNumerically(">", 0), "addresses allocated before the first one from the lower band, which ends at %s", end)
 	upperBefore := slices.DeleteFunc(slices.Collect(maps.Keys(f.alreadyInUse)), inStatic)
 	upper := slices.Concat(all[:dynamic], upperBefore)
-	Expect(len(upper)+len(f.reserved), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the lower band", end)
+	Expect(len(upper)+len(f.reservedAddrs), check.As("addresses of %s above %s that were in use or reserved at the first allocation from the lower band", f.cidr, end).After(AfterFill)).To(Equal(n.Usable-n.Lower), "addresses above %s that were in use or reserved at the first allocation from the lower band", end)
 	Expect(slices.MinFunc(upper, netip.Addr.Compare), check.As("the lowest address of the upper band of %s", f.cidr).After(AfterFill)).To(Equal(end.Next()), "the lowest address allocated from the upper band")
 	Expect(len(all)+len(f.alreadyInUse)-len(upper), check.As("addresses in the lower band of %s", f.cidr).After(AfterFill)).To(Equal(n.Lower), "addresses in the lower band")
 }

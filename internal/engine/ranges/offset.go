@@ -20,7 +20,7 @@ const minBandSize = 16
 // bandSample bounds the band offset of a range that cannot be filled. Cluster IPs and node ports are given as positions,
 // which count from 0 at the first usable value. The positions of an IPv6 CIDR do not fit an int.
 type bandSample struct {
-	what      string
+	rangeName string
 	size      float64   // the number of usable values
 	offset    float64   // the band offset according to the formula
 	allocated []float64 // the dynamic allocations, starting with those of a single client
@@ -61,8 +61,8 @@ func (s *bandSample) maxSkippedRun(probability float64) float64 {
 	return math.Floor(check.ShareMissed(len(s.allocated), probability) * (s.size - s.offset))
 }
 
-// freeBelowLowest counts the free values from a position up to the lowest allocated one.
-func (s *bandSample) freeBelowLowest(from float64) float64 {
+// countFreeBelowLowest counts the free values from the given position up to the lowest allocated position.
+func (s *bandSample) countFreeBelowLowest(from float64) float64 {
 	lowest := s.maxOffset()
 	free := lowest - from
 	for _, p := range s.taken {
@@ -104,17 +104,17 @@ func (s *bandSample) recordBounds() string {
 	const name = "band offset"
 	if !s.looksUniform() {
 		check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and no lower bound because they are not uniformly random",
-			s.offset, s.what, len(s.allocated), s.maxOffset())
-		return fmt.Sprintf("a sample shows that the offset of the %s is at most %.0f; it should be %.0f", s.what, s.maxOffset(), s.offset)
+			s.offset, s.rangeName, len(s.allocated), s.maxOffset())
+		return fmt.Sprintf("a sample shows that the offset of the %s is at most %.0f; it should be %.0f", s.rangeName, s.maxOffset(), s.offset)
 	}
 	check.Record(name, "the formula gives %.0f for the %s; %d allocations show at most %.0f, and at least %.0f with 99%% confidence (at least %.0f with an error probability of %g)",
-		s.offset, s.what, len(s.allocated), s.maxOffset(), s.minOffset(0.01), s.minOffset(check.FalseAlarm), check.FalseAlarm)
-	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.what, s.minOffset(check.FalseAlarm), s.maxOffset(), s.offset)
+		s.offset, s.rangeName, len(s.allocated), s.maxOffset(), s.minOffset(0.01), s.minOffset(check.FalseAlarm), check.FalseAlarm)
+	return fmt.Sprintf("a sample shows that the offset of the %s is between %.0f and %.0f; it should be %.0f", s.rangeName, s.minOffset(check.FalseAlarm), s.maxOffset(), s.offset)
 }
 
 // staticBandRequirements returns the requirements to fail if the sample enters the static band. A sample that never
-// leaves that band, or keeps returning to one value in it, shows a wrong band order but nothing about the size. minimum
-// holds the requirements on the smallest size.
+// leaves that band, or keeps returning to one value in it, shows a wrong band order but nothing about the size. The last parameter
+// lists the requirements on the minimum band size.
 func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec.ID) []spec.ID {
 	switch lowest := s.maxOffset(); {
 	case slices.Max(s.allocated) < s.offset, s.repeatsLowest():
@@ -144,8 +144,8 @@ func (s *bandSample) expectReachesStaticBand() {
 		return
 	}
 	// Allow for a few skipped values that the concurrent clients were holding at the time.
-	allowed := s.maxSkippedRun(check.FalseAlarm) + sampleClients
-	Expect(s.freeBelowLowest(s.offset), check.As("the size of the lower band of the %s", s.what).After("took a sample of %d dynamic allocations", len(s.allocated)).Expected("%.0f", s.offset).Observed("about %.0f: the sample skipped the first %.0f free values of the upper band", s.maxOffset(), s.freeBelowLowest(s.offset))).To(BeNumerically("<=", allowed),
+	allowed := s.maxSkippedRun(check.FalseAlarm) + sampleClientCount
+	Expect(s.countFreeBelowLowest(s.offset), check.As("the size of the lower band of the %s", s.rangeName).After("took a sample of %d dynamic allocations", len(s.allocated)).Expected("%.0f", s.offset).Observed("about %.0f: the sample skipped the first %.0f free values of the upper band", s.maxOffset(), s.countFreeBelowLowest(s.offset))).To(BeNumerically("<=", allowed),
 		"free values at the start of the upper band of the %s that %d random allocations all skipped: the band offset should be %.0f, but appears to be about %.0f",
-		s.what, len(s.allocated), s.offset, s.maxOffset())
+		s.rangeName, len(s.allocated), s.offset, s.maxOffset())
 }

@@ -20,7 +20,7 @@ func TestTheBoundsOfASampleContainTheOffset(t *testing.T) {
 			if least, most := s.minOffset(check.FalseAlarm), s.maxOffset(); least > float64(c.actual) || most < float64(c.actual) {
 				t.Fatalf("%+v: bounds %v to %v", c, least, most)
 			}
-			if skips := s.freeBelowLowest(s.offset) > s.maxSkippedRun(check.FalseAlarm)+sampleClients; skips != (c.actual > c.formula) {
+			if skips := s.countFreeBelowLowest(s.offset) > s.maxSkippedRun(check.FalseAlarm)+sampleClientCount; skips != (c.actual > c.formula) {
 				t.Fatalf("%+v: the band counts as too large: %t", c, skips)
 			}
 		}

@@ -47,7 +47,6 @@ func (f *Filled) expectDistinct() {
 	}
 }
 
-// expectUpperFirst asserts that the whole upper band was allocated before any other address.
 func (f *Filled) expectUpperFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
@@ -77,7 +76,7 @@ func (f *Filled) wrongOffsetSubject() *check.Subject {
 	}
 	size := new(big.Int).SetBytes(boundaries[0].AsSlice())
 	size.Sub(size, new(big.Int).SetBytes(f.bands.First.AsSlice()))
-	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(afterDynamicCreates, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
+	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(dynamicCreatesFormat, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
 }
 
 // expectLowerNext asserts that all addresses allocated after the upper band are in the lower band.
@@ -91,7 +90,7 @@ func (f *Filled) expectLowerNext() {
 	}
 }
 
-// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. overlapping means that
+// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. The second result is true if
 // this holds only if concurrent requests are reordered, which is accepted only if both parts are too large to arise by chance.
 func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	all := f.All()
@@ -107,12 +106,12 @@ func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	lastReceived, lastSent := 0, 0 // the latest response and request among the higher addresses, as indexes into all
 	for size := 1; size < len(all); size++ {
 		i := order[size-1]
-		lastReceived, lastSent = max(lastReceived, i), max(lastSent, i-f.overtaken[i])
+		lastReceived, lastSent = max(lastReceived, i), max(lastSent, i-f.overtakenCounts[i])
 		switch {
 		case all[i] == all[order[size]]:
 		case lastReceived < firstLower[size]:
 			return true, false
-		case lastSent <= firstLower[size] && min(size, len(all)-size) > fillClients:
+		case lastSent <= firstLower[size] && min(size, len(all)-size) > fillClientCount:
 			overlapping = true
 		}
 	}
@@ -149,7 +148,7 @@ func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	}
 	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the order is right, so only the boundary can be wrong
 		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, boundsIDs...)
-		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // these hold, because the boundary is right too
+		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // both order requirements hold, because the boundary assertions above passed
 	} else {
 		check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
 		check.Deciding(f.expectLowerNext, spec.AllocLowerBandAfterUpper)

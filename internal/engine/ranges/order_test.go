@@ -10,10 +10,10 @@ func TestOnlyConcurrentResponsesMayOverlapBetweenTheBands(t *testing.T) {
 	upper, lower := []byte{21, 22, 23, 24, 25, 26, 27, 28, 29}, []byte{2, 3, 4, 5, 6, 7, 8, 9, 10}
 	overlapping := slices.Concat(upper, []byte{1, 30}, lower)
 	for _, c := range []struct {
-		name      string
-		received  []byte
-		overtaken map[int]int
-		want      bool
+		name            string
+		received        []byte
+		overtakenCounts map[int]int
+		want            bool
 	}{
 		{"no addresses", nil, nil, false},
 		{"the upper band first", slices.Concat(upper, lower), nil, true},
@@ -24,11 +24,11 @@ func TestOnlyConcurrentResponsesMayOverlapBetweenTheBands(t *testing.T) {
 		{"one address twice", []byte{5, 5}, nil, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := Filled{overtaken: c.overtaken}
+			f := Filled{overtakenCounts: c.overtakenCounts}
 			for _, last := range c.received {
-				f.bulk = append(f.bulk, netip.AddrFrom4([4]byte{10, 96, 0, last}))
+				f.concurrentAddrs = append(f.concurrentAddrs, netip.AddrFrom4([4]byte{10, 96, 0, last}))
 			}
-			if got, overlap := f.splitsHighThenLow(); got != c.want || overlap != (c.want && c.overtaken != nil) {
+			if got, overlap := f.splitsHighThenLow(); got != c.want || overlap != (c.want && c.overtakenCounts != nil) {
 				t.Errorf("division() = %t, %t; want divided = %t", got, overlap, c.want)
 			}
 		})

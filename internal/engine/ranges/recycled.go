@@ -45,7 +45,7 @@ func reportRecycled(cp *check.ControlPlane, next check.Response, free Room, orde
 	free.Need()
 	for _, v := range cp.Trial(func() {
 		cp.Violated(next, check.Violation{
-			Breaks: []spec.ID{order}, Kind: bug.WrongValue, Subject: "what the API server chose from the " + free.what,
+			Breaks: []spec.ID{order}, Kind: bug.WrongValue, Subject: "what the API server chose from the " + free.rangeName,
 			Expected: "a value of the upper band, which has free ones", Observed: "the value of the lower band that had just been released",
 		})
 	}) {

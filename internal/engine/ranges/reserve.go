@@ -25,10 +25,10 @@ import (
 // To fill a large range, Services take only its edges, and IPAddress objects reserve the rest (KEP-1880). kube-apiserver
 // counts all allocated addresses on each create, so 65,278 Services would cost it an hour and a half of CPU time.
 const (
-	// freeAtEachEnd is how many addresses stay free at each end of the upper band.
-	freeAtEachEnd = 16
-	// freeInMiddle is how many randomly chosen addresses stay free between the two ends.
-	freeInMiddle = 128
+	// freeCountAtEachEnd is how many addresses stay free at each end of the upper band.
+	freeCountAtEachEnd = 16
+	// freeCountInMiddle is how many randomly chosen addresses stay free between the two ends.
+	freeCountInMiddle = 128
 	// deletePageSize is how many reservations one request deletes.
 	deletePageSize = 500
 )
@@ -64,15 +64,15 @@ func (f *Filled) canReserve(ctx context.Context, cp *check.ControlPlane) bool {
 	return !ignored
 }
 
-// reserveInside reserves the free addresses of the upper band until the check ends, except those at its ends and a few in between.
-func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
+// reserveMostOfUpperBand reserves the free addresses of the upper band until the check ends, except those at its ends and a few in between.
+func (f *Filled) reserveMostOfUpperBand(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	size := int(f.bands.DynamicCount().Int64())
 	free := map[int]bool{} // keyed by the distance from the start of the band
-	for i := range freeAtEachEnd {
+	for i := range freeCountAtEachEnd {
 		free[i], free[size-1-i] = true, true
 	}
-	for len(free) < 2*freeAtEachEnd+freeInMiddle {
+	for len(free) < 2*freeCountAtEachEnd+freeCountInMiddle {
 		free[cp.Rand().IntN(size)] = true
 	}
 	var inside []netip.Addr
@@ -83,20 +83,20 @@ func (f *Filled) reserveInside(ctx context.Context, cp *check.ControlPlane) {
 		}
 	}
 	if !cp.Discardable() { // a discardable server is replaced, which is faster than deleting the reservations
-		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { removeReserved(ctx, cp, len(f.reserved)) }, ginkgo.NodeTimeout(SlowFillTimeout))
+		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { deleteReservations(ctx, cp, len(f.reservedAddrs)) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))
-	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeAtEachEnd, freeInMiddle)
+	check.Record("reserved", "%d addresses in the upper band of %s, using IPAddress objects; %d at each end and %d in between were left free", len(inside), f.cidr, freeCountAtEachEnd, freeCountInMiddle)
 }
 
 func (f *Filled) reserve(ctx context.Context, cp *check.ControlPlane, addrs []netip.Addr) error {
 	creating, ctx := errgroup.WithContext(ctx)
-	creating.SetLimit(fillClients)
-	f.reserved = map[netip.Addr]bool{}
+	creating.SetLimit(fillClientCount)
+	f.reservedAddrs = map[netip.Addr]bool{}
 	for i, addr := range addrs {
-		labels := deletionShardLabels(i % fillClients)
-		f.reserved[addr] = true
-		check.Progress(len(f.reserved), len(addrs), "reservations")
+		labels := deletionShardLabels(i % fillClientCount)
+		f.reservedAddrs[addr] = true
+		check.Progress(len(f.reservedAddrs), len(addrs), "reservations")
 		creating.Go(func() error {
 			ip := &networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: addr.String(), Labels: labels}}
 			Foreign()(ip)
@@ -113,10 +113,10 @@ func deletionShardLabels(client int) map[string]string {
 	return labels
 }
 
-// removeReserved deletes the reservations of the run, of which there are about total.
-func removeReserved(ctx context.Context, cp *check.ControlPlane, total int) {
+// deleteReservations deletes the reservations of the run, whose approximate total is used only to show progress.
+func deleteReservations(ctx context.Context, cp *check.ControlPlane, total int) {
 	var pages atomic.Int64
-	check.Concurrently(fillClients, func(client int) {
+	check.Concurrently(fillClientCount, func(client int) {
 		deleteShard(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
 	})
 }
@@ -126,7 +126,7 @@ func deleteShard(ctx context.Context, cp *check.ControlPlane, client int, delete
 	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(deletionShardLabels(client)))
 	for {
 		left, err := cp.Client().NetworkingV1().IPAddresses().List(ctx, metav1.ListOptions{LabelSelector: selector, Limit: 1})
-		if apierrors.IsForbidden(err) { // then the run cannot have created any either
+		if apierrors.IsForbidden(err) { // a run that may not list IPAddress objects cannot have created any
 			return
 		}
 		check.Must(err)
@@ -145,15 +145,14 @@ func deleteShard(ctx context.Context, cp *check.ControlPlane, client int, delete
 // requirement covers that, and it invalidates the counts.
 func (f *Filled) abortIfReserved() {
 	ginkgo.GinkgoHelper()
-	if i := slices.IndexFunc(f.All(), func(addr netip.Addr) bool { return f.reserved[addr] }); i >= 0 {
+	if i := slices.IndexFunc(f.All(), func(addr netip.Addr) bool { return f.reservedAddrs[addr] }); i >= 0 {
 		check.Abort("%s was allocated although an IPAddress object reserves it (%s), so counts for a partly reserved Service CIDR would be unreliable", f.All()[i], spec.AllocIPAddressReserves)
 	}
 }
 
-// describeUnavailable describes, for a failure message, how many addresses were unavailable to the fill.
 func (f *Filled) describeUnavailable() string {
-	if len(f.reserved) == 0 {
+	if len(f.reservedAddrs) == 0 {
 		return fmt.Sprintf("%d of them already in use", len(f.alreadyInUse))
 	}
-	return fmt.Sprintf("%d of them already in use and %d reserved", len(f.alreadyInUse), len(f.reserved))
+	return fmt.Sprintf("%d of them already in use and %d reserved", len(f.alreadyInUse), len(f.reservedAddrs))
 }

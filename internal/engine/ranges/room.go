@@ -13,8 +13,8 @@ import (
 
 // Room is the number of free addresses or node ports in each band.
 type Room struct {
-	what         string
-	lower, Upper int
+	rangeName          string
+	freeInLower, Upper int
 }
 
 // RoomIn counts the free addresses in each band of cidr. It ends the check as not applicable if cidr has no bands.
@@ -24,14 +24,14 @@ func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room
 	if b.Offset == 0 {
 		check.DoesNotBind("the Service CIDR %s is too small to be split into bands", cidr)
 	}
-	free := Room{what: "Service CIDR " + cidr.String(), lower: b.Offset, Upper: math.MaxInt32}
-	if b.DynamicCount().Cmp(big.NewInt(math.MaxInt32)) < 0 { // more makes no difference to a sample
+	free := Room{rangeName: "Service CIDR " + cidr.String(), freeInLower: b.Offset, Upper: math.MaxInt32}
+	if b.DynamicCount().Cmp(big.NewInt(math.MaxInt32)) < 0 { // larger counts stay capped at MaxInt32, which does not affect the sample size
 		free.Upper = int(b.DynamicCount().Int64())
 	}
 	for addr := range cp.AddressesInUse(ctx, cidr) {
 		switch {
 		case b.InStatic(addr):
-			free.lower--
+			free.freeInLower--
 		case b.InDynamic(addr):
 			free.Upper--
 		}
@@ -43,7 +43,7 @@ func RoomIn(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix) Room
 func (f Room) Need() {
 	ginkgo.GinkgoHelper()
 	if f.Upper < 3*nodePortsPerService {
-		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the upper band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.what, nodePortsPerService)
+		check.LeaveUnjudged(check.ByFreeRange, "only %d values are free in the upper band of the %s, but the check needs up to %d at once", max(0, f.Upper), f.rangeName, nodePortsPerService)
 	}
 }
 
@@ -52,10 +52,10 @@ func (f Room) Need() {
 func (f Room) sampleSize() int {
 	ginkgo.GinkgoHelper()
 	f.Need()
-	if f.lower <= 0 {
-		check.LeaveUnjudged(check.ByFreeRange, "the lower band of the %s is full", f.what)
+	if f.freeInLower <= 0 {
+		check.LeaveUnjudged(check.ByFreeRange, "the lower band of the %s is full", f.rangeName)
 	}
-	n := check.TrialsUntil(float64(f.lower) / (float64(f.lower) + float64(f.Upper)))
+	n := check.TrialsUntil(float64(f.freeInLower) / (float64(f.freeInLower) + float64(f.Upper)))
 	return max(min(n, maxSampleSize), check.OrderedBy())
 }
 

@@ -20,7 +20,7 @@ import (
 func sampleAddresses(ctx context.Context, cp *check.ControlPlane, n int) (addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	if b := check.BandsOf(cp.CIDR()); !cp.Has(spec.ExhaustibleRange) || b.DynamicCount().Cmp(big.NewInt(int64(4*n))) < 0 {
-		addrs = churnAddresses(ctx, cp, n, sampleClients)
+		addrs = sampleByCreateAndDelete(ctx, cp, n, sampleClientCount)
 	}
 	for len(addrs) < n {
 		a := cp.Create(ctx, check.Service(cp.Name("sample"), check.Unserved(), cp.InBulk(ctx)))
@@ -28,12 +28,12 @@ func sampleAddresses(ctx context.Context, cp *check.ControlPlane, n int) (addrs 
 		addrs = append(addrs, ClusterIP(a))
 		check.Progress(len(addrs), n, "addresses")
 	}
-	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), distinct(addrs), 0)
+	check.RecordAddresses("sample", fmt.Sprintf("%d dynamically allocated addresses, starting with %v", len(addrs), addrs[:min(n, 8)]), cp.CIDR(), distinctAddresses(addrs), 0)
 	return addrs
 }
 
 // ExpectRandom asserts that dynamic addresses lie in the upper band of the CIDR, reach every quarter of it, and come in
-// no fixed order. band lists the requirements to fail for an address outside the band, and spread those for a non-random sample.
+// no fixed order. An address outside the band fails the first list of requirements, and a non-random sample fails the second list.
 func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, spread ...spec.ID) {
 	b := check.BandsOf(cp.CIDR())
 	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // a uniform sample of this size reaches every quarter
@@ -68,7 +68,6 @@ func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, s
 	}, spread...)
 }
 
-// expectSpread asserts that some addresses lie in each quarter of the upper band.
 func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cidr)
@@ -77,7 +76,7 @@ func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
 		from := check.AddressPlus(b.DynamicFirst, new(big.Int).Mul(quarter, big.NewInt(i)))
 		to := check.AddressPlus(from, quarter)
 		in := func(addr netip.Addr) bool { return !addr.Less(from) && (i == 3 || addr.Less(to)) }
-		Expect(slices.ContainsFunc(addrs, in), check.As("cluster IPs in quarter %d of the upper band of %s, from %s", i+1, cidr, from).After(afterDynamicCreates, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
+		Expect(slices.ContainsFunc(addrs, in), check.As("cluster IPs in quarter %d of the upper band of %s, from %s", i+1, cidr, from).After(dynamicCreatesFormat, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is in quarter %d of the upper band, which starts at %s", len(addrs), i+1, from)
 	}
 }
 
@@ -108,12 +107,12 @@ func ExpectAboveLowerBand(ctx context.Context, cp *check.ControlPlane, staticEnd
 	addrs := sampleAddresses(ctx, cp, check.TrialsUntil(excess/(size-256)))
 	check.InPart(fmt.Sprintf("a sample shows only that the lower band ends below %s", slices.MinFunc(addrs, netip.Addr.Compare)), spec.AllocBandOffsetMaximum)
 	for _, addr := range addrs {
-		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(afterDynamicCreates, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the lower band, which ends at %s", addr, staticEnd)
+		Expect(staticEnd.Less(addr), check.As("a cluster IP allocated from %s", cp.CIDR()).After(dynamicCreatesFormat, len(addrs)).Expected("an address above %s, where the lower band ends", staticEnd).Observed("%s", addr)).To(BeTrue(), "dynamically allocated address %s is above the lower band, which ends at %s", addr, staticEnd)
 	}
-	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(afterDynamicCreates, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
+	Expect(slices.ContainsFunc(addrs, below), check.As("cluster IPs between %s, where the lower band of %s ends, and %s, where it would end without the cap of 256", staticEnd, cp.CIDR(), limit).After(dynamicCreatesFormat, len(addrs)).Expected("at least 1").Observed("0")).To(BeTrue(), "at least one of %d dynamically allocated addresses is between %s, where the lower band ends, and %s, where it would end if its size were not capped", len(addrs), staticEnd, limit)
 }
 
-func distinct(addrs []netip.Addr) (different []netip.Addr) {
+func distinctAddresses(addrs []netip.Addr) (different []netip.Addr) {
 	seen := map[netip.Addr]bool{}
 	for _, addr := range addrs {
 		if !seen[addr] {

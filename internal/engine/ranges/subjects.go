@@ -7,13 +7,13 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// This file has the failure descriptions (check.Subject) that several checks share.
+// This file defines the failure descriptions (check.Subject) that several checks share.
 
 // These texts describe, in a failure message, what the check did before the assertion.
 const (
-	afterDynamicCreates = "created %d Services without a clusterIP"
-	AfterFill           = "created Services without a clusterIP until the Service CIDR was full"
-	AfterPorts          = "had %d node ports allocated dynamically"
+	dynamicCreatesFormat = "created %d Services without a clusterIP"
+	AfterFill            = "created Services without a clusterIP until the Service CIDR was full"
+	AfterPorts           = "had %d node ports allocated dynamically"
 )
 
 // ClusterIPOf returns the cluster IP in a response and its failure subject, to be passed to Expect.
@@ -36,7 +36,7 @@ func InOrder[T any](what, order string, values []T) *check.Subject {
 	return check.As("the order of dynamically allocated %s", what).Expected("random").Observed("%s: %v", order, values[:min(len(values), 8)])
 }
 
-// bandSubject returns the failure description for addrs that are not all in band. earlier is the number of allocations before addrs.
+// bandSubject returns the failure description for addresses outside the given band. The last parameter counts the allocations before addrs.
 func bandSubject(band check.Band, cidr netip.Prefix, addrs []netip.Addr, earlier int) *check.Subject {
 	b := check.BandsOf(cidr)
 	in, other, while := b.InDynamic, "lower", "while the upper band had free addresses"
@@ -44,7 +44,7 @@ func bandSubject(band check.Band, cidr netip.Prefix, addrs []netip.Addr, earlier
 		in, other, while = b.InStatic, "upper", "after as many as the upper band should hold"
 	}
 	subject := check.As("cluster IPs allocated from %s", cidr).
-		After(afterDynamicCreates+", %s", len(addrs), while).Expected("none in the %s band", other)
+		After(dynamicCreatesFormat+", %s", len(addrs), while).Expected("none in the %s band", other)
 	if first := slices.IndexFunc(addrs, func(a netip.Addr) bool { return !in(a) }); first >= 0 {
 		wrong := slices.DeleteFunc(slices.Clone(addrs), in)
 		subject.Observed("%d in the %s band; the first was %s, on create %d", len(wrong), other, wrong[0], earlier+first+1)

@@ -16,20 +16,20 @@ import (
 // upperReleaseCount is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
 const upperReleaseCount = 8
 
-// largestUpperFirst returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. A
+// largestFillInBandOrder returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. A
 // wrong offset in another ServiceCIDR must not hide a wrong order.
-func largestUpperFirst(fills []*Filled) *Filled {
+func largestFillInBandOrder(fills []*Filled) *Filled {
 	for _, f := range slices.Backward(fills) {
-		if len(f.rest) > unreservedCount && !slices.ContainsFunc(f.rest[:upperReleaseCount], f.bands.InStatic) {
+		if len(f.sequentialAddrs) > unreservedCount && !slices.ContainsFunc(f.sequentialAddrs[:upperReleaseCount], f.bands.InStatic) {
 			return f
 		}
 	}
 	return nil
 }
 
-// lowerAfterRelease frees addresses in the full upper band of an added ServiceCIDR. If the server still allocates from the lower band
+// lowerAddressAfterRelease frees addresses in the full upper band of an added ServiceCIDR. If the server still allocates from the lower band
 // after ReuseLag, although a freed address can be requested explicitly, it returns the last lower-band address. Otherwise it returns the zero Addr.
-func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
+func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	owners := cp.AddressOwners(ctx, f.cidr)
 	release := func(addrs []netip.Addr) {
@@ -37,10 +37,10 @@ func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) 
 			cp.Delete(ctx, path.Base(owners[addr]))
 		}
 	}
-	// The lower band may be full too. Free some of it, and make the last allocation before the release come from it.
-	release(f.rest[max(unreservedCount, len(f.rest)-upperReleaseCount):])
+	// The lower band may be full too. Free some lower-band addresses, and allocate from it once more before the upper band gets room.
+	release(f.sequentialAddrs[max(unreservedCount, len(f.sequentialAddrs)-upperReleaseCount):])
 	f.allocateOnce(ctx, cp)
-	release(f.rest[:upperReleaseCount])
+	release(f.sequentialAddrs[:upperReleaseCount])
 	lag := ReuseLag
 	if cp.Simulated() {
 		lag /= 100
@@ -54,13 +54,13 @@ func (f *Filled) lowerAfterRelease(ctx context.Context, cp *check.ControlPlane) 
 			return netip.Addr{}
 		}
 	}
-	if !cp.Create(ctx, check.Service(cp.Name("control"), check.Unserved(), check.WithClusterIP(f.rest[0].String()))).Accepted() {
+	if !cp.Create(ctx, check.Service(cp.Name("control"), check.Unserved(), check.WithClusterIP(f.sequentialAddrs[0].String()))).Accepted() {
 		return netip.Addr{} // the address was not released, which another requirement covers
 	}
 	return lower
 }
 
-// allocateOnce creates and deletes Services until one gets an address of the added ServiceCIDR. It returns that, or the zero Addr.
+// allocateOnce creates and deletes Services until one gets an address of the added ServiceCIDR. It returns that address, or the zero Addr.
 func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip.Addr {
 	ginkgo.GinkgoHelper()
 	for range check.TrialsUntil(minCIDRShare) {
@@ -76,9 +76,9 @@ func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip
 	return netip.Addr{}
 }
 
-func (f *Filled) expectUpperAgain(lower netip.Addr) {
+func (f *Filled) expectUpperBandReused(lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	subject := check.As("a cluster IP allocated from the added ServiceCIDR %s", f.cidr).After("filled the upper band, then deleted %d of its Services", upperReleaseCount)
-	Expect(lower.IsValid(), subject.Expected("an address of the upper band, such as %s", f.rest[0]).Observed("%s, in the lower band", lower)).
+	Expect(lower.IsValid(), subject.Expected("an address of the upper band, such as %s", f.sequentialAddrs[0]).Observed("%s, in the lower band", lower)).
 		To(BeFalse(), "%s was allocated although the upper band had room again", lower)
 }
