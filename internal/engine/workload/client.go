@@ -29,27 +29,27 @@ type client struct {
 
 // ownedService is a Service that a client created, and the client's view of it.
 type ownedService struct {
-	name      string
-	state     *state
-	gone      bool     // whether the Service does not exist
-	holds     []string // its cluster IPs or node ports, as register names
-	createdAt time.Duration
-	lost      *lost // the last request, if its outcome is unknown
+	name        string
+	state       *state
+	isGone      bool     // whether the Service does not exist
+	heldValues  []string // its cluster IPs or node ports, as register names
+	createdAt   time.Duration
+	lostRequest *lostRequest // the last request, if its outcome is unknown
 }
 
-// lost is a request that got no response.
-type lost struct {
-	operation *history.Operation
-	state     *state // the requested state, or nil for a delete
-	wanted    string // the requested cluster IP or node port, if any
+// lostRequest is a request that got no response.
+type lostRequest struct {
+	operation      *history.Operation
+	state          *state // the requested state, or nil for a delete
+	requestedValue string // the requested cluster IP or node port, if any
 }
 
-// registerValue returns the value that the history should have for the Service: what it holds, or history.Free if it does not exist.
+// registerValue returns the value that the history should record for the Service: its IPs or node ports, or history.Free if it is gone.
 func (c *client) registerValue(own *ownedService) string {
-	if own.gone {
+	if own.isGone {
 		return history.Free
 	}
-	return c.registerValueFor(own.holds)
+	return c.registerValueFor(own.heldValues)
 }
 
 // send sends a request. died is true if the server was killed meanwhile, so that the outcome is unknown.
@@ -78,7 +78,7 @@ func (c *client) send(ctx context.Context, method, path, kind, body string, opti
 // changeableServices returns the Services that the client may change: those without a lost request.
 func (c *client) changeableServices() (live []*ownedService) {
 	for _, o := range c.services {
-		if o.lost == nil {
+		if o.lostRequest == nil {
 			live = append(live, o)
 		}
 	}
@@ -88,13 +88,12 @@ func (c *client) changeableServices() (live []*ownedService) {
 // phaseLength is the number of requests in each phase. Phases alternately favor creates and deletes, so the range sometimes fills up.
 const phaseLength = 300
 
-// step sends one random request.
-func (c *client) step(ctx context.Context) {
+func (c *client) sendRandomRequest(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	roll, live := c.random.IntN(100), c.changeableServices()
 	some := func() *ownedService { return live[c.random.IntN(len(live))] }
-	creates := 55 // the threshold for roll below which the switch may choose a create
-	if c.requests.Load()/phaseLength%2 == 0 {
+	creates := 55 // the switch below may create a Service if roll is under this threshold
+	if c.startedCount.Load()/phaseLength%2 == 0 {
 		creates = 94
 	}
 	switch now := c.now(); {
@@ -103,7 +102,7 @@ func (c *client) step(ctx context.Context) {
 		// and exits after a minute if concurrent creates disturb that. If it sees a Service before its IPAddress, re-creating the
 		// IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries to write the
 		// node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
-		c.requests.Add(-1)
+		c.startedCount.Add(-1)
 		c.readRecentService(ctx)
 	case roll < 2:
 		c.list(ctx)
@@ -118,8 +117,8 @@ func (c *client) step(ctx context.Context) {
 		c.create(ctx, f, f.requestable.pick(c.random))
 	case roll < (creates+100)/2:
 		own := some()
-		if f := c.nextState(own); f != nil && (len(f.poolsGained(own.holds)) == 0 || c.now()-own.createdAt >= c.minAgeForUpdate) {
-			c.change(ctx, own, f, c.pickFor(own, f))
+		if f := c.nextState(own); f != nil && (len(f.poolsGained(own.heldValues)) == 0 || c.now()-own.createdAt >= c.minAgeForUpdate) {
+			c.updateService(ctx, own, f, c.pickValueToRequest(own, f))
 		}
 	default:
 		c.delete(ctx, some())
@@ -144,16 +143,16 @@ func (c *client) randomState() *state {
 
 // nextState picks a state that the Service can change to, or returns nil if there is none.
 func (c *client) nextState(own *ownedService) *state {
-	if len(own.state.next) == 0 {
+	if len(own.state.nextStates) == 0 {
 		return nil
 	}
-	return own.state.next[c.random.IntN(len(own.state.next))]
+	return own.state.nextStates[c.random.IntN(len(own.state.nextStates))]
 }
 
-// pickFor picks the address or node port to request in an update to state f, or "". Replacing a value always needs an explicit request.
-func (c *client) pickFor(own *ownedService, f *state) string {
-	p := f.requestablePool(own.holds)
-	if p != nil && len(f.poolsGained(own.holds)) == 0 {
+// pickValueToRequest picks the IP or node port to request in an update to state f, or "". Replacing a value always needs an explicit request.
+func (c *client) pickValueToRequest(own *ownedService, f *state) string {
+	p := f.requestablePool(own.heldValues)
+	if p != nil && len(f.poolsGained(own.heldValues)) == 0 {
 		return p.requestable[c.random.IntN(len(p.requestable))]
 	}
 	return p.pick(c.random)
@@ -171,19 +170,19 @@ func newService(name, specification string) string {
 func specPatch(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
 // writeEffects returns the effects of a create or update to state f, and applies them to the client's view of the Service.
-func (c *client) writeEffects(o *history.Operation, a check.Response, own *ownedService, f *state, wanted string) []history.Effect {
-	gains := f.poolsGained(own.holds)
+func (c *client) writeEffects(o *history.Operation, a check.Response, own *ownedService, f *state, requestedValue string) []history.Effect {
+	gains := f.poolsGained(own.heldValues)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
 		return nil // a server that has just restarted may not have loaded its ranges yet
-	case !a.Accepted() && wanted != "":
-		if c.isRequestable(wanted) {
-			return []history.Effect{history.Refuse(wanted, own.name)}
+	case !a.Accepted() && requestedValue != "":
+		if c.isRequestable(requestedValue) {
+			return []history.Effect{history.Refuse(requestedValue, own.name)}
 		}
 		return nil // the added ServiceCIDR may not have existed
 	case !a.Accepted():
 		for _, p := range gains {
-			if p.upper != nil {
+			if p.upperBand != nil {
 				o.Held = p.requestable
 				c.rangeFullCount.Add(1)
 				return nil
@@ -193,81 +192,81 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 	case a.Service == nil:
 		return []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	}
-	before, holds := c.registerValue(own), c.holds(a.Service)
-	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, c.registerValueFor(holds))}
-	if !f.matchesHoldings(holds, wanted) {
+	before, heldValues := c.registerValue(own), c.valuesHeldBy(a.Service)
+	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, c.registerValueFor(heldValues))}
+	if !f.matchesHoldings(heldValues, requestedValue) {
 		effects = []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	}
-	for _, r := range own.holds {
-		if !slices.Contains(holds, r) {
+	for _, r := range own.heldValues {
+		if !slices.Contains(heldValues, r) {
 			effects = append(effects, history.Give(r, own.name))
 		}
 	}
-	for _, r := range holds {
-		if slices.Contains(own.holds, r) {
+	for _, r := range heldValues {
+		if slices.Contains(own.heldValues, r) {
 			continue
 		}
 		effects = append(effects, history.Take(r, own.name))
 		for _, p := range gains {
-			if r != wanted && p.upper != nil && slices.Contains(p.requestable, r) && !slices.Contains(p.upper, r) {
-				o.Held, o.Fallback = p.upper, r
+			if r != requestedValue && p.upperBand != nil && slices.Contains(p.requestable, r) && !slices.Contains(p.upperBand, r) {
+				o.Held, o.Fallback = p.upperBand, r
 				c.lowerBandCount.Add(1)
 			}
 		}
 	}
-	own.state, own.holds, own.gone = f, holds, false
+	own.state, own.heldValues, own.isGone = f, heldValues, false
 	return effects
 }
 
-// matchesHoldings reports whether holds has one value from each pool of the state, and includes wanted if that is set.
-func (f *state) matchesHoldings(holds []string, wanted string) bool {
-	if len(holds) != len(f.pools) || wanted != "" && !slices.Contains(holds, wanted) {
+// matchesHoldings reports whether heldValues contains exactly one value from each pool of f, including requestedValue if that is set.
+func (f *state) matchesHoldings(heldValues []string, requestedValue string) bool {
+	if len(heldValues) != len(f.pools) || requestedValue != "" && !slices.Contains(heldValues, requestedValue) {
 		return false
 	}
 	for _, p := range f.pools {
-		if !slices.ContainsFunc(holds, p.has) {
+		if !slices.ContainsFunc(heldValues, p.contains) {
 			return false
 		}
 	}
 	return true
 }
 
-// create creates a Service in state f that requests wanted, unless that is empty.
-func (c *client) create(ctx context.Context, f *state, wanted string) {
+// create creates a Service in state f. The Service requests requestedValue, unless that is empty.
+func (c *client) create(ctx context.Context, f *state, requestedValue string) {
 	ginkgo.GinkgoHelper()
-	own := &ownedService{name: c.servers[0].Name("s"), state: f, gone: true}
-	a, o, died := c.send(ctx, http.MethodPost, c.path(""), jsonType, newService(own.name, f.specJSON(nil, wanted)))
+	own := &ownedService{name: c.servers[0].Name("s"), state: f, isGone: true}
+	a, o, died := c.send(ctx, http.MethodPost, c.path(""), jsonType, newService(own.name, f.specJSON(nil, requestedValue)))
 	if died {
-		own.lost = &lost{o, f, wanted}
+		own.lostRequest = &lostRequest{o, f, requestedValue}
 		c.services = append(c.services, own)
 		return
 	}
-	c.addOperation(o, c.writeEffects(o, a, own, f, wanted)...)
-	if own.gone {
+	c.addOperation(o, c.writeEffects(o, a, own, f, requestedValue)...)
+	if own.isGone {
 		return
 	}
 	own.createdAt = o.End
 	c.services = append(c.services, own)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.names = append(c.names, own.name)
+	c.serviceNames = append(c.serviceNames, own.name)
 }
 
-func (c *client) change(ctx context.Context, own *ownedService, f *state, wanted string) {
+func (c *client) updateService(ctx context.Context, own *ownedService, f *state, requestedValue string) {
 	ginkgo.GinkgoHelper()
-	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), mergePatchType, specPatch(f.specJSON(own.holds, wanted)))
+	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), mergePatchType, specPatch(f.specJSON(own.heldValues, requestedValue)))
 	if died {
-		own.lost = &lost{o, f, wanted}
+		own.lostRequest = &lostRequest{o, f, requestedValue}
 		return
 	}
-	c.addOperation(o, c.writeEffects(o, a, own, f, wanted)...)
+	c.addOperation(o, c.writeEffects(o, a, own, f, requestedValue)...)
 }
 
 func (c *client) delete(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodDelete, c.path(own.name), "", "")
 	if died {
-		own.lost = &lost{operation: o}
+		own.lostRequest = &lostRequest{operation: o}
 		return
 	}
 	if !a.Accepted() {
@@ -278,21 +277,19 @@ func (c *client) delete(ctx context.Context, own *ownedService) {
 	c.services = slices.DeleteFunc(c.services, func(x *ownedService) bool { return x == own })
 }
 
-// deletionEffects returns the effects of deleting a Service: it disappears and releases its values.
 func (c *client) deletionEffects(own *ownedService) []history.Effect {
 	effects := []history.Effect{history.Turn(serviceRegister(own.name), c.registerValue(own), history.Free)}
-	for _, r := range own.holds {
+	for _, r := range own.heldValues {
 		effects = append(effects, history.Give(r, own.name))
 	}
 	return effects
 }
 
-// readRecentService reads one of the Services that any client created recently.
 func (c *client) readRecentService(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	const recentCount = 24
 	c.mu.Lock()
-	names := c.names[max(0, len(c.names)-recentCount):]
+	names := c.serviceNames[max(0, len(c.serviceNames)-recentCount):]
 	c.mu.Unlock()
 	if len(names) == 0 {
 		return
@@ -312,7 +309,7 @@ func (c *client) read(ctx context.Context, name string) *corev1.Service {
 		c.addOperation(o, impossibleEffect(serviceRegister(name)))
 	default:
 		effects := []history.Effect{history.See(serviceRegister(name), c.registerValueOf(a.Service))}
-		for _, r := range c.holds(a.Service) {
+		for _, r := range c.valuesHeldBy(a.Service) {
 			effects = append(effects, history.See(r, name))
 		}
 		c.addOperation(o, effects...)
@@ -333,7 +330,7 @@ func (c *client) list(ctx context.Context) {
 	for i := range list.Items {
 		svc := &list.Items[i]
 		effects = append(effects, history.See(serviceRegister(svc.Name), c.registerValueOf(svc)))
-		for _, r := range c.holds(svc) {
+		for _, r := range c.valuesHeldBy(svc) {
 			if other, twice := holders[r]; twice {
 				holders[r] = other + holderSeparator + svc.Name
 			} else {
@@ -357,7 +354,7 @@ func (c *client) dryRun(ctx context.Context, live []*ownedService) {
 		own := live[c.random.IntN(len(live))]
 		method, path, kind, body = http.MethodDelete, c.path(own.name), "", ""
 		if f := c.nextState(own); f != nil && c.random.IntN(2) == 0 {
-			method, kind, body = http.MethodPatch, mergePatchType, specPatch(f.specJSON(own.holds, c.pickFor(own, f)))
+			method, kind, body = http.MethodPatch, mergePatchType, specPatch(f.specJSON(own.heldValues, c.pickValueToRequest(own, f)))
 		}
 	}
 	if _, o, died := c.send(ctx, method, path, kind, body, check.DryRun()); !died {
@@ -365,7 +362,6 @@ func (c *client) dryRun(ctx context.Context, live []*ownedService) {
 	}
 }
 
-// toggleCIDR creates the added ServiceCIDR, or deletes it if it exists.
 func (c *client) toggleCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if c.addedCIDRName != "" {
@@ -401,31 +397,31 @@ func (c *client) removeCIDR(ctx context.Context) {
 func (c *client) cleanUp(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	for _, own := range slices.Clone(c.services) {
-		if own.lost != nil {
+		if own.lostRequest != nil {
 			c.resolveLostRequest(ctx, own)
 		}
-		if !own.gone {
+		if !own.isGone {
 			c.delete(ctx, own)
 		}
 	}
 	c.services = nil
 }
 
-// resolveLostRequest reads the Service to learn whether its lost request took effect. If not, the values that it allocated may have leaked.
+// resolveLostRequest reads the Service to learn whether its lost request took effect. If not, the values that the request allocated may have leaked.
 func (c *client) resolveLostRequest(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
-	l, before, held := own.lost, c.registerValue(own), own.holds
+	l, before, held := own.lostRequest, c.registerValue(own), own.heldValues
 	svc := c.read(ctx, own.name)
-	own.lost, own.gone, own.holds = nil, svc == nil, nil
+	own.lostRequest, own.isGone, own.heldValues = nil, svc == nil, nil
 	if svc != nil {
-		own.holds = c.holds(svc)
+		own.heldValues = c.valuesHeldBy(svc)
 	}
 	after := c.registerValue(own)
 	if after == before {
 		switch {
 		case l.state == nil: // a delete allocates nothing
-		case l.wanted != "":
-			c.recordPossibleLeak(l.operation.Begin, l.wanted)
+		case l.requestedValue != "":
+			c.recordPossibleLeak(l.operation.Begin, l.requestedValue)
 		default:
 			for _, p := range l.state.poolsGained(held) {
 				c.recordPossibleLeak(l.operation.Begin, p.requestable...)
@@ -435,11 +431,11 @@ func (c *client) resolveLostRequest(ctx context.Context, own *ownedService) {
 	}
 	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, after)}
 	for _, r := range held {
-		if !slices.Contains(own.holds, r) {
+		if !slices.Contains(own.heldValues, r) {
 			effects = append(effects, history.Give(r, own.name))
 		}
 	}
-	for _, r := range own.holds {
+	for _, r := range own.heldValues {
 		if !slices.Contains(held, r) {
 			effects = append(effects, history.Take(r, own.name))
 		}

@@ -29,8 +29,8 @@ const (
 	clientCount, maxOperations = 6, 1800
 	// maxDuration ends the workload early on a slow server.
 	maxDuration = 10 * time.Second
-	// searchLimit bounds the linearizability search for one address, node port or Service.
-	searchLimit = 20 * time.Second
+	// searchTimeLimit bounds the linearizability search for one address, node port or Service.
+	searchTimeLimit = 20 * time.Second
 )
 
 // Record runs a workload and returns its history. The clients are spread over the servers.
@@ -53,20 +53,20 @@ func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *
 // rejected request never holds a value, even briefly, so every conflict is with an accepted request.
 type Run struct {
 	*Workload
-	servers   []*check.ControlPlane
-	began     time.Time
-	latest    atomic.Int64 // the last result of now
-	duration  time.Duration
-	sentCount int
+	servers         []*check.ControlPlane
+	startTime       time.Time
+	latestTimestamp atomic.Int64 // the last result of now
+	duration        time.Duration
+	sentCount       int
 
-	requests        atomic.Int64 // requests started
+	startedCount    atomic.Int64 // requests started
 	unansweredCount atomic.Int64 // requests without a response
 	rangeFullCount  atomic.Int64 // requests rejected because the range was full
 	lowerBandCount  atomic.Int64 // dynamic allocations from the lower band
 	mu              sync.Mutex
 	history         history.History
-	names           []string // the names of all Services created so far
-	outages         []window // when the first server was down
+	serviceNames    []string   // the names of all Services created so far
+	outages         []timeSpan // when the first server was down
 	// minAgeForUpdate is how old a Service must be before an update gives it an address. kube-apiserver may take the
 	// address away from a Service that was created in the same second, which AllocUpgradeSecondaryUnique covers.
 	minAgeForUpdate    time.Duration
@@ -75,8 +75,8 @@ type Run struct {
 	eventsChanged      chan struct{}    // signals that ipAddressEvents may have grown
 }
 
-// window is the time span of an outage or a request. to is history.Never until the span ends.
-type window struct{ from, to time.Duration }
+// timeSpan is the time span of an outage or a request. Its end is history.Never until the span ends.
+type timeSpan struct{ from, to time.Duration }
 
 func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
@@ -89,34 +89,34 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
 	s.history.Initially = s.initialRegisters(ctx, cp)
-	// Dynamic allocation may look for free addresses in a cache, which lags by at most this time. The reference's cache is faster.
+	// Dynamic allocation may look for free addresses in a cache, which lags by at most this time. The reference implementation lags less.
 	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
 		s.history.Lag, s.minAgeForUpdate = ranges.ReuseLag, 2*time.Second
 	}
-	s.began = time.Now()
+	s.startTime = time.Now()
 	s.watchIPAddresses(ctx)
 	return s
 }
 
-// isRequestable reports whether register is an address or node port that clients request. Those of the added ServiceCIDR do not count.
+// isRequestable reports whether register is an address or node port that clients request. The added ServiceCIDR is excluded.
 func (s *Run) isRequestable(register string) bool {
-	return slices.ContainsFunc(s.pools, func(p *pool) bool { return slices.Contains(p.requestable, register) })
+	return slices.ContainsFunc(s.pools, func(p *valuePool) bool { return slices.Contains(p.requestable, register) })
 }
 
 // now returns the time since the run began. It is strictly increasing, whichever CPU reads the clock.
 func (s *Run) now() time.Duration {
 	for {
-		latest := s.latest.Load()
-		now := max(int64(time.Since(s.began)), latest+1)
-		if s.latest.CompareAndSwap(latest, now) {
+		latest := s.latestTimestamp.Load()
+		now := max(int64(time.Since(s.startTime)), latest+1)
+		if s.latestTimestamp.CompareAndSwap(latest, now) {
 			return time.Duration(now)
 		}
 	}
 }
 
-// execute runs the clients, and calls meanwhile halfway. Then it deletes all Services and requests every value, to find leaks.
-func (s *Run) execute(ctx context.Context, meanwhile func()) {
+// execute runs the clients, and calls halfwayAction halfway through. Then it deletes all Services and requests every value, to find leaks.
+func (s *Run) execute(ctx context.Context, halfwayAction func()) {
 	ginkgo.GinkgoHelper()
 	clients := make([]*client, clientCount)
 	for i := range clients {
@@ -129,21 +129,21 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 		if i == clientCount {
 			select {
 			case <-half:
-				meanwhile()
+				halfwayAction()
 			case <-ctx.Done():
 			}
 			return
 		}
-		defer turn() // so that the wait for half ends even if a client fails
+		defer turn() // unblock the goroutine that waits for the halfway point, even if a client fails
 		for ctx.Err() == nil && s.now()-begun-s.downTime() < maxDuration {
-			n := s.requests.Add(1)
+			n := s.startedCount.Add(1)
 			if n >= maxOperations/2 || s.now()-begun > maxDuration/2 {
 				turn()
 			}
 			if n > maxOperations {
 				return
 			}
-			clients[i].step(ctx)
+			clients[i].sendRandomRequest(ctx)
 		}
 	})
 	s.duration, s.sentCount = s.now()-begun, len(s.history.Operations)
@@ -164,7 +164,7 @@ func (s *Run) execute(ctx context.Context, meanwhile func()) {
 func (s *Run) restart(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	s.mu.Lock()
-	s.outages = append(s.outages, window{s.now(), history.Never})
+	s.outages = append(s.outages, timeSpan{s.now(), history.Never})
 	s.mu.Unlock()
 	s.servers[0].Restart(ctx)
 	s.mu.Lock()
@@ -176,7 +176,7 @@ func (s *Run) restart(ctx context.Context) {
 func (s *Run) wasDown(from, to time.Duration) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.outages, func(w window) bool { return w.from <= to && from <= w.to })
+	return slices.ContainsFunc(s.outages, func(w timeSpan) bool { return w.from <= to && from <= w.to })
 }
 
 func (s *Run) downTime() (sum time.Duration) {
@@ -205,7 +205,6 @@ func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	}
 }
 
-// serviceRegister returns the name of a Service's register in the history.
 func serviceRegister(name string) string { return servicePrefix + name }
 
 const servicePrefix = "Service "
@@ -219,15 +218,16 @@ func impossibleEffect(register string) history.Effect {
 }
 
 // registerValueFor returns the value of the register of a Service that holds these addresses or node ports.
-func (s *Run) registerValueFor(holds []string) string {
-	if len(holds) == 0 {
+func (s *Run) registerValueFor(heldValues []string) string {
+	if len(heldValues) == 0 {
 		return s.emptyDescription
 	}
-	return strings.Join(holds, holderSeparator)
+	return strings.Join(heldValues, holderSeparator)
 }
 
-// registerValueOf returns the register value of a Service that was read.
-func (s *Run) registerValueOf(svc *corev1.Service) string { return s.registerValueFor(s.holds(svc)) }
+func (s *Run) registerValueOf(svc *corev1.Service) string {
+	return s.registerValueFor(s.valuesHeldBy(svc))
+}
 
 func (s *Run) describeResponse(a check.Response) string {
 	switch {

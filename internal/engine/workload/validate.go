@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Validate asserts that the history is linearizable, or fails id. A wrong read during an update that releases a value fails another requirement.
+// Validate fails requirement id unless the history is linearizable. A wrong read during an update that releases a value fails another requirement.
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, ip := range s.recreatedAddresses(ctx) {
@@ -25,7 +25,7 @@ func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.duration.Seconds(), float64(s.sentCount)/s.duration.Seconds())
 	began := time.Now()
 	s.validateBands()
-	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // if this fails, the whole history would only repeat the failure
+	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // if this fails, checking the unfiltered history would only repeat the failure
 		s.expectLinearizable(&s.history, spec.AllocUpdateFreesWhenStored)
 	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
@@ -34,7 +34,7 @@ func (s *Run) Validate(ctx context.Context, id spec.ID) {
 // validateBands asserts that the upper band was used first. It runs before the linearizability tests, which kube-apiserver is known to fail.
 func (s *Run) validateBands() {
 	ginkgo.GinkgoHelper()
-	o, free := s.history.EarlyFallback(searchLimit)
+	o, free := s.history.EarlyFallback(searchTimeLimit)
 	if o == nil {
 		return
 	}
@@ -43,26 +43,26 @@ func (s *Run) validateBands() {
 		id = spec.AllocNodePortUpperBandFirst
 	}
 	observed := fmt.Sprintf("%s, although %d values of the upper band were free throughout, such as %s", o.Fallback, len(free), free[0])
-	check.As("a dynamic allocation").After(afterConcurrentWrites).Expected("a value of the upper band").Observed("%s", observed).
+	check.As("a dynamic allocation").After(concurrentWritesText).Expected("a value of the upper band").Observed("%s", observed).
 		AssertAbout(id, "expected a value of the upper band\nobserved "+observed)
 }
 
-const afterConcurrentWrites = "several clients created, updated and deleted Services at the same time"
+const concurrentWritesText = "several clients created, updated and deleted Services at the same time"
 
-const expectedLinearizable = "a sequential order of all requests that explains every response"
+const linearizableText = "a sequential order of all requests that explains every response"
 
 // expectLinearizable asserts that some order of the requests explains all responses. It returns false if none does.
 func (s *Run) expectLinearizable(h *history.History, id spec.ID) bool {
 	ginkgo.GinkgoHelper()
-	unexplained, undecided := h.Decide(searchLimit)
+	unexplained, undecided := h.Decide(searchTimeLimit)
 	check.Shown(id)
 	if unexplained != nil {
 		s.recordIPAddressEvents(unexplained.Register)
 		observed := describeViolation(unexplained) + s.describeHolders(unexplained)
-		check.As("the responses about %s", unexplained.Register).After(afterConcurrentWrites).
-			Kind(bugKindOf(unexplained)).Expected(expectedLinearizable).Observed("%s", observed).AssertAbout(id, "expected "+expectedLinearizable+"\nobserved that "+observed)
+		check.As("the responses about %s", unexplained.Register).After(concurrentWritesText).
+			Kind(bugKindOf(unexplained)).Expected(linearizableText).Observed("%s", observed).AssertAbout(id, "expected "+linearizableText+"\nobserved that "+observed)
 	} else if len(undecided) > 0 {
-		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), searchLimit)
+		check.Abort("could not determine whether the requests on %s are linearizable within %s", strings.Join(undecided, ", "), searchTimeLimit)
 	}
 	return unexplained == nil
 }
@@ -81,13 +81,13 @@ func bugKindOf(u *history.Unexplained) string {
 
 // withoutReadsDuringRelease returns the history without the reads of an address or node port that overlap an update that releases it.
 func (s *Run) withoutReadsDuringRelease() *history.History {
-	updates := map[string][]window{} // by register and holder
+	updates := map[string][]timeSpan{} // keyed by register and holder
 	key := func(register, holder string) string { return register + " of " + holder }
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]
 		for _, e := range o.Effects {
 			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, servicePrefix) {
-				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], window{o.Begin, o.End})
+				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], timeSpan{o.Begin, o.End})
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func (s *Run) withoutReadsDuringRelease() *history.History {
 		o := &h.Operations[i]
 		o.Effects = slices.DeleteFunc(slices.Clone(o.Effects), func(e history.Effect) bool {
 			return e.From == e.To && !e.Others && slices.ContainsFunc(strings.Split(e.From, holderSeparator), func(holder string) bool {
-				return slices.ContainsFunc(updates[key(e.Register, holder)], func(w window) bool { return w.from <= o.End && o.Begin <= w.to })
+				return slices.ContainsFunc(updates[key(e.Register, holder)], func(w timeSpan) bool { return w.from <= o.End && o.Begin <= w.to })
 			})
 		})
 	}
@@ -123,7 +123,7 @@ func describeOperation(o *history.Operation, register string) string {
 	if o.End != history.Never {
 		end = fmt.Sprintf("to %s", formatOffset(o.End))
 	}
-	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, formatOffset(o.Begin), end, o.Answer, describeListed(o, register), o.Command)
+	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, formatOffset(o.Begin), end, o.Answer, describeListedHolder(o, register), o.Command)
 }
 
 // describeHolders applies if a list response showed one value in several Services. It describes the writes that allocated or
@@ -151,8 +151,8 @@ func (s *Run) describeHolders(u *history.Unexplained) string {
 	return b.String()
 }
 
-// describeListed describes which Service had the register in a list response.
-func describeListed(o *history.Operation, register string) string {
+// describeListedHolder describes which Service held the given register (an IP or node port) in a list response.
+func describeListedHolder(o *history.Operation, register string) string {
 	for _, e := range o.Effects {
 		if len(o.Effects) > 2 && e.Register == register {
 			return fmt.Sprintf(", %s: %s", register, e.To)

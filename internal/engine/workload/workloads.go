@@ -19,53 +19,53 @@ import (
 // Workload defines the states that the clients' Services go through, and which allocated values the history tracks.
 type Workload struct {
 	states []*state
-	pools  []*pool
-	// holds returns the addresses or node ports of a Service. emptyDescription describes a Service that has none.
-	holds            func(*corev1.Service) []string
+	pools  []*valuePool
+	// valuesHeldBy returns the addresses or node ports of a Service. emptyDescription describes a Service that has none.
+	valuesHeldBy     func(*corev1.Service) []string
 	emptyDescription string
-	// maxServices is the most Services that one client has. Together, the clients need more values than the range has.
+	// maxServices limits the number of Services per client. It is high enough for the clients together to exhaust the range.
 	maxServices int
 	// togglesCIDR is whether a client repeatedly creates and deletes an added ServiceCIDR.
 	togglesCIDR bool
 }
 
-// pool is the set of values of one allocator.
-type pool struct {
-	has func(register string) bool
-	// requestable lists the values that clients request. They also request those in maybeOutOfRange, which the server may reject.
-	requestable, maybeOutOfRange []string
-	// upper holds the values of the upper band. It is nil if the band is too large to be exhausted.
-	upper []string
+// valuePool is the set of cluster IPs or node ports that one allocator manages.
+type valuePool struct {
+	contains func(register string) bool
+	// requestable lists the values that clients request. They also request those in addedCIDRValues, which the server may reject.
+	requestable, addedCIDRValues []string
+	// upperBand holds the values of the upper band. It is nil if the band is too large to be exhausted.
+	upperBand []string
 }
 
 // state is one configuration of a Service, such as single-stack or ExternalName.
 type state struct {
-	pools       []*pool  // the Service has one value from each
-	requestable *pool    // the pool from which a Service that holds no values yet may request one
-	next        []*state // the states that the Service can change to
+	pools       []*valuePool // a Service in this state holds one value from each pool
+	requestable *valuePool   // the pool from which a Service that holds no values yet may request one
+	nextStates  []*state     // the states that the Service can change to
 	// weight is the relative share of creates that use this state.
 	weight int
-	// specJSON returns the spec fields that move a Service into this state. holds are its current values, and wanted is one to request, or "".
-	specJSON func(holds []string, wanted string) string
+	// specJSON returns the spec fields that move a Service with heldValues into this state. They request requestedValue, unless it is empty.
+	specJSON func(heldValues []string, requestedValue string) string
 }
 
-// requestablePool returns the pool from which a Service may request a value as it enters this state, or nil. holds are its current values.
-func (f *state) requestablePool(holds []string) *pool {
-	if len(holds) == 0 {
+// requestablePool returns the pool from which a Service that currently has heldValues may request a value as it enters state f, or nil.
+func (f *state) requestablePool(heldValues []string) *valuePool {
+	if len(heldValues) == 0 {
 		return f.requestable
 	}
 	for _, p := range f.pools {
-		if !slices.ContainsFunc(holds, p.has) || p == f.requestable && slices.Contains(f.next, f) { // the Service gains or replaces a value
+		if !slices.ContainsFunc(heldValues, p.contains) || p == f.requestable && slices.Contains(f.nextStates, f) { // the Service gains or replaces a value
 			return p
 		}
 	}
 	return nil
 }
 
-// poolsGained returns the pools from which a Service gets a new value as it enters this state. holds are its current values.
-func (f *state) poolsGained(holds []string) (gains []*pool) {
+// poolsGained returns the pools from which a Service that currently has heldValues gets a new value as it enters state f.
+func (f *state) poolsGained(heldValues []string) (gains []*valuePool) {
 	for _, p := range f.pools {
-		if !slices.ContainsFunc(holds, p.has) {
+		if !slices.ContainsFunc(heldValues, p.contains) {
 			gains = append(gains, p)
 		}
 	}
@@ -73,17 +73,16 @@ func (f *state) poolsGained(holds []string) (gains []*pool) {
 }
 
 // pick returns a random value of the pool to request, or "" for dynamic allocation.
-func (p *pool) pick(random *rand.Rand) string {
+func (p *valuePool) pick(random *rand.Rand) string {
 	switch n := random.IntN(20); {
 	case p == nil || n < 11:
 		return ""
-	case n < 12 && len(p.maybeOutOfRange) > 0:
-		return p.maybeOutOfRange[random.IntN(len(p.maybeOutOfRange))]
+	case n < 12 && len(p.addedCIDRValues) > 0:
+		return p.addedCIDRValues[random.IntN(len(p.addedCIDRValues))]
 	}
 	return p.requestable[random.IntN(len(p.requestable))]
 }
 
-// addressesOf returns the addresses from first to last, inclusive.
 func addressesOf(first, last netip.Addr) (all []string) {
 	for ip := first; ip.Compare(last) <= 0; ip = ip.Next() {
 		all = append(all, ip.String())
@@ -92,30 +91,30 @@ func addressesOf(first, last netip.Addr) (all []string) {
 }
 
 // rangePool returns the pool of a Service CIDR that is small enough to track every address.
-func rangePool(cidr netip.Prefix, added ...netip.Prefix) *pool {
+func rangePool(cidr netip.Prefix, added ...netip.Prefix) *valuePool {
 	bands := check.BandsOf(cidr)
 	ranges := append([]netip.Prefix{cidr}, added...)
-	p := &pool{requestable: addressesOf(bands.First, bands.Last), upper: []string{}}
-	p.has = func(register string) bool {
+	p := &valuePool{requestable: addressesOf(bands.First, bands.Last), upperBand: []string{}}
+	p.contains = func(register string) bool {
 		ip, err := netip.ParseAddr(register)
 		return err == nil && slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(ip) })
 	}
 	for _, text := range p.requestable {
 		if bands.InDynamic(netip.MustParseAddr(text)) {
-			p.upper = append(p.upper, text)
+			p.upperBand = append(p.upperBand, text)
 		}
 	}
 	for _, r := range added {
 		first := r.Addr().Next()
-		p.maybeOutOfRange = append(p.maybeOutOfRange, addressesOf(first, first.Next().Next().Next().Next().Next())...)
+		p.addedCIDRValues = append(p.addedCIDRValues, addressesOf(first, first.Next().Next().Next().Next().Next())...)
 	}
 	return p
 }
 
 // largePool returns the pool of a Service CIDR that is never exhausted. Clients request a few addresses of its lower band.
-func largePool(cidr netip.Prefix) *pool {
+func largePool(cidr netip.Prefix) *valuePool {
 	const few = 12
-	p := &pool{has: func(register string) bool {
+	p := &valuePool{contains: func(register string) bool {
 		ip, err := netip.ParseAddr(register)
 		return err == nil && cidr.Contains(ip)
 	}}
@@ -148,7 +147,6 @@ func clusterIPSpec(ip, more string) string {
 	return fmt.Sprintf(`%s%s"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`, named, more)
 }
 
-// externalNameState is the state of a Service that has no address.
 func externalNameState() *state {
 	return &state{weight: 1, specJSON: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
 }
@@ -158,20 +156,20 @@ func ClusterIPs(cp *check.ControlPlane) *Workload {
 	added := netip.MustParsePrefix(addedCIDR)
 	addresses := rangePool(cp.CIDR(), added)
 	address := &state{
-		weight: 11, pools: []*pool{addresses}, requestable: addresses,
-		specJSON: func(_ []string, wanted string) string { return clusterIPSpec(wanted, "") },
+		weight: 11, pools: []*valuePool{addresses}, requestable: addresses,
+		specJSON: func(_ []string, requestedValue string) string { return clusterIPSpec(requestedValue, "") },
 	}
-	p := &Workload{states: []*state{address}, pools: []*pool{addresses}, holds: addressesHeld, emptyDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
+	p := &Workload{states: []*state{address}, pools: []*valuePool{addresses}, valuesHeldBy: addressesHeld, emptyDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalNameState()
-		alias.next, address.next = []*state{address}, []*state{alias}
+		alias.nextStates, address.nextStates = []*state{address}, []*state{alias}
 		p.states = append(p.states, alias)
 	}
 	return p
 }
 
 // DualStack returns a workload whose Services change between single-stack and dual-stack. The primary Service CIDR is small.
-// A requested address is always the first to be allocated, so a rejected request never briefly holds one that others request.
+// A requested address is always the first to be allocated, so a rejected request never briefly holds an address that other clients request.
 func DualStack(cp *check.ControlPlane) *Workload {
 	small, large := rangePool(cp.CIDRs()[0]), largePool(cp.CIDRs()[1])
 	families := func(policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) string {
@@ -181,38 +179,38 @@ func DualStack(cp *check.ControlPlane) *Workload {
 		}
 		return fmt.Sprintf(`"ipFamilyPolicy":%q,"ipFamilies":[%s],`, policy, strings.Join(quoted, ","))
 	}
-	single := func(family corev1.IPFamily, of *pool) *state {
-		return &state{weight: 4, pools: []*pool{of}, requestable: of, specJSON: func(holds []string, wanted string) string {
-			if len(holds) > 0 {
+	single := func(family corev1.IPFamily, of *valuePool) *state {
+		return &state{weight: 4, pools: []*valuePool{of}, requestable: of, specJSON: func(heldValues []string, requestedValue string) string {
+			if len(heldValues) > 0 {
 				return fmt.Sprintf(`"ipFamilyPolicy":%q`, corev1.IPFamilyPolicySingleStack)
 			}
-			return clusterIPSpec(wanted, families(corev1.IPFamilyPolicySingleStack, family))
+			return clusterIPSpec(requestedValue, families(corev1.IPFamilyPolicySingleStack, family))
 		}}
 	}
-	dual := func(named *pool, of []*pool, order ...corev1.IPFamily) *state {
-		return &state{weight: 4, pools: of, requestable: named, specJSON: func(holds []string, wanted string) string {
+	dual := func(named *valuePool, of []*valuePool, order ...corev1.IPFamily) *state {
+		return &state{weight: 4, pools: of, requestable: named, specJSON: func(heldValues []string, requestedValue string) string {
 			both := families(corev1.IPFamilyPolicyRequireDualStack, order...)
 			switch {
-			case len(holds) == 0:
-				return clusterIPSpec(wanted, both)
-			case wanted == "":
+			case len(heldValues) == 0:
+				return clusterIPSpec(requestedValue, both)
+			case requestedValue == "":
 				return strings.TrimSuffix(both, ",")
 			}
-			return fmt.Sprintf(`%s"clusterIPs":[%q,%q]`, both, holds[0], wanted)
+			return fmt.Sprintf(`%s"clusterIPs":[%q,%q]`, both, heldValues[0], requestedValue)
 		}}
 	}
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
 	oneFirst, oneSecond := single(first, small), single(second, large)
-	firstOfTwo, secondOfTwo := dual(small, []*pool{small, large}, first, second), dual(nil, []*pool{large, small}, second, first)
-	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*pool{small, large}, holds: addressesHeld, emptyDescription: "type ExternalName", maxServices: 16}
-	oneFirst.next, firstOfTwo.next = []*state{firstOfTwo}, []*state{oneFirst}
-	oneSecond.next, secondOfTwo.next = []*state{secondOfTwo}, []*state{oneSecond}
+	firstOfTwo, secondOfTwo := dual(small, []*valuePool{small, large}, first, second), dual(nil, []*valuePool{large, small}, second, first)
+	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*valuePool{small, large}, valuesHeldBy: addressesHeld, emptyDescription: "type ExternalName", maxServices: 16}
+	oneFirst.nextStates, firstOfTwo.nextStates = []*state{firstOfTwo}, []*state{oneFirst}
+	oneSecond.nextStates, secondOfTwo.nextStates = []*state{secondOfTwo}, []*state{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalNameState()
 		for _, f := range p.states {
-			f.next = append(f.next, alias)
+			f.nextStates = append(f.nextStates, alias)
 		}
-		alias.next = slices.Clone(p.states)
+		alias.nextStates = slices.Clone(p.states)
 		p.states = append(p.states, alias)
 	}
 	return p
@@ -224,25 +222,25 @@ const portPrefix = "node port "
 // NodePorts returns a workload whose Services gain, change and lose a node port.
 func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
-	ports := &pool{has: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upper: []string{}}
+	ports := &valuePool{contains: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upperBand: []string{}}
 	for port := first; port <= last; port++ {
 		ports.requestable = append(ports.requestable, fmt.Sprint(portPrefix, port))
 		if port >= first+check.NodePortBand(first, last) {
-			ports.upper = append(ports.upper, fmt.Sprint(portPrefix, port))
+			ports.upperBand = append(ports.upperBand, fmt.Sprint(portPrefix, port))
 		}
 	}
-	open := &state{weight: 11, pools: []*pool{ports}, requestable: ports, specJSON: func(_ []string, wanted string) string {
+	open := &state{weight: 11, pools: []*valuePool{ports}, requestable: ports, specJSON: func(_ []string, requestedValue string) string {
 		named := ""
-		if wanted != "" {
-			named = `,"nodePort":` + strings.TrimPrefix(wanted, portPrefix)
+		if requestedValue != "" {
+			named = `,"nodePort":` + strings.TrimPrefix(requestedValue, portPrefix)
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
 	inside := &state{weight: 1, specJSON: func([]string, string) string {
 		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
 	}}
-	open.next, inside.next = []*state{inside, open}, []*state{open}
-	return &Workload{states: []*state{open, inside}, pools: []*pool{ports}, emptyDescription: "no node port", maxServices: 20, holds: func(svc *corev1.Service) (held []string) {
+	open.nextStates, inside.nextStates = []*state{inside, open}, []*state{open}
+	return &Workload{states: []*state{open, inside}, pools: []*valuePool{ports}, emptyDescription: "no node port", maxServices: 20, valuesHeldBy: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
 				held = append(held, fmt.Sprint(portPrefix, p.NodePort))
@@ -259,7 +257,7 @@ func (p *Workload) initialRegisters(ctx context.Context, cp *check.ControlPlane)
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	check.Must(err)
 	for i := range all.Items {
-		for _, register := range p.holds(&all.Items[i]) {
+		for _, register := range p.valuesHeldBy(&all.Items[i]) {
 			held[register] = "a pre-existing Service"
 		}
 	}
