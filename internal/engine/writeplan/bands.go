@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// nearlyFullFreeCount is how many values stay free in a nearly full upper band. It is few enough that a server that ignores the bands usually picks
-// from the lower band, and enough that a server that is slow to notice releases still finds a free value.
+// nearlyFullFreeCount is how many values stay free in a nearly full upper band. With so few, a server that ignores the bands usually picks
+// from the lower band. Yet a server that is slow to notice releases still finds a free value.
 const nearlyFullFreeCount = 6
 
 // Bands returns the body of a check that fills and empties a small range. At each fill level, it makes the server allocate dynamically
@@ -27,25 +27,25 @@ func Bands(which plan.Pool) check.Body {
 		p := newPool(ctx, cp, which)
 		edges := slices.Concat(p.upper[:nearlyFullFreeCount/2], p.upper[len(p.upper)-nearlyFullFreeCount/2:])
 		p.occupy(ctx, slices.Concat(p.upper[nearlyFullFreeCount/2:len(p.upper)-nearlyFullFreeCount/2], p.lower[1:2]))
-		p.expectAllocations(ctx, p.upperFirst, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
+		p.expectAllocations(ctx, p.upperFirstID, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
 		p.occupy(ctx, edges)
-		p.expectAllocations(ctx, p.lowerAfterUpper, "while the upper band was full", p.lower, plan.Update)
+		p.expectAllocations(ctx, p.lowerAfterUpperID, "while the upper band was full", p.lower, plan.Update)
 		p.release(ctx, edges)
-		p.expectAllocations(ctx, p.upperFirst, "after the upper band was full, and some of its values were released", p.upper, plan.Update)
+		p.expectAllocations(ctx, p.upperFirstID, "after the upper band was full, and some of its values were released", p.upper, plan.Update)
 		p.occupy(ctx, slices.Concat(edges, p.lower))
-		p.expectAllocations(ctx, p.exhausted, "while the range was exhausted", nil, plan.MergePatch)
+		p.expectAllocations(ctx, p.exhaustedID, "while the range was exhausted", nil, plan.MergePatch)
 		p.release(ctx, slices.Concat(p.upper[1:1+nearlyFullFreeCount], p.lower))
-		p.expectAllocations(ctx, p.upperFirst, "after the range was exhausted, and values of both bands were released", p.upper, plan.Replace, plan.StrategicPatch, plan.JSONPatch)
+		p.expectAllocations(ctx, p.upperFirstID, "after the range was exhausted, and values of both bands were released", p.upper, plan.Replace, plan.StrategicPatch, plan.JSONPatch)
 	}
 }
 
 // pool is a Service CIDR or node port range that the check fills, with one Service for each value.
 type pool struct {
 	*trial
-	allocatingCases                        []plan.Case
-	lower, upper                           []writes.Value
-	upperFirst, lowerAfterUpper, exhausted spec.ID
-	holders                                map[writes.Value]string
+	allocatingCases                              []plan.Case
+	lower, upper                                 []writes.Value
+	upperFirstID, lowerAfterUpperID, exhaustedID spec.ID
+	holders                                      map[writes.Value]string
 	// heldAtStart holds the values that unrelated Services had when the check started.
 	heldAtStart map[writes.Value]bool
 }
@@ -56,13 +56,13 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 	var all []writes.Value
 	var offset int
 	if first, last := cp.NodePorts(); which == plan.NodePortRange {
-		p.upperFirst, p.lowerAfterUpper, p.exhausted = spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused
+		p.upperFirstID, p.lowerAfterUpperID, p.exhaustedID = spec.AllocNodePortUpperBandFirst, spec.AllocNodePortLowerBandAfterUpper, spec.AllocNodePortExhaustedRefused
 		for port := first; port <= last; port++ {
 			all = append(all, writes.Value{Port: int32(port)})
 		}
 		offset = check.NodePortBand(first, last)
 	} else {
-		p.upperFirst, p.lowerAfterUpper, p.exhausted = spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocExhaustedRefused
+		p.upperFirstID, p.lowerAfterUpperID, p.exhaustedID = spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocExhaustedRefused
 		b := check.BandsOf(cp.CIDRs()[which])
 		for i := range b.Usable.Int64() {
 			all = append(all, writes.Value{IP: check.AddressPlus(b.First, big.NewInt(i))})
@@ -80,15 +80,15 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 	return p
 }
 
-// occupy creates a Service for each value. If the server refuses a value, it has leaked, so it is unavailable anyway.
+// occupy creates a Service for each value. A value that the server refuses has leaked, and so is unavailable anyway.
 func (p *pool) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
 		if p.holders[v] != "" {
 			continue
 		}
-		way, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
-		a := p.sendAllocatingCase(ctx, way, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
-		p.created = nil
+		requestCase, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
+		a := p.sendAllocatingCase(ctx, requestCase, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
+		p.createdServices = nil
 		if slices.Contains(writes.Held(a.Service), v) {
 			p.holders[v] = name
 		} else if a.Accepted() {
@@ -106,18 +106,18 @@ func (p *pool) release(ctx context.Context, values []writes.Value) {
 	}
 }
 
-// expectAllocations triggers dynamic allocation with every kind of request and verb. It expects values from band, or rejections if band is nil.
+// expectAllocations allocates dynamically with every kind of request and verb. It expects values from the given band, or rejections if that is nil.
 func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
 	check.Deciding(func() {
 		if band != nil {
 			p.awaitReleases(ctx, band)
 		}
-		for _, way := range p.allocatingCases {
+		for _, requestCase := range p.allocatingCases {
 			for _, verb := range verbs {
-				if way.Verb != plan.Create {
-					way.Verb = verb
+				if requestCase.Verb != plan.Create {
+					requestCase.Verb = verb
 				}
-				if p.supports(way) && !p.testAllocation(ctx, way, id, state, band) {
+				if p.supports(requestCase) && !p.testAllocation(ctx, requestCase, id, state, band) {
 					return
 				}
 			}
@@ -141,19 +141,19 @@ func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 }
 
 // allocateOnce sends a request, deletes its Service again, and returns the response and the values that came from this pool.
-func (p *pool) allocateOnce(ctx context.Context, way plan.Case) (check.Response, []writes.Value) {
-	a := p.sendAllocatingCase(ctx, way, p.spares.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
+func (p *pool) allocateOnce(ctx context.Context, requestCase plan.Case) (check.Response, []writes.Value) {
+	a := p.sendAllocatingCase(ctx, requestCase, p.spareValueSource.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
 	p.cleanUp(ctx)
 	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
 }
 
 // testAllocation tests one kind of request, and reports whether to continue with the others. A wrong result counts only if explicit
-// requests show that the band has room, and if it occurs again once the server has caught up.
-func (p *pool) testAllocation(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
+// requests show that the band has room, and if the wrong result recurs once the server has caught up.
+func (p *pool) testAllocation(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
 		wrong := false
-		found := p.cp.Trial(func() { wrong = p.allocatesWrongly(ctx, way, id, state, band) })
+		found := p.cp.Trial(func() { wrong = p.allocatesWrongly(ctx, requestCase, id, state, band) })
 		if wrong && band != nil && !p.hasRoom(ctx, band) {
 			check.InPart("the API server leaked or refused values that the check needed", id)
 			return false
@@ -174,15 +174,15 @@ func (p *pool) testAllocation(ctx context.Context, way plan.Case, id spec.ID, st
 	return seen < 2
 }
 
-func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, state string, band []writes.Value) bool {
-	a, values := p.allocateOnce(ctx, way)
+func (p *pool) allocatesWrongly(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
+	a, values := p.allocateOnce(ctx, requestCase)
 	v := check.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
 	if band != nil {
-		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirst] + " band, which has free ones"
+		v.Expected = "a value of the " + map[bool]string{true: "upper", false: "lower"}[id == p.upperFirstID] + " band, which has free ones"
 	}
 	if !a.Accepted() {
 		// Ignore a rejection that is not about a full range, because other generated checks report it.
-		if band == nil || id == p.upperFirst || !isAllocationError(a) {
+		if band == nil || id == p.upperFirstID || !isAllocationError(a) {
 			return false
 		}
 		p.cp.Violated(a, v)
@@ -200,7 +200,7 @@ func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, 
 			if p.heldAtStart[value] {
 				v.Formerly = ids(spec.AllocDynamicInRange)
 			}
-		case slices.Contains(band, value), id != p.upperFirst && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // the value had leaked, and has been repaired
+		case slices.Contains(band, value), id != p.upperFirstID && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // the value had leaked, and has been repaired
 			continue
 		case !slices.Contains(p.lower, value):
 			v.Breaks = ids(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicFree)
@@ -216,7 +216,7 @@ func (p *pool) allocatesWrongly(ctx context.Context, way plan.Case, id spec.ID, 
 	return false
 }
 
-// hasRoom reports whether band has enough free values for any single request. It finds out by requesting them explicitly.
+// hasRoom reports whether the given band has enough free values for any single request. It tests this by requesting values explicitly.
 func (p *pool) hasRoom(ctx context.Context, band []writes.Value) bool {
 	const maxValuesPerRequest = 3
 	accepted := 0

@@ -31,9 +31,9 @@ var obstacles = map[plan.Obstacle]obstacle{
 	plan.OtherManager: {what: "a field that another manager owns", id: spec.APIApplyConflict},
 }
 
-func (o obstacle) breaks(v plan.Verb) []spec.ID { return ids(cmp.Or(o.byVerb[v], o.id)) }
+func (o obstacle) brokenRequirements(v plan.Verb) []spec.ID { return ids(cmp.Or(o.byVerb[v], o.id)) }
 
-func blameAcceptance(c plan.Case) []spec.ID {
+func requirementsForAcceptance(c plan.Case) []spec.ID {
 	if c.Obstacle == plan.DryRun {
 		return append(slices.Clip(c.Change.Needs), spec.APIDryRunValidation)
 	}
@@ -51,8 +51,8 @@ func isAllocationError(a check.Response) bool {
 	return a.Code == http.StatusInternalServerError || citesField(a, "spec.ports.nodePort") || citesField(a, "spec.clusterIP") || citesField(a, "spec.healthCheckNodePort")
 }
 
-// missedDefault returns the requirements that are broken if the server rejected a field that it should have defaulted or wiped, or nil.
-func (t *trial) missedDefault(w writes.Write, a check.Response) []spec.ID {
+// requirementsForMissedDefault returns the requirements that are broken if the server rejected a field that it should have defaulted or wiped, or nil.
+func (t *trial) requirementsForMissedDefault(w writes.Write, a check.Response) []spec.ID {
 	for _, d := range t.cp.Model().Compare(w, w.Requested) {
 		if citesField(a, d.Field) {
 			return d.Breaks
@@ -61,7 +61,7 @@ func (t *trial) missedDefault(w writes.Write, a check.Response) []spec.ID {
 	return nil
 }
 
-func (t *trial) blameCreation(a check.Response) []spec.ID {
+func (t *trial) requirementsForRejectedCreate(a check.Response) []spec.ID {
 	c := t.cases[0]
 	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && citesField(a, o.Field) })
 	switch {
@@ -76,21 +76,21 @@ func (t *trial) blameCreation(a check.Response) []spec.ID {
 	case c.Verb == plan.Apply && a.Code != http.StatusUnprocessableEntity && !isAllocationError(a):
 		return ids(spec.APIApplyCreates)
 	}
-	if rule := t.missedDefault(writes.Write{Requested: t.manifest}, a); rule != nil && !isAllocationError(a) {
+	if rule := t.requirementsForMissedDefault(writes.Write{Requested: t.manifest}, a); rule != nil && !isAllocationError(a) {
 		return rule
 	}
 	return c.Kind.Needs
 }
 
-func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
+func (t *trial) requirementsForRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
 	w, err := request.Resolve(old)
 	if err != nil { // Resolve fails only for a delete request
-		return blameExistence(c)
+		return requirementsForExistence(c)
 	}
 	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && citesField(a, "spec.clusterIP") {
 		return ids(spec.APIClusterIPKept, spec.AllocWellKnownStays)
 	}
-	if rule := t.missedDefault(w, a); rule != nil {
+	if rule := t.requirementsForMissedDefault(w, a); rule != nil {
 		return rule
 	}
 	switch {
@@ -104,7 +104,7 @@ func (t *trial) blameRejection(c plan.Case, request plan.Request, old *corev1.Se
 	return slices.Concat(c.Change.Needs, w.Verb)
 }
 
-func blameExistence(c plan.Case) []spec.ID {
+func requirementsForExistence(c plan.Case) []spec.ID {
 	switch {
 	case c.Obstacle == plan.DryRun && c.Change == plan.Deletion:
 		return ids(spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
@@ -118,21 +118,21 @@ func blameExistence(c plan.Case) []spec.ID {
 	return ids(spec.APIDeleteRemoves)
 }
 
-// blameConflict returns the requirements that are broken if the Service rival gets v although another Service holds it.
-func blameConflict(v writes.Value, rival *corev1.Service) []spec.ID {
+// requirementsForConflict returns the requirements that are broken if the competitor gets v although another Service holds it.
+func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.ID {
 	switch {
 	case v.IP.IsValid():
 		return ids(spec.AllocUnique, spec.AllocDuplicateRefused, spec.APIClusterIPInUse)
-	case v.Port == rival.Spec.HealthCheckNodePort:
+	case v.Port == competitor.Spec.HealthCheckNodePort:
 		return ids(spec.APIHealthCheckNodePortInUse)
 	}
 	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
 }
 
-// blameDuplicate is like blameConflict, but appends the requirements of the likely cause. The conflict requirements stay first, so that
+// requirementsForDuplicate is like requirementsForConflict, but appends the requirements of the likely cause. The former stay first, so that
 // the report lists the failure under the behavior "conflicts".
-func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []spec.ID {
-	breaks := blameConflict(v, rival)
+func (t *trial) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
+	breaks := requirementsForConflict(v, competitor)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
 		breaks = append(breaks, spec.APIHealthCheckNodePortAssigned)
 	}
@@ -146,15 +146,15 @@ func (t *trial) blameDuplicate(v writes.Value, owner, rival *corev1.Service) []s
 	case v.IP.IsValid() && c.GainsAddress():
 		return append(breaks, spec.AllocUpgradeSecondaryUnique)
 	case !c.Persists():
-		return append(breaks, blameUnpersisted(c, v)...)
+		return append(breaks, requirementsForUnstoredWrite(c, v)...)
 	case c.Kind.Terminating:
 		return append(breaks, spec.AllocFinalizerKeeps)
 	}
 	return breaks
 }
 
-// blameUnpersisted returns the requirements that are broken if a write allocates or releases a value although it is not stored.
-func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
+// requirementsForUnstoredWrite returns the requirements that are broken if a write allocates or releases a value although it is not stored.
+func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 	switch dryRun, create := c.Obstacle == plan.DryRun, c.Verb == plan.Create; {
 	case dryRun && c.Change == plan.Deletion:
 		return ids(spec.AllocDryRunDeleteKeepsAddress)
@@ -170,17 +170,17 @@ func blameUnpersisted(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
-// blameLeak returns the requirements that are broken if a value is refused although no Service holds it. A requirement of the
+// requirementsForLeak returns the requirements that are broken if a value is refused although no Service holds it. A requirement of the
 // behavior "conflicts" comes first if the documentation has one, and the requirement of the changed field follows.
-func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
+func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {
-		return blameUnpersisted(c, v)
+		return requirementsForUnstoredWrite(c, v)
 	}
-	breaks := blameRelease(c, v, before, after)
+	breaks := requirementsForRelease(c, v, before, after)
 	switch {
 	case c.Verb == plan.DeleteCollection:
-		return append(breaks, blameExistence(c)...)
+		return append(breaks, requirementsForExistence(c)...)
 	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
 		// Blame the finalizer first: if removing it alone leaked the value, shrinking would have reduced the case to that one change.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)
@@ -192,8 +192,8 @@ func (t *trial) blameLeak(v writes.Value, before, after *corev1.Service) []spec.
 	return breaks
 }
 
-// blameRelease returns the requirements that oblige a persisted write to release a value.
-func blameRelease(c plan.Case, v writes.Value, before, after *corev1.Service) []spec.ID {
+// requirementsForRelease returns the requirements that oblige a persisted write to release a value.
+func requirementsForRelease(c plan.Case, v writes.Value, before, after *corev1.Service) []spec.ID {
 	address := v.IP.IsValid()
 	healthCheck := !address && v.Port == before.Spec.HealthCheckNodePort
 	switch {

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// historySteps is the length of a random history, which gives each of its Services about ten writes.
-	historySteps = 30
-	// maxFailures is how many histories may end in a known deviation or a failed SHOULD. It is limited because each may leak a value.
+	// historyStepCount is the length of a random history, which gives each of its Services about ten writes.
+	historyStepCount = 30
+	// maxFailures is how many histories may end in a known deviation or a failed SHOULD. Each such history may leak an IP or port.
 	maxFailures = 50
 )
 
@@ -24,15 +24,15 @@ func Exploring(dualStack bool) []any {
 }
 
 func explore(ctx context.Context, cp *check.ControlPlane) {
-	r, avoided := newRunner(cp), triggers{}
+	r, avoided := newRunner(cp), triggersByViolation{}
 	histories, steps, failures := 0, 0, 0
 	cp.Explore(func() bool {
-		h := &history{next: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
+		h := &history{drawNextStep: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
 			step := plan.RandomStep(cp.Rand(), services)
 			for avoided.matchesStep(step) {
 				step = plan.RandomStep(cp.Rand(), services)
 			}
-			return step, sent < historySteps
+			return step, sent < historyStepCount
 		}}
 		t := r.runTrial(ctx, h, false)
 		histories, steps = histories+1, steps+len(h.steps)
@@ -41,14 +41,14 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 			return true
 		}
 		// On a cluster in use, stop at the first bug, because each repetition may leak a value.
-		if cp.InUse() || slices.ContainsFunc(failed.reportedBefore, cp.FailsRun) {
+		if cp.InUse() || slices.ContainsFunc(failed.repeatedViolations, cp.FailsRun) {
 			return false
 		}
 		avoided.add(failed)
 		failures++
 		return failures < maxFailures
 	})
-	check.Record("histories", "%d, with %d steps and %d requests by rivals; %d showed a known deviation or broke a SHOULD", histories, steps, r.rivals, failures)
+	check.Record("histories", "%d, with %d steps and %d requests by rivals; %d showed a known deviation or broke a SHOULD", histories, steps, r.competingRequestCount, failures)
 	for _, key := range slices.Sorted(maps.Keys(avoided)) {
 		if len(avoided[key]) > 0 {
 			check.Record("left out after a failure", "requests to %s", plan.Compose(avoided[key]...).Name)
@@ -56,17 +56,17 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-// triggers maps the key of each violation to the changes that all steps that caused it had in common. Later histories avoid
-// them, so that one bug neither ends every history nor leaks a whole range.
-type triggers map[string][]*plan.Change
+// triggersByViolation maps the key of each violation to the changes shared by every step that caused the violation. Later histories avoid
+// those changes, so that one bug neither ends every history nor leaks a whole range.
+type triggersByViolation map[string][]*plan.Change
 
-// add records the violations of a failed history. For each, it keeps only those earlier triggers that the last step also includes.
-func (all triggers) add(failed *trial) {
+// add records the violations of a failed history. For each violation, it keeps only the changes that the last step also includes.
+func (all triggersByViolation) add(failed *trial) {
 	var parts []*plan.Change
 	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {
 		parts = steps[len(steps)-1].Change.Parts()
 	}
-	for _, v := range failed.reportedBefore {
+	for _, v := range failed.repeatedViolations {
 		common := slices.Clone(parts)
 		if earlier, ok := all[v.Key()]; ok {
 			common = slices.DeleteFunc(common, func(c *plan.Change) bool { return !slices.Contains(earlier, c) })
@@ -75,7 +75,7 @@ func (all triggers) add(failed *trial) {
 	}
 }
 
-func (all triggers) matchesStep(step plan.Step) bool {
+func (all triggersByViolation) matchesStep(step plan.Step) bool {
 	for _, parts := range all {
 		if step.Kind == nil && len(parts) > 0 && !slices.ContainsFunc(parts, func(c *plan.Change) bool { return !step.Change.Includes(c) }) {
 			return true

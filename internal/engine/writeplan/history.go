@@ -13,27 +13,27 @@ import (
 	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
-// history is a sequence of writes to a few Services that compete for values.
+// history is a sequence of writes to a few Services that compete for cluster IPs and node ports.
 type history struct {
 	steps []plan.Step
-	// next, if set, draws further steps during the first run. It returns false once the history is long enough.
-	next func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
-	// probeAtEnd tests who holds each value only after the last step instead of after every step, which shortens the failure report.
+	// drawNextStep, if set, draws further steps during the first run. It returns false once the history is long enough.
+	drawNextStep func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
+	// probeAtEnd tests which Service holds each value only after the last step, which shortens the failure report.
 	probeAtEnd bool
 }
 
 // run sends the steps until one fails. It keeps only the steps that it has sent, so that a rerun sends the same requests.
 func (h *history) run(ctx context.Context, t *trial) {
 	state, planned := &historyState{trial: t}, h.steps
-	defer state.updateCreated()
+	defer state.refreshCreatedServices()
 	h.steps = nil
-	for i := 0; !state.ended && !t.cp.Violating(); i++ {
+	for i := 0; !state.isStateUnknown && !t.cp.Violating(); i++ {
 		var step plan.Step
 		ok := i < len(planned)
 		if ok {
 			step = planned[i]
-		} else if h.next != nil {
-			step, ok = h.next(state.services, len(h.steps))
+		} else if h.drawNextStep != nil {
+			step, ok = h.drawNextStep(state.services, len(h.steps))
 		}
 		if !ok {
 			break
@@ -42,12 +42,12 @@ func (h *history) run(ctx context.Context, t *trial) {
 			h.steps = append(h.steps, step)
 		}
 	}
-	h.next = nil
+	h.drawNextStep = nil
 }
 
-func (h *history) composed() bool { return true }
+func (h *history) isComposed() bool { return true }
 
-func (h *history) simpler() (variants []experiment) {
+func (h *history) simplerVariants() (variants []experiment) {
 	if !h.probeAtEnd {
 		variants = append(variants, &history{steps: h.steps, probeAtEnd: true})
 	}
@@ -66,17 +66,17 @@ func (h *history) simpler() (variants []experiment) {
 // historyState tracks the Services of a history, and the values that they have released.
 type historyState struct {
 	*trial
-	services [plan.HistoryServices]*corev1.Service
-	released []writes.Value
-	ended    bool // set once the state of a Service is unknown
+	services       [plan.HistoryServices]*corev1.Service
+	releasedValues []writes.Value
+	isStateUnknown bool // set once the state of a Service is unknown
 }
 
-// updateCreated replaces the created Services with their latest state, because the cleanup must know their finalizers.
-func (s *historyState) updateCreated() {
+// refreshCreatedServices replaces the created Services with their latest state, because the cleanup must know their finalizers.
+func (s *historyState) refreshCreatedServices() {
 	for _, svc := range s.services {
-		s.created = slices.DeleteFunc(s.created, func(created *corev1.Service) bool { return svc != nil && created.Name == svc.Name })
+		s.createdServices = slices.DeleteFunc(s.createdServices, func(created *corev1.Service) bool { return svc != nil && created.Name == svc.Name })
 		if svc != nil {
-			s.created = append(s.created, svc)
+			s.createdServices = append(s.createdServices, svc)
 		}
 	}
 }
@@ -100,21 +100,21 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 		step.Kind = plan.KindOf(before)
 	}
 	s.begin(ctx, step.Case)
-	s.env.Stored, s.requested = before, nil
+	s.env.Stored, s.requestedValues = before, nil
 	after, sent := s.write(ctx, step)
-	if !sent || s.ended {
+	if !sent || s.isStateUnknown {
 		return sent
 	}
 	s.services[step.Service] = after
-	s.released = slices.DeleteFunc(append(s.released, writes.Held(before)...), func(v writes.Value) bool { return slices.Contains(writes.Held(after), v) })
+	s.releasedValues = slices.DeleteFunc(append(s.releasedValues, writes.Held(before)...), func(v writes.Value) bool { return slices.Contains(writes.Held(after), v) })
 	if after == nil {
-		s.created = slices.DeleteFunc(s.created, func(svc *corev1.Service) bool { return svc.Name == before.Name })
+		s.createdServices = slices.DeleteFunc(s.createdServices, func(svc *corev1.Service) bool { return svc.Name == before.Name })
 	} else if before != nil {
 		s.awaitCache(ctx, after)
 	}
 	if probe {
 		s.checkOwnership(ctx, before, after)
-		s.requested = nil
+		s.requestedValues = nil
 		for i, other := range s.services {
 			if i != step.Service {
 				s.checkOwnership(ctx, other, other)
@@ -125,18 +125,18 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 	return true
 }
 
-// write sends the request of a step, and returns its Service afterwards.
+// write sends the request of a step, and returns the step's Service as stored afterward.
 func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
 	others := s.heldByOthers(step.Service)
 	if s.env.Stored == nil {
 		if !s.supports(step.Case) || firstCommonValue(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
 			return nil, false
 		}
-		s.ended = !s.createOwner(ctx)
+		s.isStateUnknown = !s.createOwner(ctx)
 		return s.env.Stored, true
 	}
 	s.manifest = step.Kind.Manifest(s.env)
-	if !step.Change.AppliesTo(s.manifest) || !slices.Contains(step.Change.Verbs(), step.Verb) || !s.supports(step.Case) || !s.prepare(step, others) {
+	if !step.Change.AppliesTo(s.manifest) || !slices.Contains(step.Change.Verbs(), step.Verb) || !s.supports(step.Case) || !s.chooseRequestedValues(step, others) {
 		return nil, false
 	}
 	s.recordAddressUIDs(ctx)
@@ -144,13 +144,13 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 	if known {
 		after, known = s.read(ctx)
 	}
-	s.requested = slices.DeleteFunc(s.requested, func(v writes.Value) bool { return slices.Contains(others, v) })
-	s.ended = !known
+	s.requestedValues = slices.DeleteFunc(s.requestedValues, func(v writes.Value) bool { return slices.Contains(others, v) })
+	s.isStateUnknown = !known
 	return after, true
 }
 
-// prepare chooses the values that an update requests, and reports whether the documentation defines its result.
-func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
+// chooseRequestedValues chooses the values that an update requests, and reports whether the documentation defines the update's result.
+func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Value) bool {
 	c, stored := &s.cases[0], s.env.Stored
 	if c.Change.Invalid || c.Change == plan.Deletion {
 		return true
@@ -159,7 +159,7 @@ func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 	if c.Obstacle == plan.PortInUse && taken < 0 {
 		return false
 	}
-	s.preferValues(map[plan.Source][]writes.Value{plan.ReleasedValues: s.released, plan.HeldValues: others}[step.Source], others, taken)
+	s.preferValues(map[plan.Source][]writes.Value{plan.ReleasedValues: s.releasedValues, plan.HeldValues: others}[step.Source], others, taken)
 	w := s.validWrite(*c)
 	if w == nil || c.Obstacle == plan.PortInUse && w.Requested.Spec.ClusterIP == corev1.ClusterIPNone {
 		return false
@@ -176,7 +176,7 @@ func (s *historyState) prepare(step plan.Step, others []writes.Value) bool {
 	return valid
 }
 
-// preferValues makes the step reuse the last entries of preferred, if there are any: for one cluster IP of each family, and for its
+// preferValues makes the step request the last of the preferred values, if there are any: for one cluster IP of each family, and for the
 // first new node port. A request for the plan.Taken port gets others[taken].
 func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""

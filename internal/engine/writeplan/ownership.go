@@ -24,7 +24,7 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 		t.expectHeld(ctx, v, after)
 	}
 	var released []writes.Value
-	for _, v := range append(writes.Held(before), t.requested...) {
+	for _, v := range append(writes.Held(before), t.requestedValues...) {
 		if !slices.Contains(writes.Held(after), v) && !slices.Contains(released, v) {
 			released = append(released, v)
 		}
@@ -37,10 +37,10 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 	}
 }
 
-// requestTogether saves requests by having one rival ask for several released values, and returns those that it got. A rejection
-// is no violation, because it does not show which value is taken. A thorough trial asks for each value separately.
+// requestTogether saves requests by having one new Service request several released values, and returns the values granted. A rejection
+// is not a violation, because it does not show which value is taken. With isThorough, a trial asks for each value separately.
 func (t *trial) requestTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
-	if t.thorough {
+	if t.isThorough {
 		return nil
 	}
 	values = slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return !t.supports(plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]) })
@@ -48,8 +48,8 @@ func (t *trial) requestTogether(ctx context.Context, values []writes.Value) (gra
 	if len(writes.Held(manifest)) < 2 || len(manifest.Spec.ClusterIPs) == 2 && !t.supports(plan.Case{Kind: plan.DualStack, Change: plan.AddLabel}) {
 		return nil
 	}
-	t.rivals++
-	defer t.deleteFrom(ctx, len(t.created))
+	t.competingRequestCount++
+	defer t.deleteCreatedSince(ctx, len(t.createdServices))
 	manifest.Name = t.cp.Name("rival")
 	t.cp.Unlisted(func() { granted = writes.Held(t.create(ctx, manifest, plan.Create).Service) })
 	if slices.ContainsFunc(granted, func(v writes.Value) bool { return v.IP.IsValid() && slices.Contains(values, v) }) {
@@ -58,18 +58,18 @@ func (t *trial) requestTogether(ctx context.Context, values []writes.Value) (gra
 	return granted
 }
 
-type rival struct {
-	way         plan.Case
+type competingRequest struct {
+	requestCase plan.Case
 	resemblance plan.Resemblance
 }
 
-// rivalsFor returns the competing requests to send for v: all of them if the case sets EveryRival, and otherwise one create, chosen by Turn.
-func (t *trial) rivalsFor(v writes.Value) (all []rival) {
+// competingRequestsFor returns the requests to send for v: every kind if the case sets EveryRival, or else one create chosen by Case.Turn.
+func (t *trial) competingRequestsFor(v writes.Value) (all []competingRequest) {
 	c := t.cases[0]
-	for _, way := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
+	for _, requestCase := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
 		for resemblance := range plan.Resemblance(plan.Resemblances) {
-			if (way.Verb == plan.Create || c.EveryRival && resemblance != plan.Clone) && t.supports(way) {
-				all = append(all, rival{way, resemblance})
+			if (requestCase.Verb == plan.Create || c.EveryRival && resemblance != plan.Clone) && t.supports(requestCase) {
+				all = append(all, competingRequest{requestCase, resemblance})
 			}
 		}
 	}
@@ -79,11 +79,11 @@ func (t *trial) rivalsFor(v writes.Value) (all []rival) {
 	return all[c.Turn%len(all):][:1]
 }
 
-// sendRival makes a new Service request v, a value that owner holds or has released, and then deletes the new Service.
-func (t *trial) sendRival(ctx context.Context, v writes.Value, r rival, owner *corev1.Service) check.Response {
-	t.rivals++
-	earlier := len(t.created)
-	a := t.sendAllocatingCase(ctx, r.way, t.envRequesting(ctx, v), func(s *corev1.Service) {
+// sendCompetingRequest makes a new Service request v, a value that the owner Service holds or has released, and then deletes the new Service.
+func (t *trial) sendCompetingRequest(ctx context.Context, v writes.Value, r competingRequest, owner *corev1.Service) check.Response {
+	t.competingRequestCount++
+	earlier := len(t.createdServices)
+	a := t.sendAllocatingCase(ctx, r.requestCase, t.envRequesting(ctx, v), func(s *corev1.Service) {
 		switch {
 		case r.resemblance == plan.Clone:
 			s.GenerateName, s.UID, s.Spec.Selector = owner.Name+"-", owner.UID, owner.Spec.Selector
@@ -96,37 +96,37 @@ func (t *trial) sendRival(ctx context.Context, v writes.Value, r rival, owner *c
 			s.Name = t.cp.Name(owner.Name + "-rival")
 		}
 	})
-	t.deleteFrom(ctx, earlier)
+	t.deleteCreatedSince(ctx, earlier)
 	return a
 }
 
 func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
-	for _, r := range t.rivalsFor(v) {
-		if a := t.sendRival(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
+	for _, r := range t.competingRequestsFor(v) {
+		if a := t.sendCompetingRequest(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
 			subject := fmt.Sprintf("a request for %s, which Service %s holds", v, owner.Name)
 			if r.resemblance == plan.Namesake {
 				subject += ", by a Service of the same name in another namespace"
 			}
-			t.cp.Violated(a, check.Violation{Breaks: t.blameDuplicate(v, owner, a.Service), Formerly: t.cases[0].Change.Needs, Subject: subject, Expected: "the request to be rejected"})
-			return // deleting the rival has released the value
+			t.cp.Violated(a, check.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Formerly: t.cases[0].Change.Needs, Subject: subject, Expected: "the request to be rejected"})
+			return // deleting the competing Service has released the value
 		}
 	}
 }
 
 func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *corev1.Service) {
-	plain := rival{way: plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]}
-	if !t.supports(plain.way) {
+	plain := competingRequest{requestCase: plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]}
+	if !t.supports(plain.requestCase) {
 		return
 	}
 	var a check.Response
 	free := func() bool {
-		a = t.sendRival(ctx, v, plain, before)
+		a = t.sendCompetingRequest(ctx, v, plain, before)
 		return a.Accepted() || valuesInUse(ctx, t.cp)[v]
 	}
 	ok := false
-	t.cp.Unlisted(func() { // hide these retries from the report, where they would crowd out the write that leaked
+	t.cp.Unlisted(func() { // hide these retries from the report, where they would crowd out the write that leaked the value
 		ok = free()
-		if !ok && t.thorough && !t.cp.Simulated() {
+		if !ok && t.isThorough && !t.cp.Simulated() {
 			ok = wait.PollUntilContextTimeout(ctx, releaseLag/10, check.Bounded(releaseLag), false, func(context.Context) (bool, error) {
 				return free(), nil
 			}) == nil
@@ -144,7 +144,7 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 		if v == (writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
 		}
-		leak := check.Violation{Breaks: t.blameLeak(v, before, after), Subject: subject, Within: releaseLag}
+		leak := check.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag}
 		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases of the suite reported the requirement of the changed field
 			leak.Formerly = leak.Breaks[1:]
 		}

@@ -15,9 +15,9 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}
 	var owners []*trial
 	for _, k := range plan.Kinds {
-		t := &trial{runner: r, restarted: true, mustRepeat: map[string]bool{}}
+		t := &trial{runner: r, restarted: true, keysNeedingRepeat: map[string]bool{}}
 		t.begin(ctx, plan.Case{Kind: k, Change: plan.AddLabel})
-		r.avoid = nil // the ranges are small, so a spare value must be known to be free
+		r.valuesToAvoid = nil // the ranges are small, so a spare value must be known to be free
 		if r.supports(t.cases[0]) && t.createOwner(ctx) {
 			owners = append(owners, t)
 		}
@@ -33,6 +33,6 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 		}
 	}, spec.AllocUnique)
 	for _, p := range pools {
-		p.expectAllocations(ctx, p.upperFirst, "after a restart of the API server", p.upper, plan.MergePatch)
+		p.expectAllocations(ctx, p.upperFirstID, "after a restart of the API server", p.upper, plan.MergePatch)
 	}
 }

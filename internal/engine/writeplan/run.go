@@ -1,5 +1,5 @@
 // Package writeplan sends the cases and random histories of package plan, and shrinks their failures. Start at Of. Package check verifies
-// each response. This package adds ownership: no other Service (a rival) gets a value that is held, and a released value is free again.
+// each response. This package also tests that no other Service gets a cluster IP or node port that is held, and a released one is free again.
 package writeplan
 
 import (
@@ -20,7 +20,7 @@ func Of(cases ...plan.Case) []any {
 	return append(claimOptions(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
 }
 
-// Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the cases that need dual-stack, or the others.
+// Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the dual-stack or the single-stack cases.
 func Changes(dualStack bool, kinds ...*plan.Kind) []any {
 	// With --slow, each change is persisted alone and with every verb, except on a simulated server.
 	cases := func(cp *check.ControlPlane, k *plan.Kind) []plan.Case {
@@ -30,7 +30,7 @@ func Changes(dualStack bool, kinds ...*plan.Kind) []any {
 	return append(argumentsForKinds(dualStack, kinds, cases), check.MayFail(changeRequirements...))
 }
 
-// InvalidChanges is like Changes, for the requests that must be rejected, and for all kinds.
+// InvalidChanges is like Changes, but sends the requests that must be rejected, for every kind of Service.
 func InvalidChanges(dualStack bool) []any {
 	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case { return withoutFirstSlice(plan.InvalidCases(k)) }
 	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(plan.Validations()...))
@@ -74,7 +74,7 @@ func claimOptions(c plan.Case, dualStack bool) []any {
 	return []any{check.Claiming(c.Features()...)}
 }
 
-// run sends the cases whose features are claimed, and reports each bug once.
+// run sends the cases whose features the implementation claims, and reports each bug once.
 func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	r := newRunner(cp)
 	cases = slices.Clone(cases)
@@ -89,7 +89,7 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	for _, b := range groupIntoBatches(cases) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
-		} else if t := r.runTrial(ctx, b, false); len(t.found)+len(t.reportedBefore) > 0 {
+		} else if t := r.runTrial(ctx, b, false); len(t.newViolations)+len(t.repeatedViolations) > 0 {
 			// A bug is reported with the first case that shows it. To keep baselines stable, that case must not depend on how changes were
 			// combined. So the lead change runs alone now, and the composed write runs again after all single writes.
 			single, composed := b[0].Unpacked()
@@ -102,21 +102,21 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	for _, c := range failed {
 		r.runBatch(ctx, batch{c})
 	}
-	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.rivals)
+	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.competingRequestCount)
 }
 
 // runner holds what the trials of one check share.
 type runner struct {
 	cp *check.ControlPlane
-	*spares
-	reported       map[string]bool    // by Violation.Key
-	subsetsRun     map[[3]string]bool // the cases that runSubsets has run, by kind, change and verb
-	rivals         int                // the number of requests sent for a value that another Service holds or has released
-	otherNamespace string             // the namespace for competing Services that have the same name as the owner
+	*spareValueSource
+	reportedKeys          map[string]bool    // the Violation.Key of each violation reported so far
+	subsetsRun            map[[3]string]bool // the cases that runSubsets has run, keyed by kind, change and verb
+	competingRequestCount int                // the number of requests sent for a value that another Service holds or has released
+	otherNamespace        string             // the namespace for competing Services that have the same name as the owner
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
-	return &runner{cp: cp, spares: &spares{cp: cp}, reported: map[string]bool{}, subsetsRun: map[[3]string]bool{}}
+	return &runner{cp: cp, spareValueSource: &spareValueSource{cp: cp}, reportedKeys: map[string]bool{}, subsetsRun: map[[3]string]bool{}}
 }
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.
@@ -124,14 +124,13 @@ func (r *runner) supports(c plan.Case) bool {
 	return (!c.DualStack() || len(r.cp.Model().Families) == 2) && !slices.ContainsFunc(c.Features(), func(f string) bool { return !r.cp.Claims(f) }) && r.versionSupports(c.Change)
 }
 
-// versionSupports reports whether the server's Kubernetes version supports every part of a change.
 func (r *runner) versionSupports(c *plan.Change) bool {
 	return !slices.ContainsFunc(c.Parts(), func(part *plan.Change) bool {
 		return spec.Default().Get(part.Needs[0]).Versions != "" && !r.cp.CanTest(part.Needs[0])
 	})
 }
 
-// groupIntoBatches groups the cases that can share a Service because they do not change it. Each persisted case gets a batch of its own.
+// groupIntoBatches groups the cases that can share a Service because they do not change it. Each persisted case gets a separate batch.
 func groupIntoBatches(cases []plan.Case) (all []batch) {
 	type group struct {
 		kind                  *plan.Kind

@@ -14,10 +14,10 @@ import (
 // experiment is a sequence of writes that can be repeated on new Services: a batch of the plan, or a random history.
 type experiment interface {
 	run(ctx context.Context, t *trial)
-	// simpler returns variants to try if the experiment fails, those that remove the most first.
-	simpler() []experiment
-	// composed reports whether the experiment makes several changes, so that a violation may be attributed to the wrong change.
-	composed() bool
+	// simplerVariants returns the variants to try if the experiment fails, starting with those that remove the most.
+	simplerVariants() []experiment
+	// isComposed reports whether the experiment makes several changes, so that a violation may be attributed to the wrong change.
+	isComposed() bool
 }
 
 // batch is a list of cases that share one Service.
@@ -28,10 +28,10 @@ func (b batch) run(ctx context.Context, t *trial) {
 	t.runCases(ctx)
 }
 
-func (b batch) composed() bool { return b[0].Change.Composed() }
+func (b batch) isComposed() bool { return b[0].Change.Composed() }
 
-// simpler handles only a batch of one case, because runBatch bisects longer batches.
-func (b batch) simpler() (variants []experiment) {
+// simplerVariants handles only a batch of one case, because runBatch bisects longer batches.
+func (b batch) simplerVariants() (variants []experiment) {
 	for _, c := range b[0].Simpler() {
 		variants = append(variants, batch{c})
 	}
@@ -40,12 +40,12 @@ func (b batch) simpler() (variants []experiment) {
 
 // runBatch runs a batch, and bisects it if it shows a new bug. It returns true if it has reported a bug.
 func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
-	t, before := r.runTrial(ctx, b, false), len(r.reported)
+	t, before := r.runTrial(ctx, b, false), len(r.reportedKeys)
 	switch half := len(b) / 2; {
-	case len(t.found) == 0:
+	case len(t.newViolations) == 0:
 	case half == 0:
 		r.shrink(ctx, t)
-		if t.explained {
+		if t.hasExplainedViolation {
 			r.runSubsets(ctx, b[0])
 		}
 	default:
@@ -54,7 +54,7 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 			r.confirmAndReport(ctx, t)
 		}
 	}
-	return len(r.reported) > before
+	return len(r.reportedKeys) > before
 }
 
 // runSubsets reruns a composed case with each of its changes left out in turn, in case a second bug has the same symptom as the one
@@ -79,21 +79,21 @@ const (
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 	left, deadline := maxVariants, time.Now().Add(maxShrinkTime)
-	if len(t.found) > 0 && t.experiment.composed() && len(r.runTrial(ctx, t.experiment, false).found) == 0 {
+	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runTrial(ctx, t.experiment, false).newViolations) == 0 {
 		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}
 	return r.shrinkWhile(ctx, t, func() bool {
 		left--
-		return left >= 0 && (r.cp.Simulated() || !t.experiment.composed() || time.Now().Before(deadline))
+		return left >= 0 && (r.cp.Simulated() || !t.experiment.isComposed() || time.Now().Before(deadline))
 	})
 }
 
 // shrinkWhile implements shrink, and calls mayTry before each variant. Unlike shrink.Minimize, it backtracks, because one
 // trial can show several bugs.
 func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) (simplest *trial) {
-	if len(t.found) > 0 {
-		for _, variant := range t.experiment.simpler() {
-			if len(t.found) == 0 || !mayTry() {
+	if len(t.newViolations) > 0 {
+		for _, variant := range t.experiment.simplerVariants() {
+			if len(t.newViolations) == 0 || !mayTry() {
 				break
 			}
 			if failed := r.shrinkWhile(ctx, r.runTrial(ctx, variant, false), mayTry); failed != nil {
@@ -104,19 +104,18 @@ func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) 
 		r.confirmAndReport(ctx, t)
 	}
 	t.dropReported()
-	if simplest == nil && len(t.reportedBefore) > 0 {
+	if simplest == nil && len(t.repeatedViolations) > 0 {
 		return t
 	}
 	return simplest
 }
 
-// dropReported moves the violations that the check has already reported from found to reportedBefore.
 func (t *trial) dropReported() {
-	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
-		if t.reported[v.Key()] {
-			t.reportedBefore = append(t.reportedBefore, v)
+	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
+		if t.reportedKeys[v.Key()] {
+			t.repeatedViolations = append(t.repeatedViolations, v)
 		}
-		return t.reported[v.Key()]
+		return t.reportedKeys[v.Key()]
 	})
 }
 
@@ -124,13 +123,13 @@ func (t *trial) dropReported() {
 // in the simpler trial never causes a violated MUST to be dropped.
 func (t *trial) dropExplainedBy(simpler *trial) {
 	t.dropReported()
-	before := len(t.found)
-	t.found = slices.DeleteFunc(t.found, func(v check.Violation) bool {
-		return t.experiment.composed() && slices.ContainsFunc(simpler.reportedBefore, func(w check.Violation) bool {
+	before := len(t.newViolations)
+	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
+		return t.experiment.isComposed() && slices.ContainsFunc(simpler.repeatedViolations, func(w check.Violation) bool {
 			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && highestLevel(w) >= highestLevel(v)
 		})
 	})
-	t.explained = t.explained || len(t.found) < before
+	t.hasExplainedViolation = t.hasExplainedViolation || len(t.newViolations) < before
 }
 
 func highestLevel(v check.Violation) (highest int) {
@@ -150,11 +149,11 @@ func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 	if t.cases[0].Static { // static values are scarce, and no other check competes for them
 		runs = 2
 	}
-	for run, pending := 1, t.found; ; run++ {
+	for run, pending := 1, t.newViolations; ; run++ {
 		var repeated []check.Violation
-		for _, v := range t.found {
+		for _, v := range t.newViolations {
 			always := slices.ContainsFunc(pending, func(w check.Violation) bool { return w.Key() == v.Key() })
-			if !t.mustRepeat[v.Key()] || always && run == runs {
+			if !t.keysNeedingRepeat[v.Key()] || always && run == runs {
 				r.report(v)
 			} else if always {
 				repeated = append(repeated, v)
@@ -166,15 +165,15 @@ func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 		}
 		r.skipRefusedPorts = true
 		t = r.runTrial(ctx, t.experiment, run == runs-1)
-		if len(t.found) == 0 {
+		if len(t.newViolations) == 0 {
 			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)
 		}
 	}
 }
 
 func (r *runner) report(v check.Violation) {
-	if !r.reported[v.Key()] {
-		r.reported[v.Key()] = true
+	if !r.reportedKeys[v.Key()] {
+		r.reportedKeys[v.Key()] = true
 		r.cp.Report(v)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Ginkgo can run specs only once per process, so this one test runs all jobs against the reference.
+// Ginkgo can run specs only once per process, so this one test runs all jobs against the reference implementation.
 func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 	const byUpdate, byLastUpdate = spec.AllocNodePortUpdateReleases, spec.AllocFinalizerKeeps
 	replacePort := plan.Changes[slices.IndexFunc(plan.Changes, func(c *plan.Change) bool { return c.Name == "replace a port" })]
@@ -80,9 +80,9 @@ func TestAShouldDoesNotExplainAMust(t *testing.T) {
 	should := check.Violation{Breaks: ids(spec.APINodePortKept), Field: "spec.ports[0].nodePort"}
 	must := check.Violation{Breaks: ids(spec.APINodePortKept, spec.APITypeChange), Field: "spec.ports[1].nodePort"}
 	explains := func(simpler, composed check.Violation) bool {
-		failed := &trial{runner: newRunner(nil), experiment: &history{}, found: []check.Violation{composed}}
-		failed.dropExplainedBy(&trial{reportedBefore: []check.Violation{simpler}})
-		return len(failed.found) == 0
+		failed := &trial{runner: newRunner(nil), experiment: &history{}, newViolations: []check.Violation{composed}}
+		failed.dropExplainedBy(&trial{repeatedViolations: []check.Violation{simpler}})
+		return len(failed.newViolations) == 0
 	}
 	if explains(should, must) || !explains(must, should) {
 		t.Errorf("a SHOULD explains a MUST: %t, a MUST explains a SHOULD: %t", explains(should, must), explains(must, should))

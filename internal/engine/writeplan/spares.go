@@ -14,12 +14,12 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spares finds free cluster IPs and node ports for cases to request. Most come from the upper bands, because a server that leaks them
+// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper bands, since a leaky server
 // would soon exhaust this worker's share of a lower band.
-type spares struct {
+type spareValueSource struct {
 	cp *check.ControlPlane
-	// avoid has the values that were in use at the last listing of Services, and the values drawn since then.
-	avoid map[writes.Value]bool
+	// valuesToAvoid holds the values that were in use at the last listing of Services, and the values drawn since then.
+	valuesToAvoid map[writes.Value]bool
 	// sharedPort is the node port for cases where TCP and UDP share one. It is reserved because kube-apiserver releases such a port twice
 	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go), which would affect a Service that got it in between.
 	sharedPort int32
@@ -27,8 +27,8 @@ type spares struct {
 	skipRefusedPorts bool
 }
 
-// env returns a plan.Env that supplies fresh cluster IPs and node ports. They come from the lower bands if static is set.
-func (s *spares) env(ctx context.Context, static bool) *plan.Env {
+// env returns a plan.Env that supplies fresh cluster IPs and node ports. If the parameter static is true, they come from the lower bands.
+func (s *spareValueSource) env(ctx context.Context, static bool) *plan.Env {
 	cp, ips, ports := s.cp, map[string]string{}, map[string]int32{}
 	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Model().PolicyOfExternalIPs}
 	e.NodePorts.First, e.NodePorts.Last = cp.NodePorts()
@@ -63,7 +63,7 @@ func (s *spares) env(ctx context.Context, static bool) *plan.Env {
 }
 
 // envRequesting returns an Env in which the cases of plan.WaysToRequest request v.
-func (s *spares) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
+func (s *spareValueSource) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 	e := s.env(ctx, false)
 	spare := e.Port
 	e.IP = func(string, corev1.IPFamily) string { return v.IP.String() }
@@ -77,9 +77,9 @@ func (s *spares) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 }
 
 // abandonSharedPort stops using sharedPort, because the server has leaked it. Later cases get a random port instead.
-func (s *spares) abandonSharedPort() { s.sharedPort = -1 }
+func (s *spareValueSource) abandonSharedPort() { s.sharedPort = -1 }
 
-func (s *spares) randomPort(r spec.PortRange) writes.Value {
+func (s *spareValueSource) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
 }
 
@@ -88,7 +88,7 @@ const maxPortProbes = 64
 
 // drawPort returns a port of the upper band that is probably free. With skipRefusedPorts, it skips the ports that a plain Service
 // cannot get, so that an earlier leak is not blamed on a request that happens to use the port.
-func (s *spares) drawPort(ctx context.Context, e *plan.Env) int32 {
+func (s *spareValueSource) drawPort(ctx context.Context, e *plan.Env) int32 {
 	for probes := 0; ; probes++ {
 		port := s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
 		if !s.skipRefusedPorts || probes == maxPortProbes || s.cp.GrantsNodePort(ctx, port) {
@@ -97,17 +97,17 @@ func (s *spares) drawPort(ctx context.Context, e *plan.Env) int32 {
 	}
 }
 
-// draw returns a random value that is probably free and was not drawn before. It skips the values of owner, which may be nil or
-// newer than s.avoid, because requesting a value that the Service already holds would change nothing.
-func (s *spares) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
+// draw returns a random value that is probably free and was not drawn before. It skips the values of the owner Service, which may be nil or
+// newer than s.valuesToAvoid, because requesting a value that the Service already holds would change nothing.
+func (s *spareValueSource) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
 	for range 2 {
-		for i := 0; i < 256 && s.avoid != nil; i++ {
-			if v := random(); !s.avoid[v] && !slices.Contains(writes.Held(owner), v) {
-				s.avoid[v] = true
+		for i := 0; i < 256 && s.valuesToAvoid != nil; i++ {
+			if v := random(); !s.valuesToAvoid[v] && !slices.Contains(writes.Held(owner), v) {
+				s.valuesToAvoid[v] = true
 				return v
 			}
 		}
-		s.avoid = valuesInUse(ctx, s.cp)
+		s.valuesToAvoid = valuesInUse(ctx, s.cp)
 	}
 	check.LeaveUnjudged(check.ByFreeRange, "the upper band with %s has too few free values", random())
 	return writes.Value{}

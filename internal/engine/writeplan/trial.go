@@ -24,38 +24,38 @@ import (
 type trial struct {
 	*runner
 	experiment experiment
-	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test who holds them.
+	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test which are still allocated.
 	cases []plan.Case
-	// thorough makes the trial wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
-	thorough  bool
-	restarted bool // whether the API server has restarted since the owner was created
+	// isThorough makes the trial wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
+	isThorough bool
+	restarted  bool // whether the API server has restarted since the owner was created
 
-	env      *plan.Env
-	manifest *corev1.Service
-	created  []*corev1.Service // to be deleted after the trial
-	// requested are the values that writes have asked for, but that must be free afterward.
-	requested []writes.Value
+	env             *plan.Env
+	manifest        *corev1.Service
+	createdServices []*corev1.Service // to be deleted after the trial
+	// requestedValues are the values that writes have asked for, but that must be free afterward.
+	requestedValues []writes.Value
 	// contestedValue is the value of another Service that a case with plan.ValueInUse requests.
 	contestedValue *writes.Value
 	// addressUIDs maps each cluster IP to the UID that its IPAddress object had before the write.
 	addressUIDs map[writes.Value]types.UID
 
-	// found are the new violations, and reportedBefore are the violations that the check has already reported.
-	found, reportedBefore []check.Violation
-	// mustRepeat holds the keys of the violations that are reported only if they occur again in a rerun.
-	mustRepeat map[string]bool
-	// explained is set if a violation was dropped because a simpler trial had the same symptom.
-	explained bool
+	// These hold the trial's violations, split by whether the check has already reported them.
+	newViolations, repeatedViolations []check.Violation
+	// keysNeedingRepeat holds the keys of the violations that are reported only if they occur again in a rerun.
+	keysNeedingRepeat map[string]bool
+	// hasExplainedViolation is set if a violation was dropped because a simpler trial had the same symptom.
+	hasExplainedViolation bool
 }
 
 // begin prepares for writes to one Service, with new spare values.
 func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
-	t.cases, t.thorough, t.env = cases, t.thorough || cases[0].Static, t.spares.env(ctx, cases[0].Static)
+	t.cases, t.isThorough, t.env = cases, t.isThorough || cases[0].Static, t.spareValueSource.env(ctx, cases[0].Static)
 }
 
-func (r *runner) runTrial(ctx context.Context, e experiment, thorough bool) *trial {
-	t := &trial{runner: r, experiment: e, thorough: thorough, mustRepeat: map[string]bool{}}
-	t.found = r.cp.Trial(func() {
+func (r *runner) runTrial(ctx context.Context, e experiment, isThorough bool) *trial {
+	t := &trial{runner: r, experiment: e, isThorough: isThorough, keysNeedingRepeat: map[string]bool{}}
+	t.newViolations = r.cp.Trial(func() {
 		e.run(ctx, t)
 		t.cleanUp(ctx)
 	})
@@ -63,7 +63,6 @@ func (r *runner) runTrial(ctx context.Context, e experiment, thorough bool) *tri
 	return t
 }
 
-// recordValidRequestRejected records that a valid request was rejected.
 func (t *trial) recordValidRequestRejected(a check.Response, subject string, breaks ...spec.ID) {
 	t.recordRejection(a, check.Violation{Breaks: breaks, Subject: subject})
 }
@@ -71,7 +70,7 @@ func (t *trial) recordValidRequestRejected(a check.Response, subject string, bre
 // recordRejection completes and records the violation of a rejected request, which counts only if it repeats.
 func (t *trial) recordRejection(a check.Response, v check.Violation) {
 	v.Field, v.Expected = cmp.Or(a.Fields()...), "the request to be accepted"
-	t.mustRepeat[v.Key()] = true
+	t.keysNeedingRepeat[v.Key()] = true
 	t.cp.Violated(a, v)
 }
 
@@ -101,7 +100,7 @@ func (t *trial) runCases(ctx context.Context) {
 
 func (t *trial) recordAddressUIDs(ctx context.Context) {
 	t.addressUIDs = map[writes.Value]types.UID{}
-	if t.thorough {
+	if t.isThorough {
 		for _, v := range writes.Held(t.env.Stored) {
 			t.addressUIDs[v] = t.cp.AddressObject(ctx, v.IP.String())
 		}
@@ -145,7 +144,7 @@ func (t *trial) createOwner(ctx context.Context) bool {
 		if slices.Contains(writes.Held(t.manifest), writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
 		}
-		t.recordValidRequestRejected(a, "the creation of "+c.Kind.Name, t.blameCreation(a)...)
+		t.recordValidRequestRejected(a, "the creation of "+c.Kind.Name, t.requirementsForRejectedCreate(a)...)
 		return false
 	}
 	if c.Kind.Terminating {
@@ -175,7 +174,7 @@ func (t *trial) occupyPort(ctx context.Context) bool {
 func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	manifest, old := t.manifest, t.env.Stored
 	if c.Verb == plan.Create {
-		e := t.spares.env(ctx, false)
+		e := t.spareValueSource.env(ctx, false)
 		spare := e.Port
 		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // use other ports than the owner's, or the create would be rejected for a port conflict
 		manifest, old = c.Kind.Manifest(e), nil
@@ -185,9 +184,9 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	check.Must(err)
 	a := t.send(ctx, "", request)
 	if !c.Persists() {
-		t.requested = append(t.requested, t.spareValuesOf(c, manifest)...)
+		t.requestedValues = append(t.requestedValues, t.spareValuesOf(c, manifest)...)
 	} else if c.Change.Includes(plan.RemoveFinalizer) { // the response may have new values, which are free if the Service is gone
-		t.requested = append(t.requested, writes.Held(a.Service)...)
+		t.requestedValues = append(t.requestedValues, writes.Held(a.Service)...)
 	}
 	obstacle, mustReject := obstacles[c.Obstacle]
 	switch {
@@ -195,19 +194,19 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		return t.recreateOwner(ctx)
 	case c.Obstacle == plan.ValueInUse && a.Service != nil:
 		t.cp.Violated(a, check.Violation{
-			Breaks: blameConflict(*t.contestedValue, a.Service), Subject: "an update that requests " + t.contestedValue.String() + ", which another Service holds",
+			Breaks: requirementsForConflict(*t.contestedValue, a.Service), Subject: "an update that requests " + t.contestedValue.String() + ", which another Service holds",
 			Expected: "the request to be rejected",
 		})
 		return false
 	case c.Change.Invalid && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
+		t.cp.Violated(a, check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.recreateOwner(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
-		v := check.Violation{Breaks: blameAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
-		t.mustRepeat[v.Key()] = true
+		v := check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		t.keysNeedingRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: obstacle.breaks(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
+		t.cp.Violated(a, check.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
 		return t.recreateOwner(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
 	case c.Obstacle == plan.DryRun && isAllocationError(a): // kube-apiserver only simulates allocation in a dry run, which separate checks test
@@ -215,7 +214,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
 		}
-		t.recordValidRequestRejected(a, "a request to "+c.Change.Name+", by "+string(c.Verb), t.blameRejection(c, request, old, a)...)
+		t.recordValidRequestRejected(a, "a request to "+c.Change.Name+", by "+string(c.Verb), t.requirementsForRejection(c, request, old, a)...)
 		return !c.Persists()
 	}
 	return true
@@ -234,7 +233,7 @@ func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 		!slices.ContainsFunc(stored.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == stored.Spec.HealthCheckNodePort })
 }
 
-// mayFailInternally reports whether kube-apiserver itself responds to this invalid write with 500: for some node ports (updateNodePorts and
+// mayFailInternally reports whether even kube-apiserver responds to this invalid write with 500: for some node ports (updateNodePorts and
 // allocHealthCheckNodePort in storage/alloc.go), where separate SHOULDs cover the status code, and for ports that it cannot merge.
 func mayFailInternally(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
@@ -246,7 +245,7 @@ func (t *trial) recreateOwner(ctx context.Context) bool {
 		return false
 	}
 	t.cleanUp(ctx)
-	t.env, t.requested = t.spares.env(ctx, false), nil
+	t.env, t.requestedValues = t.spareValueSource.env(ctx, false), nil
 	return t.createOwner(ctx)
 }
 
@@ -264,7 +263,7 @@ func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []w
 	return values
 }
 
-// read returns the owner after the writes, or nil if they deleted it as expected. ok is false if it wrongly exists or is missing.
+// read returns the owner Service after the writes, or nil after an expected deletion. ok is false if the owner wrongly exists or is missing.
 func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
 	if c.Verb == plan.StatusPatch && a.Service != nil { // no document promises that a status patch removes a finalizer, so try a normal patch
@@ -275,7 +274,7 @@ func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 	deleted := c.Persists() && (c.Change.Includes(plan.RemoveFinalizer) && c.Kind.Terminating || c.Change == plan.Deletion && len(t.manifest.Finalizers) == 0)
 	if deleted != (a.Service == nil) {
 		expected := map[bool]string{true: "it is gone", false: "it still exists"}[deleted]
-		t.cp.Violated(a, check.Violation{Breaks: blameExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
+		t.cp.Violated(a, check.Violation{Breaks: requirementsForExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
 		return nil, false
 	}
 	return a.Service, true
@@ -294,36 +293,35 @@ func (t *trial) servicesPath(namespace string) string {
 func (t *trial) send(ctx context.Context, namespace string, r plan.Request) check.Response {
 	a := t.cp.Do(ctx, r.Method, t.servicesPath(namespace)+r.Path, r.ContentType, r.Body, func(q url.Values) { maps.Copy(q, r.Query) })
 	if a.Code == http.StatusCreated && a.Service != nil && !r.Query.Has("dryRun") {
-		t.created = append(t.created, a.Service)
+		t.createdServices = append(t.createdServices, a.Service)
 	}
 	return a
 }
 
-func (t *trial) cleanUp(ctx context.Context) { t.deleteFrom(ctx, 0) }
+func (t *trial) cleanUp(ctx context.Context) { t.deleteCreatedSince(ctx, 0) }
 
-// deleteFrom deletes the Services that were created after the first n.
-func (t *trial) deleteFrom(ctx context.Context, n int) {
-	for _, svc := range t.created[n:] {
+func (t *trial) deleteCreatedSince(ctx context.Context, n int) {
+	for _, svc := range t.createdServices[n:] {
 		path := t.servicesPath(svc.Namespace) + "/" + svc.Name
 		if a := t.cp.Do(ctx, http.MethodDelete, path, "", nil); a.Accepted() && len(svc.Finalizers) > 0 {
 			t.cp.Do(ctx, http.MethodPatch, path, string(types.MergePatchType), []byte(`{"metadata":{"finalizers":null}}`))
 		}
 	}
-	t.created = t.created[:n]
+	t.createdServices = t.createdServices[:n]
 }
 
-// sendAllocatingCase creates a Service and, unless way.Verb is Create, updates it. It returns the last response. complete edits the manifest.
-func (t *trial) sendAllocatingCase(ctx context.Context, way plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
-	manifest := way.Kind.Manifest(e)
+// sendAllocatingCase creates a Service from a manifest edited by the callback, updates it unless the verb is Create, and returns the last response.
+func (t *trial) sendAllocatingCase(ctx context.Context, requestCase plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
+	manifest := requestCase.Kind.Manifest(e)
 	complete(manifest)
-	if way.Verb != plan.Create {
-		a := t.create(ctx, manifest, way.Verb)
+	if requestCase.Verb != plan.Create {
+		a := t.create(ctx, manifest, requestCase.Verb)
 		if a.Service == nil {
 			return a
 		}
 		e.Stored = a.Service
 	}
-	request, err := way.Request(manifest, e)
+	request, err := requestCase.Request(manifest, e)
 	check.Must(err)
 	return t.send(ctx, manifest.Namespace, request)
 }
