@@ -35,7 +35,7 @@ type Guard struct {
 	Owns func(namespace string) bool
 	// Primary is the cluster's default IP family.
 	Primary corev1.IPFamily
-	// DryRun means that the server supports dry runs. If it does not, a possibly unsafe write is blocked even if the server would reject it.
+	// DryRun means that the server supports dry runs. Without them, a possibly unsafe write is blocked even if the server would reject the write.
 	DryRun bool
 	// NodePorts restricts the node ports that Services may use. It is nil if the whole node port range is safe.
 	NodePorts *NodePorts
@@ -79,7 +79,7 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		case reason != "":
 			g.Blocked(reason)
 			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
-		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // the real write might be accepted
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the dry run's rejection, because the real write might be accepted
 			return dryRun, nil
 		}
 	}
@@ -95,12 +95,12 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// admissionSuspicion is the reason to dry-run a Service write that looks safe: a webhook could still set a class that provisions a load balancer.
-const admissionSuspicion = "admission may change its loadBalancerClass"
+// admissionWebhookReason is the reason to dry-run a Service write that looks safe: a webhook could still set a class that provisions a load balancer.
+const admissionWebhookReason = "admission may change its loadBalancerClass"
 
 var clearsClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
-// inspectWrite returns why a write may be unsafe, or "". If a dry run can find out, result is an empty object to decode its response into.
+// inspectWrite returns why a write may be unsafe, or "". If a dry run can settle that, it also returns an empty object for the response.
 func (g *Guard) inspectWrite(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
 	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
 	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {
@@ -145,7 +145,7 @@ func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadB
 		}
 	}
 	if mentionsLoadBalancer && g.DryRun {
-		suspicion = cmp.Or(suspicion, admissionSuspicion)
+		suspicion = cmp.Or(suspicion, admissionWebhookReason)
 	}
 	return suspicion, &corev1.Service{}
 }
@@ -160,14 +160,14 @@ func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Obje
 	if err != nil {
 		return "it sends a request whose effect cannot be predicted"
 	}
-	if what := Of(into, g.Primary); what == provisionsLoadBalancer || what != "" && !g.Disposable {
+	if what := Of(into, g.Primary); what == loadBalancerHazard || what != "" && !g.Disposable {
 		return "it stores " + what
 	}
 	return ""
 }
 
 // confirmWithDryRun sends a possibly unsafe write as a dry run, and returns the reason to block it. The reason is empty if the server rejects the
-// write or would store a harmless object. If result is a *metav1.Status, the write is blocked unless the server rejects it.
+// write or would store a harmless object. If the parameter result is a *metav1.Status, only a rejection clears the write.
 func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
 	// A DELETE is never tried as a dry run: if its body has options, the server ignores the dryRun query parameter and really deletes.
 	if !g.DryRun || result == nil || request.Method == http.MethodDelete {
@@ -191,7 +191,7 @@ func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result run
 		return "", nil, err
 	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
 		return "", nil, fmt.Errorf("dry run before the request: status %d", code)
-	case code == http.StatusInternalServerError && suspicion != admissionSuspicion && (g.NodePorts != nil || suspicion == LoadBalancer):
+	case code == http.StatusInternalServerError && suspicion != admissionWebhookReason && (g.NodePorts != nil || suspicion == LoadBalancer):
 		return suspicion, nil, nil // a dry run may find no free node port although the real request would
 	case code >= http.StatusBadRequest:
 		return "", response, nil

@@ -78,13 +78,13 @@ func TestGuardLimitsTheNumberOfServices(t *testing.T) {
 	}
 }
 
-// classWebhook is a fake API server whose admission webhook gives every Service a cloud provider's loadBalancerClass.
-type classWebhook struct {
+// classWebhookServer is a fake API server whose admission webhook gives every Service a cloud provider's loadBalancerClass.
+type classWebhookServer struct {
 	echoServer
 	rejectsDryRuns bool
 }
 
-func (w *classWebhook) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *classWebhookServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := `{"spec":{"type":"LoadBalancer","loadBalancerClass":"service.k8s.aws/nlb"}}`
 	if w.rejectsDryRuns && r.URL.Query().Has("dryRun") {
 		body = "invalid"
@@ -106,7 +106,7 @@ func TestGuardStoresNothingForAProvider(t *testing.T) {
 		{"PATCH", `[{"op":"add","path":"/spec/type","value":"LoadBalancer"}]`, false},
 	} {
 		for _, disposable := range []bool{false, true} {
-			server := &classWebhook{rejectsDryRuns: c.rejectsDryRuns}
+			server := &classWebhookServer{rejectsDryRuns: c.rejectsDryRuns}
 			reason := sendThroughGuard(&Guard{Next: server, DryRun: true, Disposable: disposable}, c.method, servicesPath, c.body)
 			if server.storedWrites > 0 || !c.rejectsDryRuns && reason != LoadBalancer {
 				t.Errorf("%+v, disposable %t: %d writes, blocked for %q", c, disposable, server.storedWrites, reason)

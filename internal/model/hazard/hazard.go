@@ -25,10 +25,10 @@ const (
 	maxQualifiedPortName = 128
 )
 
-const provisionsLoadBalancer = "a Service that provisions a load balancer"
+const loadBalancerHazard = "a Service that provisions a load balancer"
 
 // LoadBalancer is the reason for which a Guard blocks a write that a load balancer provider would act on.
-const LoadBalancer = "it stores " + provisionsLoadBalancer
+const LoadBalancer = "it stores " + loadBalancerHazard
 
 // reservedRanges are the IP ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).
 var reservedRanges = []netip.Prefix{
@@ -36,8 +36,8 @@ var reservedRanges = []netip.Prefix{
 	netip.MustParsePrefix("198.18.0.0/15"), netip.MustParsePrefix("2001:db8::/32"),
 }
 
-// Of describes what makes object unsafe to store in a cluster with real workloads, or returns "" if it is harmless. primary is the IP family to
-// assume for a Service that specifies none. An object of an unknown kind is unsafe.
+// Of describes what makes object unsafe to store in a cluster with real workloads, or returns "" if it is harmless. A Service without ipFamilies
+// is assumed to use the given primary family. An object of an unknown kind is unsafe.
 func Of(object runtime.Object, primary corev1.IPFamily) string {
 	switch o := object.(type) {
 	case *corev1.Service:
@@ -57,7 +57,7 @@ func Of(object runtime.Object, primary corev1.IPFamily) string {
 func servicePortsHazard(s *corev1.Service) string {
 	switch {
 	case candidate.NeedsProvider(&s.Spec):
-		return provisionsLoadBalancer
+		return loadBalancerHazard
 	case len(s.Spec.Ports) > maxPorts:
 		return fmt.Sprintf("a Service with more than %d ports", maxPorts)
 	case slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Protocol == corev1.ProtocolSCTP }):

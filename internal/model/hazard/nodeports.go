@@ -12,7 +12,7 @@ import (
 // NodePorts keeps Services from taking ports on which the nodes' daemons listen, if the node port range includes such ports. For example, node port
 // 10250 blocks the kubelet. Dynamic allocation can pick any port, so only explicitly requested ports are safe.
 type NodePorts struct {
-	// Range is the node port range of the cluster, and Safe the part of it that may be requested.
+	// Range is the node port range of the cluster, and Safe is the part of that range that Services may request.
 	Range, Safe spec.PortRange
 
 	requestedPorts sync.Map // the set of port numbers that inspectRequest has allowed
