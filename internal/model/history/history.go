@@ -29,24 +29,24 @@ type Effect struct {
 	Others bool
 }
 
-// Take returns the Effect of allocating a free register to holder.
+// Take returns the Effect of allocating a free register to the given holder.
 func Take(register, holder string) Effect { return Effect{Register: register, From: Free, To: holder} }
 
-// Give returns the Effect of holder releasing register.
+// Give returns the Effect of the given holder releasing the register.
 func Give(register, holder string) Effect { return Effect{Register: register, From: holder, To: Free} }
 
-// See returns the Effect of a read that finds value in register.
+// See returns the Effect of a read that finds the given value in the register.
 func See(register, value string) Effect { return Effect{Register: register, From: value, To: value} }
 
 // Turn returns the Effect of changing a register's value.
 func Turn(register, from, to string) Effect { return Effect{Register: register, From: from, To: to} }
 
-// Refuse returns the Effect of a request that is rejected because another Service holds register. to names the requesting Service.
+// Refuse returns the Effect of a request that is rejected because another Service holds the register. The second argument names the requester.
 func Refuse(register, to string) Effect { return Effect{Register: register, From: to, Others: true} }
 
 func (e *Effect) changesValue() bool { return !e.Others && e.From != e.To }
 
-// applyTo returns the register's value after the effect, and whether the effect is possible when the register holds value.
+// applyTo returns the register's value after the effect, and whether the effect is possible when the register holds the given value.
 func (e *Effect) applyTo(value string) (string, bool) {
 	if e.Others {
 		return value, value != Free && value != e.From
@@ -68,7 +68,6 @@ type Operation struct {
 	Command, Answer string
 }
 
-// effectOn returns the operation's effect on register, or nil if it has none.
 func (o *Operation) effectOn(register string) *Effect {
 	for i := range o.Effects {
 		if o.Effects[i].Register == register {
@@ -78,7 +77,7 @@ func (o *Operation) effectOn(register string) *Effect {
 	return nil
 }
 
-// Cloud records uncertainty about a register: a request for it has an unknown outcome, so it may be allocated at any time after From.
+// Cloud records uncertainty about a register. After a request with an unknown outcome, the register may be allocated at any time after From.
 type Cloud struct {
 	Register string
 	From     time.Duration
@@ -107,18 +106,18 @@ type Unexplained struct {
 	Twice, Leaked, Stale bool
 }
 
-// Decide checks linearizability, and returns a part of the history that violates it, or nil. bound is the time limit of each search, and undecided
+// Decide returns a non-linearizable part of the history, or nil. timeLimit applies to each register's search. The second result
 // lists the registers whose search timed out.
-func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []string) {
-	byRegister := h.registers()
+func (h *History) Decide(timeLimit time.Duration) (u *Unexplained, undecided []string) {
+	byRegister := h.operationsByRegister()
 	names := make([]string, 0, len(byRegister))
 	for name := range byRegister {
 		names = append(names, name)
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		s := &search{register: name, initially: h.Initially[name], bound: bound}
-		switch s.decide(byRegister[name]) {
+		s := &registerSearch{register: name, initialValue: h.Initially[name], timeLimit: timeLimit}
+		switch s.checkLinearizable(byRegister[name]) {
 		case porcupine.Illegal:
 			return s.firstViolation(byRegister[name]), undecided
 		case porcupine.Unknown:
@@ -128,8 +127,8 @@ func (h *History) Decide(bound time.Duration) (u *Unexplained, undecided []strin
 	return h.findFalseExhaustion(), undecided
 }
 
-// registers groups the operations by register, sorted by start time. It omits rejections that a request with an unknown outcome may have caused.
-func (h *History) registers() map[string][]Operation {
+// operationsByRegister sorts each register's operations by start time. It omits rejections that a request with an unknown outcome may have caused.
+func (h *History) operationsByRegister() map[string][]Operation {
 	uncertainFrom := map[string]time.Duration{}
 	for _, c := range h.Clouds {
 		if from, known := uncertainFrom[c.Register]; !known || c.From < from {
@@ -157,13 +156,13 @@ func compareByBegin(a, b Operation) int { return cmp.Compare(a.Begin, b.Begin) }
 // holdInterval is a period during which a register may have been allocated.
 type holdInterval struct {
 	from, to            time.Duration
-	allocation, release *Operation // nil if it happened before the history began, or never
+	allocation, release *Operation // allocation is nil if it preceded the history, and release is nil if there was none
 }
 
 // holdIntervals returns the periods in which each register may have been allocated. A release ends its holder's earliest unreleased allocation.
 func (h *History) holdIntervals() map[string][]holdInterval {
 	all := map[string][]holdInterval{}
-	for register, operations := range h.registers() {
+	for register, operations := range h.operationsByRegister() {
 		open := map[string][]int{}
 		begin := func(holder string, t holdInterval) {
 			open[holder] = append(open[holder], len(all[register]))
@@ -200,21 +199,21 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 	return slices.ContainsFunc(holdIntervals, func(t holdInterval) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
 }
 
-// unseenLeaks is how many addresses or ports a server may leak at the same time, and later repair, without any client noticing.
-const unseenLeaks = 2
+// maxUnseenLeaks is how many addresses or ports a server may leak at the same time, and later repair, without any client noticing.
+const maxUnseenLeaks = 2
 
 // EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those values. A value whose
-// own history is not linearizable does not count as free. If one of the band has leaked, none does: the others may have leaked too, and been
+// own history is not linearizable does not count as free. If one upper-band value has leaked, none counts as free: the others may have leaked too, and been
 // repaired before a client requested them.
-func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []string) {
-	holdIntervals, operations := h.holdIntervals(), h.registers()
+func (h *History) EarlyFallback(timeLimit time.Duration) (_ *Operation, free []string) {
+	holdIntervals, operations := h.holdIntervals(), h.operationsByRegister()
 	results := map[string]porcupine.CheckResult{}
-	searchOf := func(register string) *search {
-		return &search{register: register, initially: h.Initially[register], bound: bound}
+	searchOf := func(register string) *registerSearch {
+		return &registerSearch{register: register, initialValue: h.Initially[register], timeLimit: timeLimit}
 	}
 	resultOf := func(register string) porcupine.CheckResult {
 		if results[register] == "" {
-			results[register] = searchOf(register).decide(operations[register])
+			results[register] = searchOf(register).checkLinearizable(operations[register])
 		}
 		return results[register]
 	}
@@ -223,7 +222,7 @@ func (h *History) EarlyFallback(bound time.Duration) (_ *Operation, free []strin
 		free = slices.DeleteFunc(slices.Clone(o.Held), func(register string) bool {
 			return o.Fallback == "" || h.mayBeHeld(holdIntervals[register], o) || resultOf(register) != porcupine.Ok
 		})
-		if len(free) <= unseenLeaks {
+		if len(free) <= maxUnseenLeaks {
 			continue
 		}
 		if slices.ContainsFunc(o.Held, func(register string) bool {

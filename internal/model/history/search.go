@@ -10,25 +10,23 @@ import (
 	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
-// search checks the linearizability of one register.
-type search struct {
-	register, initially string
-	bound               time.Duration
+type registerSearch struct {
+	register, initialValue string
+	timeLimit              time.Duration
 }
 
-// modelInput is the input of a porcupine operation. If pending, the request had not finished at the cutoff time, and may have had no effect yet.
+// modelInput is the input of a porcupine operation. If pending is set, the request had not finished at the cutoff time, and may have had no effect yet.
 type modelInput struct {
 	effect  Effect
 	pending bool
 }
 
-// decide checks whether all the given operations on the register are linearizable.
-func (s *search) decide(operations []Operation) porcupine.CheckResult {
+func (s *registerSearch) checkLinearizable(operations []Operation) porcupine.CheckResult {
 	return s.checkUntil(operations, Never)
 }
 
-// checkUntil checks the linearizability of the history as it stood at moment, ignoring operations that began later.
-func (s *search) checkUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
+// checkUntil checks the linearizability of the history as it stood at the given moment, ignoring operations that began later.
+func (s *registerSearch) checkUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
 	var porcupineOps []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
@@ -45,12 +43,12 @@ func (s *search) checkUntil(operations []Operation, moment time.Duration) porcup
 			ClientId: o.Client, Input: modelInput{*e, pending}, Call: int64(o.Begin), Return: int64(end),
 		})
 	}
-	return porcupine.CheckOperationsTimeout(s.registerModel(), porcupineOps, s.bound)
+	return porcupine.CheckOperationsTimeout(s.registerModel(), porcupineOps, s.timeLimit)
 }
 
-func (s *search) registerModel() porcupine.Model {
+func (s *registerSearch) registerModel() porcupine.Model {
 	return porcupine.Model{
-		Init: func() any { return s.initially },
+		Init: func() any { return s.initialValue },
 		Step: func(state, input, _ any) (bool, any) {
 			value, in := state.(string), input.(modelInput)
 			after, possible := in.effect.applyTo(value)
@@ -65,12 +63,12 @@ func (s *search) registerModel() porcupine.Model {
 	}
 }
 
-// firstViolation describes the earliest violation in operations. If that is a read that revealed a duplicate allocation before the allocation's own
+// firstViolation describes the earliest violation in operations. If that is a read that revealed a duplicate allocation before the allocation's
 // response arrived, it reports the allocation instead, so that the kind of failure does not depend on which response was faster.
-func (s *search) firstViolation(operations []Operation) *Unexplained {
+func (s *registerSearch) firstViolation(operations []Operation) *Unexplained {
 	first := s.shortestViolation(operations)
 	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.effectOn(s.register).changesValue() })
-	if first.Stale && s.decide(writes) == porcupine.Illegal {
+	if first.Stale && s.checkLinearizable(writes) == porcupine.Illegal {
 		if cause := s.shortestViolation(writes); cause.Twice && cause.Last.Begin <= first.Last.End {
 			return cause
 		}
@@ -79,7 +77,7 @@ func (s *search) firstViolation(operations []Operation) *Unexplained {
 }
 
 // shortestViolation removes operations from a non-linearizable history for as long as it stays non-linearizable, and describes what is left.
-func (s *search) shortestViolation(operations []Operation) *Unexplained {
+func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained {
 	// Every prefix of a linearizable history is linearizable, so a binary search finds the first violation.
 	ends := make([]time.Duration, 0, len(operations))
 	for i := range operations {
@@ -110,7 +108,7 @@ func (s *search) shortestViolation(operations []Operation) *Unexplained {
 
 // smallerHistories returns copies of operations, each without a part whose removal cannot create a violation: either one operation that changes
 // nothing, or all operations of one holder together with the rejections that it may have caused.
-func (s *search) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
+func (s *registerSearch) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !sameOperation(&o, last) && leave(&o, o.effectOn(s.register)) })
 		if len(part) < len(operations) {
@@ -126,7 +124,7 @@ func (s *search) smallerHistories(operations []Operation, last *Operation) (redu
 		}
 	}
 	for _, holder := range transientHolders {
-		// Do not remove a holder that the last response mentions. If that response is a rejection, do not remove one that might have caused it.
+		// Do not remove a holder that the last response mentions. If that response is a rejection, keep any holder that might have caused the rejection.
 		if holder == latest && lastEffect.Others || !lastEffect.Others && (lastEffect.From == holder || lastEffect.To == holder) {
 			continue
 		}
@@ -147,8 +145,8 @@ func (s *search) smallerHistories(operations []Operation, last *Operation) (redu
 }
 
 // transientHolders returns the holders that took the register when it was free, and never passed it directly to another holder.
-func (s *search) transientHolders(operations []Operation) (transientHolders []string) {
-	others := map[string]bool{Free: true, s.initially: true}
+func (s *registerSearch) transientHolders(operations []Operation) (transientHolders []string) {
+	others := map[string]bool{Free: true, s.initialValue: true}
 	for i := range operations {
 		e := operations[i].effectOn(s.register)
 		switch {
@@ -167,8 +165,8 @@ func sameOperation(a, b *Operation) bool {
 	return a.Client == b.Client && a.Begin == b.Begin && a.End == b.End
 }
 
-// holdIntervalOf returns the period during which holder may have held the register.
-func (s *search) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
+// holdIntervalOf returns the period during which the given holder may have held the register.
+func (s *registerSearch) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
 	from = Never
 	for i := range operations {
 		o := &operations[i]
@@ -183,7 +181,7 @@ func (s *search) holdIntervalOf(operations []Operation, holder string) (from, to
 	return from, to
 }
 
-func (s *search) describeViolation(last *Operation) string {
+func (s *registerSearch) describeViolation(last *Operation) string {
 	e := last.effectOn(s.register)
 	switch {
 	case e.Others:
