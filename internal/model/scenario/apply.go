@@ -33,7 +33,7 @@ type Placement struct {
 	scenario Scenario
 	slot     int
 	state    State // the most recently applied state
-	// The written* maps hold the objects as last sent, by ID. Updates are patches against them, so a request has only the fields that change.
+	// The written* maps hold the objects as last sent, keyed by ID. Updates are patches against them, so a request contains only changed fields.
 	writtenServices  map[int]*corev1.Service
 	writtenSlices    map[int]*discoveryv1.EndpointSlice
 	writtenEndpoints map[int]metav1.Object // keyed by Service ID
@@ -54,7 +54,7 @@ func (e *Environment) Place(slot int, s Scenario) *Placement {
 	}
 }
 
-// Stored returns the existing Services as the API server returned them, by ID. The caller must not modify them.
+// Stored returns the existing Services as the API server returned them, keyed by ID. The caller must not modify them.
 func (p *Placement) Stored() map[int]*corev1.Service { return p.storedServices }
 
 // Apply moves the cluster to the state at index. If the server rejects a Service or one of its EndpointSlices, Apply
@@ -86,7 +86,7 @@ func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 	return v != nil && slices.ContainsFunc(v.Ports, func(port Port) bool { return others[p.nodePorts[port.NodePort]] })
 }
 
-// ApplyWith is like Apply, but calls write to send each request. write must return the stored Service, or nil for other kinds of object.
+// ApplyWith is like Apply, but calls write to send each request. That callback must return the stored Service, or nil for other kinds of object.
 func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
 	p.formerServices = maps.Clone(p.storedServices)
 	_, _ = p.moveTo(p.scenario.States[index], func(w Write) error { // errors come only from this callback, which returns none
@@ -155,7 +155,7 @@ func (e *Environment) Commands(slot int, s Scenario) (commands []string) {
 
 // describeEvents describes the idle time and the node changes that come before and after the API writes of s.States[index].
 func (e *Environment) describeEvents(s Scenario, index int) (before, after []string) {
-	before, after = e.nodeEvents(s.NodeBefore(index), s.States[index].Node)
+	before, after = e.describeNodeEvents(s.NodeBefore(index), s.States[index].Node)
 	if idle := s.IdleBefore(index); idle > 0 {
 		before = slices.Insert(before, 0, fmt.Sprintf("left the Services unchanged for %.0f seconds", idle.Seconds()))
 	}
@@ -169,8 +169,8 @@ func shellComments(events []string) (lines []string) {
 	return lines
 }
 
-// Rehearse walks through s with this placement's object names, ports and addresses, but sends nothing. It calls write for each API request, event for
-// each node change or idle period, and done after each state.
+// Rehearse walks through s with this placement's object names, ports and addresses, but sends nothing. The three callbacks are called for
+// each API request, for each node change or idle period, and after each state.
 func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.freeClusterIPs, twin.firstIngressIPs = maps.Clone(p.nodePorts), p.freeClusterIPs, p.firstIngressIPs
@@ -231,7 +231,7 @@ func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierror
 	// Delete Services before slices by default: for each UDP endpoint that a live Service loses, older kube-proxies run conntrack once per address.
 	removals := []func() error{
 		func() error {
-			return removeStale(p.writtenServices, func(id int) bool { return staleServices[id] || !updatable(p.writtenServices[id], services[id]) }, do)
+			return removeStale(p.writtenServices, func(id int) bool { return staleServices[id] || !canUpdateInPlace(p.writtenServices[id], services[id]) }, do)
 		},
 		func() error {
 			return removeStale(p.writtenSlices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
@@ -284,8 +284,8 @@ func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do
 	return nil
 }
 
-// updatable reports whether an update can turn old into next without changing an immutable field. It returns false if next is nil.
-func updatable(old, next *corev1.Service) bool {
+// canUpdateInPlace reports whether an update can turn the old Service into the next one without changing an immutable field. A nil next gives false.
+func canUpdateInPlace(old, next *corev1.Service) bool {
 	if next == nil || old.Name != next.Name || old.Spec.ClusterIP != next.Spec.ClusterIP {
 		return false
 	}
@@ -307,7 +307,7 @@ func (p *Placement) putService(id int, svc *corev1.Service, do func(Write) error
 	return createOrPatch(p.writtenServices, id, svc, true, do)
 }
 
-// createOrPatch creates object, or patches it if written has an earlier version. It sends nothing if the object is unchanged.
+// createOrPatch creates the object, or patches it if the map holds an earlier version. It sends nothing if the object is unchanged.
 func createOrPatch[T metav1.Object](written map[int]T, id int, object T, status bool, do func(Write) error) error {
 	r := Write{id: id, Object: object, Status: status}
 	if old, exists := written[id]; exists {
@@ -367,7 +367,7 @@ func (p *Placement) send(ctx context.Context, r Write) error {
 	return nil
 }
 
-// recordStored saves the Service that the server returned. It sorts its ports into the order that was sent, because probes refer to ports by index.
+// recordStored saves the Service that the server returned. It sorts the ports into the order sent, because probes refer to ports by index.
 func (p *Placement) recordStored(id int, sent, stored *corev1.Service) {
 	index := func(port corev1.ServicePort) int {
 		return slices.IndexFunc(sent.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })

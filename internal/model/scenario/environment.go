@@ -14,14 +14,14 @@ import (
 type Environment struct {
 	API       apiclient.Interface
 	Namespace string
-	// ServiceName and SliceName, if set, override the generated object names. They get only an ID, so only one scenario can be placed at a time.
+	// ServiceName and SliceName, if set, override the generated object names. They ignore the slot, so only one scenario can be placed at a time.
 	ServiceName, SliceName func(id int) string
 	// MaxServiceName, if set, returns the maximum safe length of the name of a Service with the given port name. It applies to Service.LongName.
 	MaxServiceName func(namespace, port string) int
 	// IPv6First swaps the families 4 and 6, so that a scenario written for IPv4 uses the cluster's primary family.
 	IPv6First bool
 	Nodes     [Nodes]candidate.Node
-	// ClientPods has one client pod for each node. These pods are never endpoints.
+	// ClientPods holds one client pod for each node. These pods are never endpoints.
 	ClientPods [Nodes]candidate.Client
 	// Backends are the server pods, which all scenarios share. If it is nil, endpoints get unique addresses that nothing listens on.
 	Backends []candidate.Pod
@@ -68,7 +68,7 @@ func (e *Environment) Capacity() int {
 	return slots
 }
 
-// Client returns the client of kind from on the given node. For an external client, node is where its traffic enters the cluster.
+// Client returns the client of the given kind on the given node. An external client's traffic enters the cluster at that node.
 func (e *Environment) Client(from From, node int) candidate.Client {
 	switch from {
 	case FromPod:
@@ -85,7 +85,7 @@ func (e *Environment) Client(from From, node int) candidate.Client {
 	return candidate.Client{Gateway: e.Nodes[node].Name}
 }
 
-// Backend returns the backend pod with the given number. If the environment has none, it makes up one whose IPs are unique to the Service.
+// Backend returns the backend pod with the given number. If the environment has no pods, it invents a pod with IPs unique to the Service.
 func (p *Placement) Backend(service, number int) candidate.Pod {
 	if p.env.Backends != nil {
 		return p.env.Backends[number]

@@ -48,19 +48,19 @@ type NodeControl struct {
 	owner        candidate.NodeOwner
 	originalNode *corev1.Node // the Node before any scenario changed it
 	current      Node
-	// untouched is true if the node has not been changed since its proxy started.
-	untouched bool
+	// isUntouched is true if the node has not been changed since its proxy started.
+	isUntouched bool
 }
 
 // ControlNode sets e.Node, so that scenarios can change the ChangingNode, which must be a node that the check added. The node is not modified until
-// the first Apply, because some proxies must be ready before pods can start. If addresses is true, that Apply also removes the node's secondary
+// the first Apply, because some proxies must be ready before pods can start. If the last argument is true, that Apply also removes the node's secondary
 // addresses, so that a scenario can add them.
 func (e *Environment) ControlNode(ctx context.Context, owner candidate.NodeOwner, addresses bool) error {
 	object, err := e.API.CoreV1().Nodes().Get(ctx, e.Nodes[ChangingNode].Name, metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
-	e.Node = &NodeControl{env: e, owner: owner, originalNode: object, current: Node{Moved: true, SecondAddress: addresses}} // makes the first reset undo both
+	e.Node = &NodeControl{env: e, owner: owner, originalNode: object, current: Node{Moved: true, SecondAddress: addresses}} // pretend that the zone and addresses were changed, so that the first reset restores both
 	return nil
 }
 
@@ -76,17 +76,17 @@ func (c *NodeControl) Apply(ctx context.Context, s Scenario, index int, write fu
 
 // reset undoes the node changes of earlier scenarios, and restarts the proxy to clear its state.
 func (c *NodeControl) reset(ctx context.Context) error {
-	if c.untouched {
+	if c.isUntouched {
 		return nil
 	}
 	err := c.moveTo(ctx, Node{Restart: true}, func() {})
-	c.untouched = err == nil
+	c.isUntouched = err == nil
 	return err
 }
 
 func (c *NodeControl) moveTo(ctx context.Context, to Node, write func()) error {
 	from, name := c.current, c.originalNode.Name
-	c.current, c.untouched = to, c.untouched && to == Node{}
+	c.current, c.isUntouched = to, c.isUntouched && to == Node{}
 	if !from.Absent && (to.Absent || to.Restart) {
 		if err := c.owner.StopProxy(ctx, name); err != nil {
 			return err
@@ -108,7 +108,7 @@ func (c *NodeControl) moveTo(ctx context.Context, to Node, write func()) error {
 	return nil
 }
 
-// writeObject writes the Node object as a kubelet would: a new Node is created first, and becomes ready afterwards.
+// writeObject writes the Node object as a kubelet would: a new Node is created first, and becomes ready afterward.
 func (c *NodeControl) writeObject(ctx context.Context, from, to Node) (err error) {
 	nodes, object := c.env.API.CoreV1().Nodes(), c.originalNode.DeepCopy()
 	switch {
@@ -157,8 +157,8 @@ func (e *Environment) secondAddressesIn(n Node) []netip.Addr {
 	return nil
 }
 
-// nodeEvents describes, for a report, how the ChangingNode changes before and after a state's objects are written.
-func (e *Environment) nodeEvents(from, to Node) (before, after []string) {
+// describeNodeEvents describes, for a report, how the ChangingNode changes before and after a state's objects are written.
+func (e *Environment) describeNodeEvents(from, to Node) (before, after []string) {
 	name := e.Nodes[ChangingNode].Name
 	switch {
 	case to.Absent && !from.Absent:

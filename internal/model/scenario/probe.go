@@ -99,7 +99,7 @@ func (p Probe) String() string {
 	return fmt.Sprintf("from %s to %s of Service %d, port %d (IPv%d)", from, to, p.Service, p.Port, p.Family)
 }
 
-// Probe converts probe to a real client and destination. It returns false if the Service has no such address, or the client's node has left.
+// Probe resolves a scenario probe to a real client and destination. It returns false if the address does not exist, or the client's node has left.
 func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 	svc := p.storedServices[probe.Service]
 	if probe.Former {
@@ -148,7 +148,7 @@ func (p *Placement) ClusterIP(id int, family corev1.IPFamily) netip.Addr {
 }
 
 // Claims reports whether a Service of the current state has the cluster IP or node port that a probe is sent to.
-// The API server may give an address that one Service released to another at once.
+// The API server may immediately reassign an address that one Service has released to another Service.
 func (p *Placement) Claims(probe candidate.Probe) bool {
 	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {

@@ -50,7 +50,7 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
-	// Pods has the state of each backend pod, by backend number. Only hand-written scenarios that state their expected results may change it.
+	// Pods holds the state of each backend pod, indexed by backend number. Only hand-written scenarios that state their expected results may change it.
 	Pods [AllPods]PodState `json:"pods,omitzero"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
@@ -87,9 +87,9 @@ const (
 type Service struct {
 	ID   int  `json:"id"`
 	Kind Kind `json:"kind,omitempty"`
-	// Incarnation makes the Service be deleted and immediately recreated, if it differs from its value in the previous state.
+	// Incarnation is a counter. If it differs from the previous state's value, the Service is deleted and immediately recreated.
 	Incarnation int `json:"incarnation,omitempty"`
-	// Inherits is the ID of a Service of the previous state, whose cluster IPs and node ports this one is created with.
+	// Inherits is the ID of a Service in the previous state. This Service is created with that Service's cluster IPs and node ports.
 	Inherits *int `json:"inherits,omitempty"`
 	// Address, if not 0, requests a specific cluster IP: the nth of Environment.FreeClusterIPs. Equal values request the same IP.
 	Address int `json:"address,omitempty"`
@@ -97,12 +97,12 @@ type Service struct {
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
 	Families string `json:"families,omitempty"`
-	// PreferDualStack sets that ipFamilyPolicy and requests only the first IP family. Families must then list all of the cluster's families.
+	// PreferDualStack sets ipFamilyPolicy accordingly, and requests only the first IP family. Families must then list all of the cluster's families.
 	PreferDualStack bool   `json:"preferDualStack,omitempty"`
 	Ports           []Port `json:"ports,omitempty"`
 	// Target is the externalName. "service N" stands for the DNS name of another Service.
 	Target string `json:"target,omitempty"`
-	// Digit starts the name with a digit. LongName pads it to 63 characters, of which only the last is unique.
+	// Digit starts the Service's name with a digit. LongName pads the name to up to 63 characters, so that only the last one tells the ID.
 	Digit    bool `json:"digit,omitempty"`
 	LongName bool `json:"longName,omitempty"`
 	// PrefixName names the Service so that the name of each PrefixName Service with a lower ID is a prefix of its name.
@@ -138,7 +138,7 @@ type Service struct {
 	HostnameIngress bool `json:"hostnameIngress,omitempty"`
 	// Requests is the ID of another Provisioned Service. loadBalancerIP is set to the first load balancer IP that that Service was given.
 	Requests *int `json:"requests,omitempty"`
-	// SingleAddressPool takes the address of a Provisioned Service from a pool that has only one.
+	// SingleAddressPool takes the address of a Provisioned Service from a pool with a single address.
 	SingleAddressPool bool `json:"singleAddressPool,omitempty"`
 	// Pending means that a Provisioned Service need not have an address yet.
 	Pending bool `json:"pending,omitempty"`
@@ -152,7 +152,7 @@ type Service struct {
 type Port struct {
 	Name     string          `json:"name,omitempty"`
 	Protocol corev1.Protocol `json:"protocol"`
-	// Number defaults to one that no other placed scenario uses.
+	// Number is the port number. It defaults to a number that no other scenario in the Environment uses.
 	Number int32 `json:"number,omitempty"`
 	// Target is the targetPort, and defaults to BackendPort. Without a selector it has no effect, and can be any number.
 	Target int32 `json:"target,omitempty"`
@@ -199,7 +199,7 @@ func Group(label string, backends ...int) Selector {
 	return Selector(fmt.Sprint(label, "=", backends))
 }
 
-// Unready reports whether backend is the permanently unready pod. Selectors from Group have no such pod.
+// Unready reports whether the given backend is the permanently unready pod. Selectors from Group have no such pod.
 func (s Selector) Unready(backend int) bool {
 	return backend == UnreadyBackend && !strings.Contains(string(s), "=")
 }

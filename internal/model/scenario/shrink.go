@@ -15,8 +15,8 @@ import (
 
 // Shrink minimizes the failing scenario s. It returns the smallest variant that it finds to fail in the same way, and that variant's failure.
 //
-// try runs up to width scenarios side by side and returns the failure of each, or nil for one that passes.
-// If it returns no results, Shrink stops with what it has. Only variants that admit accepts are tried, and all of them
+// The callback try runs at most `width` scenarios side by side and returns the failure of each, or nil for one that passes.
+// If try returns no results, Shrink stops early. Only variants for which the callback admit returns true are tried, and all of them
 // keep the probes and questions of the last state.
 func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
 	// attempt tries up to width edits: separately or, if cumulative, each on top of the previous one. It returns the edits that it has not tried yet
@@ -58,7 +58,7 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 		edits := removalEdits(s)
 		progress = false
 		if pass < 2 { // only in the first two passes, because a removal can undo a simplification
-			edits = slices.Concat(withoutEachService(), simplifications, edits)
+			edits = slices.Concat(serviceRemovalEdits(), simplifyingEdits, edits)
 		}
 		for len(edits) > 0 {
 			rest, harmless, ok := attempt(edits, false)
@@ -77,8 +77,8 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 // An edit returns a simpler version of a scenario, either as a Scenario or as decoded JSON.
 type edit func(Scenario) any
 
-// simplifications are the edits for properties that cannot be simplified by clearing a field, because their simplest value is not the zero value.
-var simplifications = []edit{
+// simplifyingEdits are the edits for properties that cannot be simplified by clearing a field, because their simplest value is not the zero value.
+var simplifyingEdits = []edit{
 	inEveryState(func(s *State) {
 		for _, v := range s.Services {
 			for i := range v.Ports {
@@ -175,8 +175,7 @@ var simplifications = []edit{
 	}),
 }
 
-// withoutEachService returns one edit per Service ID, which removes that Service and its EndpointSlices.
-func withoutEachService() (edits []edit) {
+func serviceRemovalEdits() (edits []edit) {
 	for id := range MaxServices {
 		edits = append(edits, inEveryState(func(s *State) {
 			s.Services = slices.DeleteFunc(s.Services, func(v Service) bool { return v.ID == id })
@@ -289,8 +288,8 @@ func toJSONTree(s Scenario) (root map[string]any) {
 	return root
 }
 
-// Focus returns the states up to and including index, with every probe and DNS query removed except test, which is a Probe or a Question. Earlier
-// states keep test too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
+// Focus returns the states up to and including index, with every probe and DNS query removed except the given Probe or Question. Earlier
+// states keep that probe too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
 // source port or started the same affinity session.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})
@@ -307,7 +306,7 @@ func (s Scenario) Focus(index int, test any) Scenario {
 	return s
 }
 
-// LosesEndpoints reports whether variant renames a Service port of s without renaming it in the EndpointSlices. The port then has no endpoints, so if
+// LosesEndpoints reports whether the variant renames a Service port of s without renaming it in the EndpointSlices. The port then has no endpoints, so if
 // the variant passes, that does not show that the port name caused the failure.
 func LosesEndpoints(s, variant Scenario) bool {
 	was, is := s.States[len(s.States)-1], variant.States[len(variant.States)-1]

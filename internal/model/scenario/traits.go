@@ -64,14 +64,14 @@ func Trigger(s Scenario, passing []Scenario) (needed []string) {
 }
 
 // WithoutTrigger returns, for each trait in trigger, the variant of s that lacks that trait and keeps as many other traits as possible. It returns
-// nil if s does not have every trait in trigger, or if admit accepts no such variant.
+// nil if s does not have every trait in trigger, or if the callback admit rejects every such variant.
 func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Scenario) bool) (variants []Scenario) {
 	traits := Traits(s)
 	if len(subtractTraits(trigger, traits)) > 0 {
 		return nil
 	}
 	closest, losses := map[string]Scenario{}, map[string]int{}
-	for _, e := range slices.Concat(simplifications, removalEdits(s)) {
+	for _, e := range slices.Concat(simplifyingEdits, removalEdits(s)) {
 		smaller, valid := e.apply(s)
 		if !valid || !admit(s, smaller) {
 			continue
