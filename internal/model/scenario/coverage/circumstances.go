@@ -14,8 +14,8 @@ import (
 type circumstance struct {
 	name string
 	set  func(*draft)
-	// requires names the other circumstances that this one depends on, as "dimension=value".
-	requires []string
+	// prerequisites names the other circumstances that this one depends on, as "dimension=value".
+	prerequisites []string
 	// validIf, if set, reports whether the circumstance is valid for the Service as built from the earlier dimensions.
 	validIf func(*draft) bool
 	needs   []spec.ID
@@ -24,11 +24,11 @@ type circumstance struct {
 	timeoutRuleOnly bool
 }
 
-func allOf(names ...string) []string { return names }
+func nameList(names ...string) []string { return names }
 
 const (
-	asNodePort       = "spec.type=NodePort"
-	asLoadBalancer   = "spec.type=LoadBalancer"
+	nodePortType     = "spec.type=NodePort"
+	loadBalancerType = "spec.type=LoadBalancer"
 	oneIngress       = "status.loadBalancer.ingress.ip=one"
 	oneExternalIP    = "spec.externalIPs=one"
 	clientIPAffinity = "spec.sessionAffinity=ClientIP"
@@ -48,11 +48,11 @@ const (
 )
 
 var (
-	needsUDP         = requirements(spec.ProxyUDPForwarded)
-	needsDualStack   = requirements(spec.ProxyDualStackAddresses)
-	needsSelectors   = requirements(spec.ProxySelectorAllLabels)
-	needsExternalIPs = requirements(spec.ProxyExternalIPReachable)
-	drainingEndpoint = endpointWith(false, true, true)
+	udpRequirements        = requirements(spec.ProxyUDPForwarded)
+	dualStackRequirements  = requirements(spec.ProxyDualStackAddresses)
+	selectorRequirements   = requirements(spec.ProxySelectorAllLabels)
+	externalIPRequirements = requirements(spec.ProxyExternalIPReachable)
+	drainingEndpoint       = endpointWith(false, true, true)
 )
 
 type circumstanceDimension struct {
@@ -60,9 +60,9 @@ type circumstanceDimension struct {
 	values    []circumstance
 }
 
-// updateDimension returns a yes/no dimension: whether a field changes from was to is while the rule is on. One request makes all such changes.
-func updateDimension(dimension, was, is string, requires ...string) circumstanceDimension {
-	updated := circumstance{name: "yes", updatedFrom: dimension + "=" + was, requires: append(allOf(otherFieldsUpdated, dimension+"="+is), requires...)}
+// updateDimension returns a yes/no dimension: whether a field changes between two values while the rule is on. One request makes all such changes.
+func updateDimension(dimension, was, is string, prerequisites ...string) circumstanceDimension {
+	updated := circumstance{name: "yes", updatedFrom: dimension + "=" + was, prerequisites: append(nameList(otherFieldsUpdated, dimension+"="+is), prerequisites...)}
 	return circumstanceDimension{"update of " + dimension, []circumstance{{name: "no"}, updated}}
 }
 
@@ -75,57 +75,57 @@ var circumstances = [...]circumstanceDimension{
 	}},
 	{"spec.ipFamilies", []circumstance{
 		{name: "primary"},
-		{name: "both", set: setFamilies("46"), needs: needsDualStack},
-		{name: "both-reversed", set: setFamilies("64"), needs: needsDualStack},
-		{name: "secondary", set: setFamilies("6"), needs: needsDualStack},
-		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, needs: needsDualStack},
+		{name: "both", set: setFamilies("46"), needs: dualStackRequirements},
+		{name: "both-reversed", set: setFamilies("64"), needs: dualStackRequirements},
+		{name: "secondary", set: setFamilies("6"), needs: dualStackRequirements},
+		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, needs: dualStackRequirements},
 	}},
 	{"spec.ports", []circumstance{
 		{name: "TCP", set: setPorts("T")},
-		{name: "UDP", set: setPorts("U"), needs: needsUDP},
+		{name: "UDP", set: setPorts("U"), needs: udpRequirements},
 		{name: "two", set: setPorts("TT")},
-		{name: "same-number", set: func(d *draft) { setPorts("UT")(d); d.Ports[1].Number = defaultPort }, needs: needsUDP},
+		{name: "same-number", set: func(d *draft) { setPorts("UT")(d); d.Ports[1].Number = defaultPort }, needs: udpRequirements},
 		{name: "three", set: setPorts("TTT")},
-		{name: "five", set: setPorts("TUUTT"), needs: needsUDP},
+		{name: "five", set: setPorts("TUUTT"), needs: udpRequirements},
 	}},
 	{"spec.ports.port", []circumstance{{name: "80"}, portNumberCircumstance(443), portNumberCircumstance(53), portNumberCircumstance(scenario.BackendPort), portNumberCircumstance(1), portNumberCircumstance(65535)}},
 	{"spec.ports.name", []circumstance{
 		{name: "short"},
-		{name: "none", set: eachPort(func(p *scenario.Port) { p.Name = "" }), requires: allOf("spec.ports=TCP")},
-		{name: "longest", set: eachPort(func(p *scenario.Port) { p.Name = portNameVariants[2](p.Name) })},
+		{name: "none", set: editEachPort(func(p *scenario.Port) { p.Name = "" }), prerequisites: nameList("spec.ports=TCP")},
+		{name: "longest", set: editEachPort(func(p *scenario.Port) { p.Name = portNameVariants[2](p.Name) })},
 	}},
-	{"spec.ports.appProtocol", []circumstance{{name: "none"}, {name: "custom", set: eachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
+	{"spec.ports.appProtocol", []circumstance{{name: "none"}, {name: "custom", set: editEachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
 	{"spec.externalIPs", []circumstance{
 		{name: "none"},
-		{name: "one", set: setExternalIPs(0), needs: needsExternalIPs},
-		{name: "two", set: setExternalIPs(1, 0), requires: allOf(primaryFamily), needs: needsExternalIPs},
-		{name: "three", set: setExternalIPs(2, 0, 1), requires: allOf(primaryFamily), needs: needsExternalIPs},
-		{name: "two-of-each-family", set: setExternalIPs(0, 1), requires: allOf(bothFamilies), needs: needsExternalIPs},
+		{name: "one", set: setExternalIPs(0), needs: externalIPRequirements},
+		{name: "two", set: setExternalIPs(1, 0), prerequisites: nameList(primaryFamily), needs: externalIPRequirements},
+		{name: "three", set: setExternalIPs(2, 0, 1), prerequisites: nameList(primaryFamily), needs: externalIPRequirements},
+		{name: "two-of-each-family", set: setExternalIPs(0, 1), prerequisites: nameList(bothFamilies), needs: externalIPRequirements},
 	}},
 	{"status.loadBalancer.ingress.ip", []circumstance{
 		{name: "none"},
-		{name: "one", set: addIngresses(3), requires: allOf(asLoadBalancer)},
-		severalIngresses("two", primaryFamily, 3, 2),
-		severalIngresses("three", primaryFamily, 3, 1, 2),
-		severalIngresses("two-of-each-family", bothFamilies, 2, 3),
+		{name: "one", set: addIngresses(3), prerequisites: nameList(loadBalancerType)},
+		ingressesCircumstance("two", primaryFamily, 3, 2),
+		ingressesCircumstance("three", primaryFamily, 3, 1, 2),
+		ingressesCircumstance("two-of-each-family", bothFamilies, 2, 3),
 	}},
 	{"status.loadBalancer.ingress.ipMode", []circumstance{
 		{name: "default"},
-		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerIPModeProxy)},
+		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerIPModeProxy)},
 	}},
 	{"status.loadBalancer.ingress.hostname", []circumstance{
 		{name: "none"},
-		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, requires: allOf(oneIngress)},
-		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, requires: allOf(oneIngress)},
+		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, prerequisites: nameList(oneIngress)},
+		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, prerequisites: nameList(oneIngress)},
 	}},
 	{"spec.loadBalancerSourceRanges", []circumstance{
 		{name: "none"},
-		{name: "external-client", set: setSourceRange(scenario.FirstExternal), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
-		{name: "everybody", set: setSourceRange(scenario.Everybody), requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
-		severalRanges(2), severalRanges(3), severalRanges(4),
+		{name: "external-client", set: setSourceRange(scenario.FirstExternal), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
+		{name: "everybody", set: setSourceRange(scenario.Everybody), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
+		sourceRangesCircumstance(2), sourceRangesCircumstance(3), sourceRangesCircumstance(4),
 	}},
 	{"spec.allocateLoadBalancerNodePorts", []circumstance{
-		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, requires: allOf(oneIngress), needs: requirements(spec.ProxyLoadBalancerWithoutNodePorts)},
+		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerWithoutNodePorts)},
 	}},
 	{"fields of other types", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Leftovers = true }, validIf: func(d *draft) bool { return !d.IsLoadBalancer() }}}},
 	{"spec.internalTrafficPolicy", []circumstance{
@@ -156,55 +156,55 @@ var circumstances = [...]circumstanceDimension{
 		{name: "2+2+2", set: setPods(2, 1, 0, 3, 4, 5)},
 	}},
 	{"backends", []circumstance{
-		{name: "pod-network"}, {name: "host-network", set: useHostNetwork, requires: allOf("endpoints.addresses=1+1+0"), needs: requirements(HostBackends)},
+		{name: "pod-network"}, {name: "host-network", set: useHostNetwork, prerequisites: nameList("endpoints.addresses=1+1+0"), needs: requirements(HostBackends)},
 	}},
 	{"spec.selector", []circumstance{
 		{name: "none"},
-		{name: "two-pods", set: setSelector(scenario.FrontHalf), requires: allOf("endpoints.addresses=1+1+0", "backends=pod-network"), needs: needsSelectors},
-		{name: "two-labels", set: setSelector(scenario.TwoLabels), requires: allOf("endpoints.addresses=1+1+0", "backends=pod-network"), needs: needsSelectors},
-		{name: "every-node", set: setSelector(scenario.AllBackends), requires: allOf("endpoints.addresses=2+1+0"), needs: needsSelectors},
-		{name: "host-network", set: setSelector(scenario.HostNetwork), requires: allOf("backends=host-network"), needs: needsSelectors},
+		{name: "two-pods", set: setSelector(scenario.FrontHalf), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), needs: selectorRequirements},
+		{name: "two-labels", set: setSelector(scenario.TwoLabels), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), needs: selectorRequirements},
+		{name: "every-node", set: setSelector(scenario.AllBackends), prerequisites: nameList("endpoints.addresses=2+1+0"), needs: selectorRequirements},
+		{name: "host-network", set: setSelector(scenario.HostNetwork), prerequisites: nameList("backends=host-network"), needs: selectorRequirements},
 	}},
 	{"spec.ports.targetPort", []circumstance{
 		{name: "number"},
-		ignoredTargetPort(80), ignoredTargetPort(40000),
-		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), requires: allOf("spec.selector=two-pods"), needs: requirements(spec.ProxyTargetPortName)},
-		{name: "name-in-host-network", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), requires: allOf("spec.selector=host-network"), needs: requirements(spec.ProxyTargetPortName)},
+		targetPortCircumstance(80), targetPortCircumstance(40000),
+		{name: "name", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=two-pods"), needs: requirements(spec.ProxyTargetPortName)},
+		{name: "name-in-host-network", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=host-network"), needs: requirements(spec.ProxyTargetPortName)},
 	}},
 	{"spec.publishNotReadyAddresses", []circumstance{
 		{name: "false"}, {name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic)},
 	}},
 	{"endpoints.conditions", []circumstance{
 		{name: "ready"},
-		extraEndpoint("one-unready", 2, endpointWith(false, false, false), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpoint("one-terminated", 2, endpointWith(false, false, true), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpoint("one-terminating", 4, drainingEndpoint, spec.ProxyTerminatingAvoided),
-		extraEndpoint("terminating-alone-on-its-node", 2, drainingEndpoint, spec.ProxyTerminatingLocalUsed),
-		{name: "only-ready-set", set: eachEndpoint(func(e *scenario.Endpoint) { e.Serving, e.Terminating = nil, nil }), validIf: hasNoSelector},
+		extraEndpointCircumstance("one-unready", 2, endpointWith(false, false, false), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpointCircumstance("one-terminated", 2, endpointWith(false, false, true), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpointCircumstance("one-terminating", 4, drainingEndpoint, spec.ProxyTerminatingAvoided),
+		extraEndpointCircumstance("terminating-alone-on-its-node", 2, drainingEndpoint, spec.ProxyTerminatingLocalUsed),
+		{name: "only-ready-set", set: editEachEndpoint(func(e *scenario.Endpoint) { e.Serving, e.Terminating = nil, nil }), validIf: hasNoSelector},
 		{
-			name: "all-terminating", set: eachEndpoint(func(e *scenario.Endpoint) { e.Ready, e.Terminating = new(false), new(true) }), validIf: hasNoSelector, requires: allOf("endpoints.addresses=2+1+0"),
+			name: "all-terminating", set: editEachEndpoint(func(e *scenario.Endpoint) { e.Ready, e.Terminating = new(false), new(true) }), validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"),
 			needs: requirements(spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed),
 		},
 	}},
 	{"endpoints.nodeName", []circumstance{
 		{name: "set"},
-		{name: "unset", validIf: hasNoSelector, set: eachEndpoint(func(e *scenario.Endpoint) { e.Node = scenario.NoNode })},
+		{name: "unset", validIf: hasNoSelector, set: editEachEndpoint(func(e *scenario.Endpoint) { e.Node = scenario.NoNode })},
 	}},
-	{"endpoints.hostname", []circumstance{{name: "none"}, {name: "set", validIf: hasNoSelector, set: eachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
+	{"endpoints.hostname", []circumstance{{name: "none"}, {name: "set", validIf: hasNoSelector, set: editEachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
 	{"endpoints.hints", []circumstance{
 		{name: "none"},
-		{name: "zone", validIf: hasNoSelector, requires: allOf("spec.trafficDistribution=PreferClose"), set: eachEndpoint(func(e *scenario.Endpoint) { e.Zones = []int{e.Pod % scenario.Nodes} })},
-		{name: "node", validIf: hasNoSelector, requires: allOf("spec.trafficDistribution=PreferSameNode"), set: eachEndpoint(func(e *scenario.Endpoint) {
+		{name: "zone", validIf: hasNoSelector, prerequisites: nameList("spec.trafficDistribution=PreferClose"), set: editEachEndpoint(func(e *scenario.Endpoint) { e.Zones = []int{e.Pod % scenario.Nodes} })},
+		{name: "node", validIf: hasNoSelector, prerequisites: nameList("spec.trafficDistribution=PreferSameNode"), set: editEachEndpoint(func(e *scenario.Endpoint) {
 			e.Zones, e.Nodes = []int{e.Pod % scenario.Nodes}, []int{e.Pod % scenario.Nodes}
 		})},
 	}},
 	{"slices", []circumstance{
 		{name: "one"},
 		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, validIf: hasNoSelector},
-		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, validIf: hasNoSelector},
+		{name: "like-the-controller", set: func(d *draft) { d.mimicsController = true }, validIf: hasNoSelector},
 		{
 			name: "mirrored", set: func(d *draft) { d.Mirrored = true }, validIf: func(d *draft) bool { return hasNoSelector(d) && canBeMirrored(d) },
-			requires: allOf("history=created with it"), needs: requirements(spec.ProxySelectorlessEndpointsMirrored),
+			prerequisites: nameList("history=created with it"), needs: requirements(spec.ProxySelectorlessEndpointsMirrored),
 		},
 	}},
 
@@ -235,15 +235,15 @@ var circumstances = [...]circumstanceDimension{
 	updateDimension("spec.publishNotReadyAddresses", "false", "true"),
 }
 
-func severalIngresses(name, families string, numbers ...int) circumstance {
-	return circumstance{name: name, set: addIngresses(numbers...), requires: allOf(asLoadBalancer, families), validIf: func(d *draft) bool {
+func ingressesCircumstance(name, families string, numbers ...int) circumstance {
+	return circumstance{name: name, set: addIngresses(numbers...), prerequisites: nameList(loadBalancerType, families), validIf: func(d *draft) bool {
 		return !slices.ContainsFunc(d.External, func(n int) bool { return slices.Contains(numbers, n) })
 	}}
 }
 
-// severalRanges returns a circumstance with count loadBalancerSourceRanges, of which only the last allows the clients.
-func severalRanges(count int) circumstance {
-	return circumstance{name: fmt.Sprint(count), requires: allOf(oneIngress, primaryFamily), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
+// sourceRangesCircumstance returns a circumstance with the given number of loadBalancerSourceRanges, of which only the last allows the clients.
+func sourceRangesCircumstance(count int) circumstance {
+	return circumstance{name: fmt.Sprint(count), prerequisites: nameList(oneIngress, primaryFamily), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
 		for i := 1; i < count; i++ {
 			d.Sources = append(d.Sources, scenario.Unused(i))
 		}
@@ -251,9 +251,9 @@ func severalRanges(count int) circumstance {
 	}}
 }
 
-// ignoredTargetPort sets the targetPort of a Service without a selector. Proxies must ignore it and use the port in the EndpointSlices.
-func ignoredTargetPort(number int32) circumstance {
-	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, needs: requirements(spec.ProxyTargetPortNumber)}
+// targetPortCircumstance sets the targetPort of a selectorless Service. Proxies must use the EndpointSlices' port instead.
+func targetPortCircumstance(number int32) circumstance {
+	return circumstance{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, needs: requirements(spec.ProxyTargetPortNumber)}
 }
 
 // setPorts returns a function that adds a TCP port for each T in protocols, and a UDP port for each U.
@@ -270,7 +270,7 @@ func setPorts(protocols string) func(*draft) {
 }
 
 func portNumberCircumstance(number int32) circumstance {
-	return circumstance{name: fmt.Sprint(number), set: eachPort(func(p *scenario.Port) {
+	return circumstance{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) {
 		if p.Number == defaultPort {
 			p.Number = number
 		}
@@ -278,7 +278,7 @@ func portNumberCircumstance(number int32) circumstance {
 }
 
 func timeoutCircumstance(seconds int32) circumstance {
-	return circumstance{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, requires: allOf(clientIPAffinity), needs: requirements(spec.ProxyAffinityTimeout), timeoutRuleOnly: seconds < 60}
+	return circumstance{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, prerequisites: nameList(clientIPAffinity), needs: requirements(spec.ProxyAffinityTimeout), timeoutRuleOnly: seconds < 60}
 }
 
 func distributionCircumstance(name string, requirement spec.ID) circumstance {
@@ -287,7 +287,7 @@ func distributionCircumstance(name string, requirement spec.ID) circumstance {
 
 func setSelector(s scenario.Selector) func(*draft) { return func(d *draft) { d.Selector = s } }
 
-func eachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
+func editEachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	return func(d *draft) {
 		earlier := d.editEndpoint
 		d.editEndpoint = func(e *scenario.Endpoint, node int) {
@@ -299,14 +299,14 @@ func eachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	}
 }
 
-// extraEndpoint returns a circumstance that puts pod first in the EndpointSlice, with the conditions of the endpoint like.
-func extraEndpoint(name string, pod int, like scenario.Endpoint, requirement spec.ID) circumstance {
-	like.Pod = pod
-	return circumstance{name: name, validIf: hasNoSelector, requires: allOf("endpoints.addresses=2+1+0"), needs: requirements(requirement), set: func(d *draft) {
+// extraEndpointCircumstance returns a circumstance that lists the given pod first in the EndpointSlice, with the template's conditions.
+func extraEndpointCircumstance(name string, pod int, template scenario.Endpoint, requirement spec.ID) circumstance {
+	template.Pod = pod
+	return circumstance{name: name, validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"), needs: requirements(requirement), set: func(d *draft) {
 		d.pods = append([]int{pod}, d.pods...)
-		eachEndpoint(func(e *scenario.Endpoint) {
+		editEachEndpoint(func(e *scenario.Endpoint) {
 			if e.Pod == pod {
-				*e = like
+				*e = template
 			}
 		})(d)
 	}}

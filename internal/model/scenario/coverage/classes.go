@@ -20,7 +20,7 @@ type Class struct {
 	Name string
 	// Needs lists requirements. The scenario runs only against an implementation to which all of them apply.
 	Needs []spec.ID
-	// states has one function per state. Each modifies the default Service, which has a TCP port, a UDP port and three endpoints.
+	// states holds one function per state. Each modifies the default Service, which has a TCP port, a UDP port and three endpoints.
 	states []func(*draft)
 	// addressKind is the kind of Service address to probe. Each address of that kind is probed on each port.
 	addressKind scenario.To
@@ -30,11 +30,11 @@ type Class struct {
 // end, with no other change that could hide a missed update. Finally all entries are replaced.
 var listEntries = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
 
-// In some lists, such as source ranges, only these two entries affect traffic. Every step of listEntries adds or removes toggledEntry, and only the
+// In some lists, such as source ranges, only two entries affect traffic. Every step of listEntries adds or removes toggledEntry, and only the
 // last step removes lastingEntry.
 const toggledEntry, lastingEntry = 1, 2
 
-// listStates returns one state function for each element of listEntries, which calls set with that element.
+// listStates returns one state function for each element of listEntries, which passes that element to the callback.
 func listStates(set func(d *draft, entries []int)) (states []func(*draft)) {
 	for _, entries := range listEntries {
 		states = append(states, func(d *draft) { set(d, entries) })
@@ -97,13 +97,13 @@ func setListedEndpoints(d *draft, entries []int) {
 
 // Oddities are edge cases: port numbers that coincide, alternative spellings, and fields that have no effect.
 var Oddities = []Class{
-	{"port equals the endpoints' port", nil, singleState(eachPort(func(p *scenario.Port) { p.Number = scenario.BackendPort })), scenario.ToClusterIP},
+	{"port equals the endpoints' port", nil, singleState(editEachPort(func(p *scenario.Port) { p.Number = scenario.BackendPort })), scenario.ToClusterIP},
 	{"each port equals the endpoints' port of the other", requirements(spec.ProxyPortsIndependent), singleState(func(d *draft) {
 		d.Ports[0].Number, d.Ports[1].Number = scenario.SecondBackendPort, scenario.BackendPort
 		d.Ports[1].Protocol, d.slicePorts[1].Protocol, d.slicePorts[1].Number = corev1.ProtocolTCP, corev1.ProtocolTCP, scenario.SecondBackendPort
 	}), scenario.ToClusterIP},
-	{"port equals nodePort, on the cluster IP", requirements(spec.ProxyNodePortReachable), singleState(portIsNodePort), scenario.ToClusterIP},
-	{"port equals nodePort, for TCP and UDP", requirements(spec.ProxyNodePortReachable), singleState(portIsNodePort), scenario.ToNodePort},
+	{"port equals nodePort, on the cluster IP", requirements(spec.ProxyNodePortReachable), singleState(setPortToNodePort), scenario.ToClusterIP},
+	{"port equals nodePort, for TCP and UDP", requirements(spec.ProxyNodePortReachable), singleState(setPortToNodePort), scenario.ToNodePort},
 	{"PreferSameZone", requirements(spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), singleState(func(d *draft) { // added in the same release as PreferSameNode
 		d.Distribution = corev1.ServiceTrafficDistributionPreferSameZone
 		d.editEndpoint = func(e *scenario.Endpoint, node int) { e.Zones = []int{node} }
@@ -114,9 +114,9 @@ var Oddities = []Class{
 	}), scenario.ToNodePort},
 }
 
-func portIsNodePort(d *draft) {
+func setPortToNodePort(d *draft) {
 	d.Type = corev1.ServiceTypeNodePort
-	eachPort(func(p *scenario.Port) { p.Number, p.NodePort, p.SameAsNodePort = 0, 1, true })(d)
+	editEachPort(func(p *scenario.Port) { p.Number, p.NodePort, p.SameAsNodePort = 0, 1, true })(d)
 }
 
 // Recreations are Services to delete and recreate several times.

@@ -23,10 +23,10 @@ type Dimension struct {
 	values []dimensionValue
 	// validIf, if set, reports whether the dimension applies to the Service as built from the earlier dimensions.
 	validIf func(*draft) bool
-	// updatableAlone, if set, reports whether an update of this dimension would change no other field.
-	updatableAlone func(*draft) bool
-	// irreversible means that an update cannot restore the default.
-	irreversible bool
+	// canUpdateAlone, if set, reports whether an update of this dimension would change no other field.
+	canUpdateAlone func(*draft) bool
+	// isIrreversible means that an update cannot restore the default.
+	isIrreversible bool
 }
 
 type dimensionValue struct {
@@ -39,16 +39,16 @@ type dimensionValue struct {
 	// fallback names the value to use instead if the implementation does not support this one. Empty means the default.
 	fallback string
 	validIf  func(*draft) bool
-	// mistakenFor names the value that a proxy would appear to have if it mishandled this one. Empty means the default.
+	// mistakenFor names the value whose behavior a proxy would show if it mishandled this value. Empty means the default.
 	mistakenFor string
-	// neutral means that the value must not change how traffic is routed, so any probe that expects a response tests it.
-	neutral bool
+	// isNeutral means that the value must not change how traffic is routed, so any probe that expects a response tests it.
+	isNeutral bool
 	// updatesOnly excludes the value from the pairwise scenarios, and createOnly excludes it from the update scenarios.
 	updatesOnly, createOnly bool
-	// replacement means that the value resembles the one before it, so updates test it only against other values, never against the default.
-	replacement bool
-	// costly means that the value needs extra pods or objects, so it is left out of triples and of the update scenarios of other dimensions.
-	costly bool
+	// replacesPrevious means that the value resembles the previous value in the list, so it is never updated from or to the default.
+	replacesPrevious bool
+	// isCostly means that the value needs extra pods or objects, so the triples and other dimensions' update scenarios omit the value.
+	isCostly bool
 }
 
 func requirements(ids ...spec.ID) []spec.ID { return ids }
@@ -102,7 +102,7 @@ func setIPMode(mode corev1.LoadBalancerIPMode) func(*draft) {
 	}
 }
 
-func eachPort(set func(*scenario.Port)) func(*draft) {
+func editEachPort(set func(*scenario.Port)) func(*draft) {
 	return func(d *draft) {
 		for i := range d.Ports {
 			set(&d.Ports[i])
@@ -110,7 +110,7 @@ func eachPort(set func(*scenario.Port)) func(*draft) {
 	}
 }
 
-// setHints returns a function that makes a draft call set for each endpoint, to derive topology hints from the endpoint's node number.
+// setHints returns a draft edit that runs the callback on each endpoint, to derive topology hints from the endpoint's node number.
 func setHints(set func(e *scenario.Endpoint, node int)) func(*draft) {
 	return func(d *draft) { d.editEndpoint = set }
 }
@@ -126,51 +126,51 @@ var Dimensions = [...]Dimension{
 	}},
 	{
 		Name: "spec.ipFamilies", Requirement: spec.ProxyDualStackTransition,
-		updatableAlone: func(d *draft) bool { return len(d.External)+len(d.Ingress)+len(d.Sources) == 0 && !d.hasNeighbor },
+		canUpdateAlone: func(d *draft) bool { return len(d.External)+len(d.Ingress)+len(d.Sources) == 0 && !d.hasNeighbor },
 		values: []dimensionValue{
-			{name: "both", set: setFamilies("46"), neutral: true, needs: requirements(spec.ProxyDualStackAddresses)},
-			{name: "both-reversed", set: setFamilies("64"), neutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
-			{name: "secondary", set: setFamilies("6"), neutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
+			{name: "both", set: setFamilies("46"), isNeutral: true, needs: requirements(spec.ProxyDualStackAddresses)},
+			{name: "both-reversed", set: setFamilies("64"), isNeutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
+			{name: "secondary", set: setFamilies("6"), isNeutral: true, createOnly: true, needs: requirements(spec.ProxyDualStackAddresses)},
 		},
 	},
-	{Name: "spec.selector", Requirement: spec.ProxySelectorAdded, irreversible: true, values: []dimensionValue{
+	{Name: "spec.selector", Requirement: spec.ProxySelectorAdded, isIrreversible: true, values: []dimensionValue{
 		{name: "all", set: func(d *draft) { d.Selector = scenario.AllBackends }, needs: requirements(spec.ProxySelectorAllLabels)},
 		{name: "back", set: func(d *draft) { d.Selector = scenario.BackHalf }, needs: requirements(spec.ProxySelectorAllLabels), updatesOnly: true},
 	}},
-	{Name: "spec.ports", Requirement: spec.ProxyPortsIndependent, updatableAlone: func(d *draft) bool { return !d.hasNeighbor }, values: []dimensionValue{
-		{name: "TCP", set: func(d *draft) { d.Ports = d.Ports[:1] }, neutral: true},
-		{name: "UDP", set: func(d *draft) { d.Ports = d.Ports[1:] }, neutral: true},
+	{Name: "spec.ports", Requirement: spec.ProxyPortsIndependent, canUpdateAlone: func(d *draft) bool { return !d.hasNeighbor }, values: []dimensionValue{
+		{name: "TCP", set: func(d *draft) { d.Ports = d.Ports[:1] }, isNeutral: true},
+		{name: "UDP", set: func(d *draft) { d.Ports = d.Ports[1:] }, isNeutral: true},
 		{name: "unnamed", set: func(d *draft) {
 			d.Ports, d.slicePorts = d.Ports[:1], d.slicePorts[:1]
 			d.Ports[0].Name, d.slicePorts[0].Name = "", new("")
-		}, neutral: true, createOnly: true},
+		}, isNeutral: true, createOnly: true},
 	}},
 	{Name: "spec.ports.port", Requirement: spec.ProxyCapturesPort, values: []dimensionValue{
-		{name: "1", set: eachPort(func(p *scenario.Port) { p.Number = 1 }), neutral: true},
-		{name: "65535", set: eachPort(func(p *scenario.Port) { p.Number = 65535 }), neutral: true},
+		{name: "1", set: editEachPort(func(p *scenario.Port) { p.Number = 1 }), isNeutral: true},
+		{name: "65535", set: editEachPort(func(p *scenario.Port) { p.Number = 65535 }), isNeutral: true},
 	}},
 	{Name: "spec.ports.name", Requirement: spec.ProxyEndpointPortNameMatched, validIf: hasNoSelector, values: []dimensionValue{
 		{name: "unmatched", set: func(d *draft) { d.Ports[0].Name = "renamed" }, updatesOnly: true},
 	}},
 	{Name: "spec.ports.targetPort", Requirement: spec.ProxyTargetPortNumber, validIf: hasSelector, values: []dimensionValue{
-		{name: "second", set: eachPort(func(p *scenario.Port) { p.Target = scenario.SecondBackendPort }), updatesOnly: true},
-		{name: "name", set: eachPort(func(p *scenario.Port) { p.TargetByName = true }), neutral: true, needs: requirements(spec.ProxyTargetPortName)},
+		{name: "second", set: editEachPort(func(p *scenario.Port) { p.Target = scenario.SecondBackendPort }), updatesOnly: true},
+		{name: "name", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), isNeutral: true, needs: requirements(spec.ProxyTargetPortName)},
 	}},
-	{Name: "spec.ports.nodePort", Requirement: spec.ProxyNodePortReachable, validIf: func(d *draft) bool { return d.Type != "" }, irreversible: true, values: []dimensionValue{
-		{name: "one", set: func(d *draft) { d.Ports[0].NodePort = 1 }, neutral: true, costly: true},
+	{Name: "spec.ports.nodePort", Requirement: spec.ProxyNodePortReachable, validIf: func(d *draft) bool { return d.Type != "" }, isIrreversible: true, values: []dimensionValue{
+		{name: "one", set: func(d *draft) { d.Ports[0].NodePort = 1 }, isNeutral: true, isCostly: true},
 		{name: "another", set: func(d *draft) { d.Ports[0].NodePort = 2 }, updatesOnly: true},
 	}},
 	{Name: "spec.ports.appProtocol", values: []dimensionValue{
-		{name: "custom", set: eachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" }), neutral: true},
+		{name: "custom", set: editEachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" }), isNeutral: true},
 	}},
 	{Name: "spec.externalIPs", Requirement: spec.ProxyExternalIPReachable, values: []dimensionValue{
 		{name: "one", set: setExternalIPs(0), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true},
-		{name: "another", set: setExternalIPs(1), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true, replacement: true},
+		{name: "another", set: setExternalIPs(1), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true, replacesPrevious: true},
 		{name: "two", set: setExternalIPs(1, 0), needs: requirements(spec.ProxyExternalIPReachable)},
 	}},
 	{Name: "status.loadBalancer.ingress.ip", Requirement: spec.ProxyLoadBalancerReachable, validIf: func(d *draft) bool { return d.IsLoadBalancer() && !d.Provisioned }, values: []dimensionValue{
 		{name: "one", set: addIngresses(2), updatesOnly: true},
-		{name: "another", set: addIngresses(3), updatesOnly: true, replacement: true},
+		{name: "another", set: addIngresses(3), updatesOnly: true, replacesPrevious: true},
 		{name: "two", set: addIngresses(3, 2)},
 	}},
 	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, validIf: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []dimensionValue{
@@ -183,7 +183,7 @@ var Dimensions = [...]Dimension{
 		{name: "everybody", set: setSourceRange(scenario.Everybody), mistakenFor: "pod", needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
 	}},
 	{Name: "spec.allocateLoadBalancerNodePorts", Requirement: spec.ProxyLoadBalancerWithoutNodePorts, validIf: func(d *draft) bool { return d.IsLoadBalancer() && d.Ports[0].NodePort == 0 }, values: []dimensionValue{
-		{name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, neutral: true},
+		{name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, isNeutral: true},
 	}},
 	{Name: "spec.internalTrafficPolicy", Requirement: spec.ProxyInternalLocalNodeEndpoints, values: []dimensionValue{
 		{name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: requirements(spec.ProxyInternalLocalNodeEndpoints)},
@@ -204,13 +204,13 @@ var Dimensions = [...]Dimension{
 		{name: "PreferSameNode", set: func(d *draft) { d.Distribution = corev1.ServiceTrafficDistributionPreferSameNode }, needs: requirements(spec.ProxyTrafficDistributionSameNode)},
 	}},
 	{Name: "spec.publishNotReadyAddresses", Requirement: spec.ProxyPublishNotReadyTraffic, validIf: hasSelector, values: []dimensionValue{
-		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic), costly: true},
+		{name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic), isCostly: true},
 	}},
 	{Name: "metadata.labels.service-proxy-name", Requirement: spec.ProxyServiceProxyName, values: []dimensionValue{
 		{name: "other", set: func(d *draft) { d.OtherProxy = true }, needs: requirements(spec.ProxyServiceProxyName)},
 	}},
 	{Name: "metadata.name", values: []dimensionValue{
-		{name: "longest", set: func(d *draft) { d.LongName = true }, neutral: true},
+		{name: "longest", set: func(d *draft) { d.LongName = true }, isNeutral: true},
 	}},
 
 	{Name: "endpoints.addresses", Requirement: spec.ProxyBackendChangeTransparent, validIf: hasNoSelector, values: []dimensionValue{
@@ -220,7 +220,7 @@ var Dimensions = [...]Dimension{
 		{name: "all", set: setPods(0, 1, 2, 3), updatesOnly: true},
 	}},
 	{Name: "backends", values: []dimensionValue{
-		{name: "host-network", set: useHostNetwork, neutral: true, costly: true, needs: requirements(HostBackends)},
+		{name: "host-network", set: useHostNetwork, isNeutral: true, isCostly: true, needs: requirements(HostBackends)},
 	}},
 	{Name: "endpoints.conditions.ready", Requirement: spec.ProxyUnreadyEndpointAvoided, validIf: hasNoSelector, values: []dimensionValue{
 		{name: "false", set: func(d *draft) { d.node0Endpoint.Ready = new(false) }},
@@ -262,16 +262,16 @@ var Dimensions = [...]Dimension{
 	}},
 
 	{Name: "slices", validIf: hasNoSelector, values: []dimensionValue{
-		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, neutral: true},
-		{name: "like-the-controller", set: func(d *draft) { d.likeController = true }, neutral: true, costly: true},
-		{name: "mirrored", set: func(d *draft) { d.Mirrored = true }, neutral: true, costly: true, validIf: canBeMirrored, needs: requirements(spec.ProxySelectorlessEndpointsMirrored)},
+		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, isNeutral: true},
+		{name: "like-the-controller", set: func(d *draft) { d.mimicsController = true }, isNeutral: true, isCostly: true},
+		{name: "mirrored", set: func(d *draft) { d.Mirrored = true }, isNeutral: true, isCostly: true, validIf: canBeMirrored, needs: requirements(spec.ProxySelectorlessEndpointsMirrored)},
 	}},
 	// The neighbor is a second Service with a similar name and the same external addresses, but a different port and backend.
 	{Name: "neighbor", values: []dimensionValue{
-		{name: "true", set: func(d *draft) { d.hasNeighbor = true }, neutral: true},
+		{name: "true", set: func(d *draft) { d.hasNeighbor = true }, isNeutral: true},
 	}},
 	{Name: "order", values: []dimensionValue{
-		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, neutral: true, createOnly: true, validIf: func(d *draft) bool { return hasNoSelector(d) && !d.Mirrored }},
-		{name: "by-update", set: func(d *draft) { d.order = byUpdate }, neutral: true, createOnly: true},
+		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, isNeutral: true, createOnly: true, validIf: func(d *draft) bool { return hasNoSelector(d) && !d.Mirrored }},
+		{name: "by-update", set: func(d *draft) { d.order = byUpdate }, isNeutral: true, createOnly: true},
 	}},
 }

@@ -14,7 +14,7 @@ type DNSDimension struct {
 	Requirement spec.ID
 	// Features are the features that the dimension needs, besides the feature of its requirement.
 	Features []string
-	// base adjusts the initial Service, a ClusterIP Service with one port. Each of steps then changes the field under test.
+	// base adjusts the initial Service, a ClusterIP Service with one port. Each entry in steps then changes the field under test.
 	base  dnsStep
 	steps []dnsStep
 }
@@ -29,12 +29,12 @@ func toExternalName(target string) dnsStep {
 	}
 }
 
-func headlessWith(endpoints ...scenario.Endpoint) dnsStep {
+func headlessEndpointsStep(endpoints ...scenario.Endpoint) dnsStep {
 	return func(v *scenario.Service, l *scenario.Slice) { v.Kind, l.Endpoints = scenario.Headless, endpoints }
 }
 
-// headlessSelecting returns a step that makes the Service headless, sets its selector and removes its ports, which a headless Service may omit.
-func headlessSelecting(selector scenario.Selector, publishNotReady bool) dnsStep {
+// headlessSelectorStep returns a step that makes the Service headless, sets its selector and removes its ports, which a headless Service may omit.
+func headlessSelectorStep(selector scenario.Selector, publishNotReady bool) dnsStep {
 	return func(v *scenario.Service, _ *scenario.Slice) {
 		v.Kind, v.Ports, v.Selector, v.PublishNotReady = scenario.Headless, nil, selector, publishNotReady
 	}
@@ -54,24 +54,24 @@ var DNSDimensions = []DNSDimension{
 	{"spec.ports.protocol", spec.ProxyDNSSrvPort, []string{spec.FeatureUDP}, noChange, []dnsStep{
 		func(v *scenario.Service, _ *scenario.Slice) { v.Ports[0].Protocol = corev1.ProtocolUDP }, noChange,
 	}},
-	{"spec.selector", spec.ProxyDNSHeadless, headlessFeatures, headlessSelecting("", false), []dnsStep{
-		headlessSelecting(scenario.FrontHalf, false), headlessSelecting(scenario.BackHalf, false),
+	{"spec.selector", spec.ProxyDNSHeadless, headlessFeatures, headlessSelectorStep("", false), []dnsStep{
+		headlessSelectorStep(scenario.FrontHalf, false), headlessSelectorStep(scenario.BackHalf, false),
 	}},
-	{"spec.publishNotReadyAddresses", spec.ProxyDNSPublishNotReady, headlessFeatures, headlessSelecting(scenario.BackHalf, false), []dnsStep{
-		headlessSelecting(scenario.BackHalf, true), noChange,
+	{"spec.publishNotReadyAddresses", spec.ProxyDNSPublishNotReady, headlessFeatures, headlessSelectorStep(scenario.BackHalf, false), []dnsStep{
+		headlessSelectorStep(scenario.BackHalf, true), noChange,
 	}},
-	{"endpoints.addresses", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0}), []dnsStep{
-		headlessWith(scenario.Endpoint{Pod: 1}), headlessWith(scenario.Endpoint{Pod: 1}, scenario.Endpoint{Pod: 2}), noChange,
+	{"endpoints.addresses", spec.ProxyDNSHeadless, headlessFeatures, headlessEndpointsStep(scenario.Endpoint{Pod: 0}), []dnsStep{
+		headlessEndpointsStep(scenario.Endpoint{Pod: 1}), headlessEndpointsStep(scenario.Endpoint{Pod: 1}, scenario.Endpoint{Pod: 2}), noChange,
 	}},
-	{"endpoints.conditions.ready", spec.ProxyDNSHeadless, headlessFeatures, headlessWith(scenario.Endpoint{Pod: 0, Ready: new(true)}), []dnsStep{
-		headlessWith(scenario.Endpoint{Pod: 0, Ready: new(false)}), headlessWith(scenario.Endpoint{Pod: 0}),
+	{"endpoints.conditions.ready", spec.ProxyDNSHeadless, headlessFeatures, headlessEndpointsStep(scenario.Endpoint{Pod: 0, Ready: new(true)}), []dnsStep{
+		headlessEndpointsStep(scenario.Endpoint{Pod: 0, Ready: new(false)}), headlessEndpointsStep(scenario.Endpoint{Pod: 0}),
 	}},
-	{"endpoints.hostname", spec.ProxyDNSHeadlessHostnames, headlessFeatures, headlessWith(scenario.Endpoint{}), []dnsStep{
-		headlessWith(scenario.Endpoint{Hostname: "one"}), headlessWith(scenario.Endpoint{Hostname: "two"}), noChange,
+	{"endpoints.hostname", spec.ProxyDNSHeadlessHostnames, headlessFeatures, headlessEndpointsStep(scenario.Endpoint{}), []dnsStep{
+		headlessEndpointsStep(scenario.Endpoint{Hostname: "one"}), headlessEndpointsStep(scenario.Endpoint{Hostname: "two"}), noChange,
 	}},
 }
 
-// dnsQuestions are asked in every state. The check omits those that have no record in any state.
+// dnsQuestions are asked in every state. The check omits the questions that have no record in any state.
 var dnsQuestions = []scenario.Question{
 	{Type: candidate.A}, {Type: candidate.AAAA}, {Type: candidate.CNAME}, {Type: candidate.A, Below: "one"}, {Type: candidate.A, Below: "two"},
 	{Type: candidate.SRV, Below: "_web._tcp"}, {Type: candidate.SRV, Below: "_web._udp"}, {Type: candidate.SRV, Below: "_other._tcp"},

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// endpointStates lists combinations of endpoint conditions: first is for backend 0, others for the rest. Backends 0 and 3 are on the client's node.
+// endpointStates lists combinations of endpoint conditions: for backend 0, and for the other backends. Backends 0 and 3 are on node 0.
 var endpointStates = []struct {
 	first, others scenario.Endpoint
 	// publishNotReady sets publishNotReadyAddresses, with which the controller marks terminating Pods as ready.
@@ -23,7 +23,7 @@ func endpointWith(ready, serving, terminating bool) scenario.Endpoint {
 	return scenario.Endpoint{Ready: &ready, Serving: &serving, Terminating: &terminating}
 }
 
-// endpointRoutings are the ways in which a Service prefers some endpoints.
+// endpointRoutings lists the combinations of trafficDistribution and internalTrafficPolicy to test.
 var endpointRoutings = []struct {
 	distribution string
 	local        bool

@@ -65,8 +65,8 @@ type probeOption struct {
 	goals []goal
 }
 
-// probesOf lists every possible probe of the first Service in state. If flows is true, it includes UDP sockets that stay open across states.
-func probesOf(state *scenario.State, flows bool) (all []scenario.Probe) {
+// possibleProbes lists every possible probe of the state's first Service. If flows is true, that includes UDP sockets kept open across states.
+func possibleProbes(state *scenario.State, flows bool) (all []scenario.Probe) {
 	v := &state.Services[0]
 	for _, from := range clientKinds {
 		for _, to := range destinationKinds {
@@ -128,14 +128,14 @@ func combinationOptions(r *Row, strength int) (options []probeOption) {
 		if chosen == 0 {
 			continue
 		}
-		if v := &Dimensions[i].values[chosen-1]; v.neutral {
+		if v := &Dimensions[i].values[chosen-1]; v.isNeutral {
 			neutral = append(neutral, valueFeature(i, chosen))
 		} else {
 			other, _ := r.values.with(i, Dimensions[i].valueNumber(v.mistakenFor)).draft(nil)
 			effective, ignoring = append(effective, valueFeature(i, chosen)), append(ignoring, other.buildState(d.IPFamilies()))
 		}
 	}
-	for _, p := range probesOf(&state, false) {
+	for _, p := range possibleProbes(&state, false) {
 		out, ok := plannedCluster.Against(&state, &state, p)
 		if !ok {
 			continue
@@ -185,13 +185,13 @@ func sortedGoal(a, b, c uint8) goal {
 	return g
 }
 
-// updateOptions returns the possible probes of a row that updates dimension, each with the goals that it covers. There is a goal for each visible
+// updateOptions returns the possible probes of an update row, each with the goals that it covers. There is a goal for each visible
 // effect of the update, and for each property of a probe that sees the update.
 func updateOptions(r *Row, dimension int) (options []probeOption) {
 	s := scenario.Scenario{States: r.buildStates(nil)}
 	old, next := &s.States[0], &s.States[1]
-	candidates := probesOf(next, true)
-	for _, p := range probesOf(old, false) {
+	candidates := possibleProbes(next, true)
+	for _, p := range possibleProbes(old, false) {
 		p.Former = true
 		candidates = append(candidates, p)
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Session affinity timeouts, in seconds (0 is the default). The check sees the short ones expire, but only sees that the long ones last.
+// Session affinity timeouts, in seconds (0 is the default). The check waits for the short timeouts to expire, but not for the long ones.
 var (
 	shortTimeouts = []int32{10, 20, 30, 60, 90, 120, 180}
 	longTimeouts  = []int32{0, 300, 600, 900, 1800, 3600, 7200, 86400, overflowingTimeout}
@@ -37,12 +37,12 @@ func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario
 		for k, sessions := 0, 0; sessions < sessionsPerTimeout && k < sessionsPerTimeout; k++ {
 			sessions += add(timeout, 0, protocols[k%2])
 		}
-		add(timeout, sessionsPerTimeout, asNodePort, protocols[(i+1)%2])
+		add(timeout, sessionsPerTimeout, nodePortType, protocols[(i+1)%2])
 		add(timeout, sessionsPerTimeout, oneIngress, oneExternalIP, protocols[i%2])
 	}
 	add(0, 0)
 	for i, timeout := range longTimeouts {
-		add(timeout, sessionsPerTimeout/4, oneIngress, asNodePort, oneExternalIP, protocols[(i+1)%2])
+		add(timeout, sessionsPerTimeout/4, oneIngress, nodePortType, oneExternalIP, protocols[(i+1)%2])
 	}
 	return all
 }

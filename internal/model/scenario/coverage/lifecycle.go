@@ -68,7 +68,7 @@ func (g *Group) Epilogue(index int, r *Row) []Step {
 // reversible reports whether an update can be undone.
 func (r *Row) reversible() bool {
 	for i := range Dimensions {
-		if Dimensions[i].irreversible && r.before[i] == 0 && r.values[i] != 0 {
+		if Dimensions[i].isIrreversible && r.before[i] == 0 && r.values[i] != 0 {
 			return false
 		}
 	}
@@ -76,7 +76,7 @@ func (r *Row) reversible() bool {
 }
 
 // Extend returns s with one more state for each step. It stops at the first step whose effect no probe could observe.
-// Consecutive values of variant select different clients, nodes, protocols and orders of deletion.
+// Consecutive variant numbers select different clients, nodes, protocols and orders of deletion.
 func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scenario.Scenario {
 	s = scenario.Clone(s)
 	updated := len(s.States) > 1
@@ -93,7 +93,7 @@ func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scen
 		case Replace, ReplaceInPlace, HandOver:
 			next = l.stateAfterReplace(s, variant, step)
 		case MoveFlows:
-			next = l.moveFlows(s, variant)
+			next = l.stateAfterMoveFlows(s, variant)
 			if len(next.Probes) == 0 {
 				continue
 			}
@@ -147,7 +147,7 @@ func (l *Lifecycle) pathProbes(state *scenario.State, id, variant int) (paths []
 	return paths
 }
 
-// answeredVariants returns copies of p for every node, client in clients, address and port, keeping only those that must get a response.
+// answeredVariants returns copies of p for every combination of node, given client, address and port that must get a response.
 func (l *Lifecycle) answeredVariants(state *scenario.State, p scenario.Probe, clients []scenario.From) (all []scenario.Probe) {
 	v := state.Service(p.Service)
 	for p.Node = range scenario.Nodes {
@@ -227,7 +227,7 @@ func (l *Lifecycle) stateAfterReplace(s scenario.Scenario, variant int, step Ste
 	return next
 }
 
-// addSuccessor adds to next a plain Service with the ports of Service 0. One client connects to both Services from the same source port.
+// addSuccessor adds a plain Service with the ports of Service 0 to the next state. One client connects to both Services from the same source port.
 func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	old := before.Service(0)
 	d := draft{Service: scenario.Service{ID: successorID, Families: old.Families}, sliceServiceID: successorID, pods: []int{variant % scenario.Nodes}, node0Endpoint: readyEndpoint()}
@@ -241,7 +241,7 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 		d.Ports = append(d.Ports, scenario.Port{Name: p.Name, Protocol: p.Protocol, Number: p.Number})
 		d.slicePorts = append(d.slicePorts, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: scenario.BackendPort})
 	}
-	next.Services = append([]scenario.Service{d.Service}, next.Services...) // create it first, before Service 0 can get its addresses back
+	next.Services = append([]scenario.Service{d.Service}, next.Services...) // create the successor first, so that Service 0 cannot get its old addresses back
 	for _, family := range d.IPFamilies() {
 		slice := d.buildSlices(family)[0]
 		slice.ID += 100
@@ -261,8 +261,8 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	}
 }
 
-// moveFlows returns a state in which one new endpoint replaces those of Service 0. It also adds probes that open UDP sockets in the state before.
-func (l *Lifecycle) moveFlows(s scenario.Scenario, variant int) scenario.State {
+// stateAfterMoveFlows returns a state in which one new endpoint replaces those of Service 0. It also opens UDP flows in the previous state.
+func (l *Lifecycle) stateAfterMoveFlows(s scenario.Scenario, variant int) scenario.State {
 	before := lastState(s)
 	next := cloneObjects(before)
 	if next.Service(0).Selector != "" {
@@ -300,7 +300,7 @@ func (l *Lifecycle) moveFlows(s scenario.Scenario, variant int) scenario.State {
 	return next
 }
 
-// WithTimeout returns a copy of s in which each Service with session affinity has a timeout longer than the scenario. Consecutive values of variant
+// WithTimeout returns a copy of s in which each Service with session affinity has a timeout longer than the scenario. Consecutive variant numbers
 // select the default, the maximum, and a number that does not fit into 16 bits.
 func WithTimeout(s scenario.Scenario, variant int) scenario.Scenario {
 	s = scenario.Clone(s)
@@ -344,7 +344,7 @@ func (l *Lifecycle) setUpExpiryProbes(state *scenario.State) bool {
 			}
 		}
 	}
-	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, probesOf(state, false)), map[scenario.Probe]bool{}
+	planned, candidates, seen := len(state.Probes), slices.Concat(state.Probes, possibleProbes(state, false)), map[scenario.Probe]bool{}
 	state.Probes = nil
 	for i, p := range candidates {
 		kind := scenario.Probe{To: p.To, Port: p.Port}

@@ -25,9 +25,9 @@ var portNameVariants = []func(string) string{
 	},
 }
 
-// withLiterals returns a copy of s in which Service 0 has the port number and port names that the row number serial selects. No expected outcome
+// withPortLiterals returns a copy of s in which Service 0 has the port number and port names selected by the row's serial number. No expected outcome
 // depends on them. A provisioned load balancer keeps its port, because some implementations open that port on the nodes.
-func withLiterals(s scenario.Scenario, serial int) scenario.Scenario {
+func withPortLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {
 		if name != nil && (*name == "tcp" || *name == "udp") {

@@ -2,7 +2,7 @@ package coverage
 
 import "slices"
 
-// addProtocolAndFamilyProbes adds probes to the rows that update dimension, so that each update is tested over both protocols, and setting, changing
+// addProtocolAndFamilyProbes adds probes to a dimension's update rows, so that each update is tested over both protocols, and setting, changing
 // and clearing the field are each tested in both IP families. It adds no rows, and makes a row dual-stack only where needed.
 func addProtocolAndFamilyProbes(rows []Row, dimension int) []Row {
 	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateOptions(r, dimension) }, covered: map[goal]bool{}}
@@ -14,7 +14,7 @@ func addProtocolAndFamilyProbes(rows []Row, dimension int) []Row {
 		}
 	}
 	for i := range rows {
-		if dual := asDualStack(rows[i]); len(s.evaluate(&dual).goals) > len(s.evaluate(&rows[i]).goals) {
+		if dual := asDualStack(rows[i]); len(s.scoreRow(&dual).goals) > len(s.scoreRow(&rows[i]).goals) {
 			rows[i] = dual
 		}
 		rows[i] = s.chooseProbes(rows[i])

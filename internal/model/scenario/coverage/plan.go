@@ -34,8 +34,8 @@ type Group struct {
 	// Subject is the name of the updated dimension, or a serial number.
 	Subject string
 	text    string
-	// earlierRows is the total number of rows in the groups before this one.
-	earlierRows int
+	// earlierRowCount is the total number of rows in the groups before this one.
+	earlierRowCount int
 }
 
 // Name returns the group's unique name, which changes only if the plan is regenerated.
@@ -72,7 +72,7 @@ func (g *Group) Rows() (rows []Row, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s in plan.txt: %w; run make plan", g.Name(), err)
 		}
-		r.serial = g.earlierRows + len(rows) + 1
+		r.serial = g.earlierRowCount + len(rows) + 1
 		rows = append(rows, r)
 	}
 	return rows, nil

@@ -21,7 +21,7 @@ func rowsOf(t *testing.T, g *Group) []Row {
 	return rows
 }
 
-// addCoveredGoals adds to covered the goals that the probes of r meet. It fails the test if a probe meets no goal.
+// addCoveredGoals records the goals that the probes of r meet in the given set. It fails the test if a probe meets no goal.
 func addCoveredGoals(t *testing.T, covered map[goal]bool, r *Row, options []probeOption) {
 	t.Helper()
 	for _, p := range r.probes {
@@ -53,7 +53,7 @@ func TestNoOtherSampleHasAnUncoveredPair(t *testing.T) {
 	s, random := combinationSearch(Pairs), rand.New(rand.NewPCG(2, 0))
 	s.covered = covered
 	for range 300 {
-		if c := s.evaluate(s.sample(random)); len(c.goals) > 0 {
+		if c := s.scoreRow(s.sampleRow(random)); len(c.goals) > 0 {
 			t.Fatalf("%s has %d uncovered pairs; run make plan", c.row, len(c.goals))
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// rolloutStates returns the states that follow start, which has session affinity, while the same clients keep connecting. In order: an endpoint is
-// added, the traffic policies become Local and change back, an endpoint terminates, it and another are removed, and the original ones return.
+// rolloutStates returns the states of a rollout of a Service with session affinity, probed by the same clients throughout. In order: an endpoint is
+// added, the traffic policies become Local and change back, an endpoint terminates, up to two are removed, and the original endpoints return.
 func (p *Planner) rolloutStates(s setting, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
 	start = scenario.Clone(start)
 	now, v := start, start.Service(0)
@@ -50,7 +50,7 @@ func (p *Planner) rolloutStates(s setting, start scenario.State, clients []scena
 	return states
 }
 
-// answeredProbes returns those of probes that must get a response from a backend in state.
+// answeredProbes filters the probes down to those that must get a response from a backend in the given state.
 func (p *Planner) answeredProbes(state *scenario.State, probes []scenario.Probe) []scenario.Probe {
 	return slices.DeleteFunc(slices.Clone(probes), func(probe scenario.Probe) bool {
 		out, ok := p.requiredOutcome(state, probe)
@@ -68,14 +68,14 @@ func editEndpoints(edit func([]scenario.Endpoint) []scenario.Endpoint) func(*sce
 	}
 }
 
-// addEndpoint adds a ready endpoint to Service 0, if an unused backend remains. It gets the same kinds of hint as the others.
+// addEndpoint adds a ready endpoint to Service 0, if an unused backend remains. The endpoint gets the same kinds of hint as the others.
 func addEndpoint(state *scenario.State) {
 	listed, e := state.PodsOf(0), readyEndpoint()
 	for slices.Contains(listed, e.Pod) {
 		e.Pod++
 	}
 	editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
-		if e.Pod == scenario.Backends || len(all) == 0 || all[0].Pod != listed[0] { // only the first slice of each IP family gets it
+		if e.Pod == scenario.Backends || len(all) == 0 || all[0].Pod != listed[0] { // add the endpoint only to the first slice of each IP family
 			return all
 		}
 		if len(all[0].Zones) > 0 {
@@ -91,7 +91,7 @@ func addEndpoint(state *scenario.State) {
 // rolloutsOfEachSize returns a rollout scenario for each initial number of endpoints. It uses many clients, as a few could keep their pods by chance.
 func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
 	s, _ := setting{}.add(clientIPAffinity, allSixBackends)
-	s = s.addSupported(p.Supported, asNodePort, bothFamilies, "spec.ports=same-number")
+	s = s.addSupported(p.Supported, nodePortType, bothFamilies, "spec.ports=same-number")
 	for count := 1; count <= scenario.Backends; count++ {
 		state, ok := s.buildState(p.Supported)
 		if !ok {
@@ -115,7 +115,7 @@ func (p *Planner) singleUpdateScenarios() (all []scenario.Scenario) {
 		if !fits || c.circumstance().updatedFrom == "" {
 			continue
 		}
-		before, on, _, ok := p.buildStages(s.addSupported(p.Supported, allSixBackends, asNodePort))
+		before, on, _, ok := p.buildStages(s.addSupported(p.Supported, allSixBackends, nodePortType))
 		if !ok {
 			continue
 		}

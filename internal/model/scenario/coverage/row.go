@@ -20,10 +20,10 @@ func (a assignment) with(dimension int, v uint8) assignment {
 // Row is one line of plan.txt, which describes one scenario: a value for each dimension, and the probes to send.
 type Row struct {
 	values assignment
-	// before holds the values before the update, or nil if the row has none. It differs from values in one dimension and its dependents.
+	// before holds the values before the update, or nil if the row has no update. They differ from Row.values in one dimension and its dependents.
 	before *assignment
 	probes []scenario.Probe
-	// serial is the 1-based position of the row in the plan. It selects the row's port number and port names; see withLiterals.
+	// serial is the 1-based position of the row in the plan. It selects the row's port number and port names; see withPortLiterals.
 	serial int
 }
 
@@ -39,10 +39,10 @@ type draft struct {
 	slicePorts       []scenario.SlicePort
 	sliceServiceID   int
 	slicePerEndpoint bool
-	// likeController adds targetRefs, and the EndpointSlice without ports that the controller writes for a Service without Pods.
-	likeController bool
-	hasNeighbor    bool
-	order          creationOrder
+	// mimicsController adds targetRefs, and the EndpointSlice without ports that the controller writes for a Service without Pods.
+	mimicsController bool
+	hasNeighbor      bool
+	order            creationOrder
 }
 
 type creationOrder int
@@ -57,7 +57,7 @@ func readyEndpoint() scenario.Endpoint {
 	return scenario.Endpoint{Ready: new(true), Serving: new(true), Terminating: new(false)}
 }
 
-// draft builds a draft from a's values. It skips values that are invalid or that the optional filter keep rejects, and returns a without them.
+// draft builds a draft from a's values. It also returns the assignment minus the values that are invalid or filtered out.
 func (a assignment) draft(keep func(*dimensionValue) bool) (*draft, assignment) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
@@ -132,14 +132,14 @@ func (d *draft) buildSlices(family int) (all []scenario.Slice) {
 	if d.slicePerEndpoint {
 		return all
 	}
-	whole.TargetRefs = d.likeController
-	if d.likeController {
+	whole.TargetRefs = d.mimicsController
+	if d.mimicsController {
 		return []scenario.Slice{whole, {ID: whole.ID - 1, Service: whole.Service, Family: family}}
 	}
 	return []scenario.Slice{whole}
 }
 
-// buildStates returns the states of the row's scenario, without probes. keep, if not nil, filters the values to apply.
+// buildStates returns the states of the row's scenario, without probes. The optional callback filters the values to apply.
 func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 	d, _ := r.values.draft(keep)
 	families := d.IPFamilies()
@@ -165,13 +165,13 @@ func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 	return []scenario.State{last}
 }
 
-// Scenario builds the row's scenario. supported reports whether the given requirements apply to the implementation. An unsupported value is replaced
+// Scenario builds the row's scenario. The callback reports whether requirements apply to the implementation. An unsupported value is replaced
 // by its fallback or the default, and a probe of an address that is then missing goes to the cluster IP or node port instead. Scenario returns false
 // if the row's update no longer has an effect, or no probe is left.
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
 	s := scenario.Scenario{States: r.buildStates(func(v *dimensionValue) bool { return supported(v.needs) })}
 	if r.serial != 0 {
-		s = withLiterals(s, r.serial)
+		s = withPortLiterals(s, r.serial)
 	}
 	last := &s.States[len(s.States)-1]
 	first := last
@@ -231,7 +231,7 @@ func (r *Row) Needs() (ids []spec.ID) {
 }
 
 // PlainIn returns a scenario with one plain Service, probed from every node in each of the given IP families. Once that Service works, the proxies
-// have also seen all objects written before it. If late is true, the scenario starts with an empty state.
+// have also seen all objects written before it. If the parameter late is true, the scenario starts with an empty state.
 func PlainIn(families string, late bool) scenario.Scenario {
 	d, _ := assignment{}.draft(nil)
 	d.Families, d.pods = families, []int{0}

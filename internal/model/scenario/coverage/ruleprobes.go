@@ -21,7 +21,7 @@ func clientsOf(to scenario.To) []scenario.From {
 	return []scenario.From{scenario.FromOutside}
 }
 
-// addressCount returns the number of external IPs or ingress entries of v, depending on to. It returns 1 for other kinds of address.
+// addressCount returns the number of external IPs or ingress entries of v, whichever kind is given. It returns 1 for other kinds of address.
 func addressCount(v *scenario.Service, to scenario.To) int {
 	switch to {
 	case scenario.ToExternal:
@@ -32,7 +32,7 @@ func addressCount(v *scenario.Service, to scenario.To) int {
 	return 1
 }
 
-// newProbe returns a probe of Service 0. For a node port or a health check, it ignores entry and targets the client's own node.
+// newProbe returns a probe of Service 0. For a node port or a health check, it ignores the entry index and targets the client's own node.
 func newProbe(from scenario.From, node int, to scenario.To, entry, port, family int) scenario.Probe {
 	if to == scenario.ToNodePort || to == scenario.ToHealth {
 		entry = node
@@ -41,7 +41,7 @@ func newProbe(from scenario.From, node int, to scenario.To, entry, port, family 
 }
 
 // chooseRuleProbes picks probes that show each of the rule's effects on every port, address, IP family, kind of client and socket, and number of
-// backends. on and off are the states with and without the rule. Each unaffected path gets one probe, to show that the rule stays off there.
+// backends. It compares the states with and without the rule. Each unaffected path gets one probe, to show that the rule does not apply to it.
 func (p *Planner) chooseRuleProbes(on, off *scenario.State, random *rand.Rand) (chosen []scenario.Probe) {
 	v := on.Service(0)
 	type aspect struct {
@@ -94,9 +94,9 @@ func (p *Planner) chooseRuleProbes(on, off *scenario.State, random *rand.Rand) (
 	return chosen
 }
 
-// sessionProbes returns one probe per affinity session: one for each in-cluster client, and about `external` for each kind of external address. Each
+// sessionProbes returns one probe per affinity session: one for each in-cluster client, and about externalCount for each kind of external address. Each
 // probe has its own source IP, because a proxy may share one session among a Service's ports and addresses.
-func (l *Lifecycle) sessionProbes(state *scenario.State, external int) (all []scenario.Probe) {
+func (l *Lifecycle) sessionProbes(state *scenario.State, externalCount int) (all []scenario.Probe) {
 	v, nodes := state.Service(0), scenario.Nodes
 	if l.Cluster.TwoNodes {
 		nodes--
@@ -105,7 +105,7 @@ func (l *Lifecycle) sessionProbes(state *scenario.State, external int) (all []sc
 	for _, to := range []scenario.To{scenario.ToClusterIP, scenario.ToIngress, scenario.ToNodePort, scenario.ToExternal} {
 		clients, count, wanted := len(clientsOf(to)), 0, math.MaxInt
 		if to != scenario.ToClusterIP {
-			clients, wanted = candidate.OutsideBackend, max(external, 2, addressCount(v, to))
+			clients, wanted = candidate.OutsideBackend, max(externalCount, 2, addressCount(v, to))
 		}
 		for k, found := 0, addressCount(v, to) > 0; k < clients && count < wanted && found; k++ {
 			found = false

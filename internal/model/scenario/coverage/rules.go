@@ -12,9 +12,9 @@ import (
 
 // Rule is a traffic rule, such as session affinity. A Planner tests each of its effects under every circumstance in which the effect can occur.
 type Rule struct {
-	// enabledBy is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
-	enabledBy string
-	effects   []effect
+	// enablingCircumstance is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
+	enablingCircumstance string
+	effects              []effect
 	// needsIdleSessions means that the rule can be observed only by leaving affinity sessions idle.
 	needsIdleSessions bool
 }
@@ -37,15 +37,15 @@ func hasHealthStatus(status int) func(*oracle.Outcome) bool {
 
 // The traffic rules that have generated scenarios.
 var (
-	AffinityRule = &Rule{enabledBy: clientIPAffinity, effects: []effect{
+	AffinityRule = &Rule{enablingCircumstance: clientIPAffinity, effects: []effect{
 		{"pins", scenario.ToClusterIP, pinsClient}, {"pins", scenario.ToNodePort, pinsClient}, {"pins", scenario.ToIngress, pinsClient}, {"pins", scenario.ToExternal, pinsClient},
 	}}
-	TimeoutRule = &Rule{enabledBy: sixSecondTimeout, needsIdleSessions: true, effects: []effect{
+	TimeoutRule = &Rule{enablingCircumstance: sixSecondTimeout, needsIdleSessions: true, effects: []effect{
 		{"times out", scenario.ToClusterIP, hasSeveralChoices}, {"times out", scenario.ToNodePort, hasSeveralChoices}, {"times out", scenario.ToIngress, hasSeveralChoices}, {"times out", scenario.ToExternal, hasSeveralChoices},
 	}}
-	InternalLocalRule = &Rule{enabledBy: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, isServed}, {"drops", scenario.ToClusterIP, isDropped}}}
+	InternalLocalRule = &Rule{enablingCircumstance: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, isServed}, {"drops", scenario.ToClusterIP, isDropped}}}
 	// Probes for ExternalLocalRule also verify that the backend sees the client's source IP.
-	ExternalLocalRule = &Rule{enabledBy: externalLocal, effects: []effect{
+	ExternalLocalRule = &Rule{enablingCircumstance: externalLocal, effects: []effect{
 		{"serves", scenario.ToNodePort, isServed}, {"drops", scenario.ToNodePort, isDropped}, {"serves", scenario.ToIngress, isServed}, {"drops", scenario.ToIngress, isDropped},
 		{"serves", scenario.ToExternal, isServed}, {"drops", scenario.ToExternal, isDropped},
 		{"passes", scenario.ToHealth, hasHealthStatus(http.StatusOK)}, {"fails", scenario.ToHealth, hasHealthStatus(http.StatusServiceUnavailable)},
@@ -64,10 +64,10 @@ type Planner struct {
 
 // exposureOptions lists ways to expose a Service outside the cluster, which some effects need. Those that show the most effects come first.
 var exposureOptions = [][]string{
-	{oneIngress, oneExternalIP}, {oneIngress}, {asLoadBalancer, oneExternalIP}, {asNodePort, oneExternalIP}, {oneExternalIP}, {asNodePort}, {},
+	{oneIngress, oneExternalIP}, {oneIngress}, {loadBalancerType, oneExternalIP}, {nodePortType, oneExternalIP}, {oneExternalIP}, {nodePortType}, {},
 }
 
-// splitPlan returns the planned Service settings. first marks those for FirstSlice: at most half, chosen greedily to cover the most circumstances.
+// splitPlan returns the planned Service settings, and marks those for FirstSlice: at most half, chosen greedily to cover the most circumstances.
 // Covering every circumstance would take most of the plan.
 func (p *Planner) splitPlan() (plan []setting, first []bool) {
 	plan, covered := p.planSettings(), map[choice]bool{}
@@ -118,9 +118,9 @@ func (p *Planner) Scenarios() []scenario.Scenario {
 // policyWithTimeoutScenarios combines the rule's traffic policy with each affinity timeout that Ladder uses. Each Service has a single endpoint, so
 // an expired session changes nothing. If a proxy ignores the policy, a node without that endpoint responds when it should drop the traffic.
 func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
-	s, _ := setting{}.add(p.Rule.enabledBy, clientIPAffinity, "endpoints.addresses=1+0+0")
+	s, _ := setting{}.add(p.Rule.enablingCircumstance, clientIPAffinity, "endpoints.addresses=1+0+0")
 	if p.Rule == ExternalLocalRule {
-		s, _ = s.add(asNodePort)
+		s, _ = s.add(nodePortType)
 	}
 	if p.observableEffects(s) == 0 || !p.Supported(requirements(spec.ProxyAffinityTimeout)) {
 		return nil
@@ -150,8 +150,8 @@ func (p *Planner) planSettings() (plan []setting) {
 			tested[s.choiceFor(d)] |= effects
 		}
 	}
-	on, _ := setting{}.add(p.Rule.enabledBy)
-	for _, plain := range [][]string{{}, {asNodePort}, {oneIngress}, {oneExternalIP}, {asNodePort, bothFamilies}} {
+	on, _ := setting{}.add(p.Rule.enablingCircumstance)
+	for _, plain := range [][]string{{}, {nodePortType}, {oneIngress}, {oneExternalIP}, {nodePortType, bothFamilies}} {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
@@ -180,14 +180,14 @@ func (p *Planner) planSettings() (plan []setting) {
 	return plan
 }
 
-// simplestSettings returns variants of the setting on with c added: one for each endpoint layout and kind of exposure that an effect may need.
+// simplestSettings adds circumstance c to the given setting, and returns a variant for each endpoint layout and kind of exposure that an effect may need.
 func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 	layouts, exposed := [][]string{{}}, exposureOptions
 	if p.Cluster.TwoNodes { // with the default layout, both nodes would have an endpoint
 		layouts = append(layouts, []string{"endpoints.addresses=2+0+0"})
 	}
 	if p.Rule == InternalLocalRule {
-		exposed = [][]string{{}, {asNodePort}}
+		exposed = [][]string{{}, {nodePortType}}
 	}
 	for _, layout := range layouts {
 		for _, exposure := range exposed {
@@ -199,9 +199,9 @@ func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 	return all
 }
 
-// buildStages returns three states for s: the one to start from (before), the one with the rule enabled (on), and the one with it disabled (off).
+// buildStages returns three states for s: the initial state, the state with the rule enabled, and the state with the rule disabled.
 func (p *Planner) buildStages(s setting) (before, on, off scenario.State, ok bool) {
-	without := s.replace(choice{dimension: choiceByName[p.Rule.enabledBy].dimension})
+	without := s.replace(choice{dimension: choiceByName[p.Rule.enablingCircumstance].dimension})
 	if on, ok = s.buildState(p.Supported); !ok {
 		return before, on, off, false
 	}
@@ -218,7 +218,7 @@ func (p *Planner) buildStages(s setting) (before, on, off scenario.State, ok boo
 		before.Services[0].Incarnation = 1
 	case s.has(createdAfterSlices):
 		before.Slices = on.Slices
-	case s.has(otherFieldsUpdated) && !earlier.has(p.Rule.enabledBy):
+	case s.has(otherFieldsUpdated) && !earlier.has(p.Rule.enablingCircumstance):
 		ok = false
 	case earlier != s:
 		before, ok = earlier.buildState(p.Supported)
@@ -253,7 +253,7 @@ func (p *Planner) observableEffects(s setting) (set effectSet) {
 	return set
 }
 
-// effectsShownBy returns the rule's effects that probe tests at the MUST level. on and off are the states with and without the rule.
+// effectsShownBy returns the rule's effects that the probe tests at the MUST level, by comparing the states with and without the rule.
 func (p *Planner) effectsShownBy(on, off *scenario.State, probe scenario.Probe) (set effectSet) {
 	if !slices.ContainsFunc(p.Rule.effects, func(e effect) bool { return e.to == probe.To }) {
 		return 0
@@ -302,7 +302,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIPAffinity, asNodePort, bothFamilies); s == plain { // a few clients could keep their pods by chance
+		if plain, _ := (setting{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // a few clients could keep their pods by chance
 			kept = p.sessionProbes(&on, sessionsPerTimeout)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
@@ -330,7 +330,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 
 // Crowded returns scenarios with three and with four endpoints on one node. It is meant for a cluster with only two nodes.
 func (p *Planner) Crowded() (all []scenario.Scenario) {
-	on, _ := setting{}.add(p.Rule.enabledBy)
+	on, _ := setting{}.add(p.Rule.enablingCircumstance)
 	candidates := p.simplestSettings(on, choiceByName[allSixBackends])
 	i := slices.IndexFunc(candidates, func(s setting) bool { return p.observableEffects(s) != 0 })
 	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {

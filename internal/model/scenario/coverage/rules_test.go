@@ -25,7 +25,7 @@ func plannerOf(rule *Rule, twoNodes bool) *Planner {
 
 var allRules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLocalRule}
 
-// probedEffects returns the rule's effects that the probes of state show on every port, list entry and IP family.
+// probedEffects returns the rule's effects that the given state's probes show on every port, list entry and IP family.
 func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet) {
 	_, _, off, _ := p.buildStages(s)
 	v := state.Service(0)
@@ -45,7 +45,7 @@ func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet
 	return set
 }
 
-// If random Services show that an effect of a rule is possible under a circumstance, the plan must have a probe for that effect there.
+// If random Services show that an effect of a rule is possible under a circumstance, the plan must probe that effect under that circumstance.
 func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 	for _, rule := range allRules {
 		p, tested, probes := plannerOf(rule, false), map[choice]effectSet{}, 0
@@ -54,7 +54,7 @@ func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 			built := p.buildScenario(s, i)
 			data, _ := json.Marshal(built)
 			if _, err := scenario.Parse(data); err != nil {
-				t.Errorf("%s, scenario %d: %v", rule.enabledBy, i, err)
+				t.Errorf("%s, scenario %d: %v", rule.enablingCircumstance, i, err)
 			}
 			effects := p.probedEffects(s, &built.States[1])
 			for d := range s {
@@ -62,8 +62,8 @@ func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 			}
 			probes += len(built.States[1].Probes)
 		}
-		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.enabledBy, len(plan), probes, len(tested))
-		on, _ := setting{}.add(rule.enabledBy)
+		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.enablingCircumstance, len(plan), probes, len(tested))
+		on, _ := setting{}.add(rule.enablingCircumstance)
 		random, possible := rand.New(rand.NewPCG(1, 0)), map[choice]effectSet{}
 		for range 3000 {
 			s := on
@@ -82,11 +82,11 @@ func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 		for _, c := range allChoices {
 			for i, e := range rule.effects {
 				if possible[c]&^tested[c]&(1<<i) != 0 {
-					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.enabledBy, e.name, e.to, c)
+					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.enablingCircumstance, e.name, e.to, c)
 				}
 			}
 			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.circumstance().timeoutRuleOnly && !slices.Contains(unobservableCircumstances[rule], c.String()) {
-				t.Errorf("%s is never tested with %s", rule.enabledBy, c)
+				t.Errorf("%s is never tested with %s", rule.enablingCircumstance, c)
 			}
 		}
 	}
@@ -110,7 +110,7 @@ func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
 				for _, probe := range state.Probes {
 					out, specified := p.Cluster.Against(state, state, probe)
 					if !specified || out.Affinity || out.Expires {
-						t.Errorf("%s: the result of %s is open, or depends on a session", rule.enabledBy, probe)
+						t.Errorf("%s: the result of %s is open, or depends on a session", rule.enablingCircumstance, probe)
 					}
 					if isDropped(&out) {
 						dropped[state.Service(0).AffinityTimeout] = true
@@ -122,7 +122,7 @@ func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
 				want = 1 + len(shortTimeouts) + len(longTimeouts)
 			}
 			if len(dropped) != want {
-				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.enabledBy, len(dropped), want)
+				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.enablingCircumstance, len(dropped), want)
 			}
 		}
 	}
@@ -220,7 +220,7 @@ func TestTheFirstSliceMeetsNineInTenCircumstancesOfItsPlan(t *testing.T) {
 		total := len(covered)
 		maps.DeleteFunc(covered, func(_ choice, inSlice bool) bool { return inSlice })
 		if 10*len(covered) > total {
-			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.enabledBy, total, covered)
+			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.enablingCircumstance, total, covered)
 		}
 	}
 }

@@ -56,11 +56,11 @@ func Generate() string {
 
 // coveringSearch greedily builds a covering array: few rows that together meet every goal. It discovers the goals by sampling random rows.
 type coveringSearch struct {
-	// sample returns a random row, and vary returns a row with one dimension changed. Both return nil if the row is invalid.
-	sample  func(*rand.Rand) *Row
-	vary    func(r *Row, dimension int, chosen uint8) *Row
-	options func(*Row) []probeOption
-	covered map[goal]bool
+	// sampleRow returns a random row, and varyRow returns a row with one dimension changed. Both return nil if the row is invalid.
+	sampleRow func(*rand.Rand) *Row
+	varyRow   func(r *Row, dimension int, chosen uint8) *Row
+	options   func(*Row) []probeOption
+	covered   map[goal]bool
 }
 
 // randomValues gives a random subset of the dimensions a random non-default value. spec.type is always set, because many dimensions depend on it;
@@ -84,17 +84,17 @@ func usedInPairs(v *dimensionValue) bool { return !v.updatesOnly }
 
 func combinationSearch(kind Kind) *coveringSearch {
 	row := func(a assignment) *Row {
-		_, valid := a.draft(func(v *dimensionValue) bool { return usedInPairs(v) && (kind == Pairs || !v.costly) })
+		_, valid := a.draft(func(v *dimensionValue) bool { return usedInPairs(v) && (kind == Pairs || !v.isCostly) })
 		return &Row{values: valid}
 	}
 	s := &coveringSearch{
-		sample:  func(random *rand.Rand) *Row { return row(randomValues(random)) },
-		options: func(r *Row) []probeOption { return combinationOptions(r, 3) },
-		covered: map[goal]bool{},
+		sampleRow: func(random *rand.Rand) *Row { return row(randomValues(random)) },
+		options:   func(r *Row) []probeOption { return combinationOptions(r, 3) },
+		covered:   map[goal]bool{},
 	}
 	if kind == Pairs {
 		s.options = func(r *Row) []probeOption { return combinationOptions(r, 2) }
-		s.vary = func(r *Row, dimension int, chosen uint8) *Row { return row(r.values.with(dimension, chosen)) }
+		s.varyRow = func(r *Row, dimension int, chosen uint8) *Row { return row(r.values.with(dimension, chosen)) }
 	}
 	return s
 }
@@ -108,9 +108,9 @@ func (d *Dimension) transitions() (all [][2]uint8) {
 		}
 	}
 	for i, v := range values {
-		if !d.values[v-1].replacement {
+		if !d.values[v-1].replacesPrevious {
 			all = append(all, [2]uint8{0, v})
-			if !d.irreversible {
+			if !d.isIrreversible {
 				all = append(all, [2]uint8{v, 0})
 			}
 		}
@@ -121,21 +121,21 @@ func (d *Dimension) transitions() (all [][2]uint8) {
 	return all
 }
 
-// updateSearch returns a search for rows that update dimension. If others lists values, every row has them and a provisioned load balancer.
-func updateSearch(dimension int, others string) *coveringSearch {
-	provisioned := others != ""
+// updateSearch returns a search for rows that update the given dimension. If fixedValues is set, every row also has a provisioned load balancer.
+func updateSearch(dimension int, fixedValues string) *coveringSearch {
+	provisioned := fixedValues != ""
 	d := &Dimensions[dimension]
 	transitions := d.transitions()
 	var fixed assignment
 	if provisioned { // few, simple rows, because each one provisions a load balancer
-		_ = fixed.parse("spec.type=LoadBalancer provisioned=true spec.ports=TCP " + others)
+		_ = fixed.parse("spec.type=LoadBalancer provisioned=true spec.ports=TCP " + fixedValues)
 		transitions = transitions[:2]
 	}
 	row := func(context assignment, from, to uint8) *Row {
 		for i, chosen := range context {
 			if provisioned {
 				context[i] = fixed[i]
-			} else if other := &Dimensions[i]; chosen != 0 && (!usedInPairs(&other.values[chosen-1]) || other.values[chosen-1].costly || other.Name == "order") {
+			} else if other := &Dimensions[i]; chosen != 0 && (!usedInPairs(&other.values[chosen-1]) || other.values[chosen-1].isCostly || other.Name == "order") {
 				context[i] = 0
 			}
 		}
@@ -144,17 +144,17 @@ func updateSearch(dimension int, others string) *coveringSearch {
 		// A change of type also drops the fields that the new type lacks, but adds none.
 		_, kept := before.with(dimension, to).draft(nil)
 		if before[dimension] != from || after[dimension] != to || kept != after || dimension != 0 && before.with(dimension, to) != after ||
-			d.updatableAlone != nil && !(d.updatableAlone(old) && d.updatableAlone(next)) {
+			d.canUpdateAlone != nil && !(d.canUpdateAlone(old) && d.canUpdateAlone(next)) {
 			return nil
 		}
 		return &Row{before: &before, values: after}
 	}
 	return &coveringSearch{
-		sample: func(random *rand.Rand) *Row {
+		sampleRow: func(random *rand.Rand) *Row {
 			t := transitions[random.IntN(len(transitions))]
 			return row(randomValues(random), t[0], t[1])
 		},
-		vary: func(r *Row, other int, chosen uint8) *Row {
+		varyRow: func(r *Row, other int, chosen uint8) *Row {
 			return row(r.before.with(other, chosen), r.before[dimension], r.values[dimension])
 		},
 		options: func(r *Row) []probeOption { return updateOptions(r, dimension) },
@@ -168,7 +168,7 @@ type scoredRow struct {
 	goals []goal
 }
 
-func (s *coveringSearch) evaluate(r *Row) scoredRow {
+func (s *coveringSearch) scoreRow(r *Row) scoredRow {
 	c, seen := scoredRow{row: r}, map[goal]bool{}
 	for _, o := range s.options(r) {
 		for _, g := range o.goals {
@@ -189,14 +189,14 @@ func (c scoredRow) score() int {
 	return score
 }
 
-// run picks rows until they meet every goal found in sampleSize random rows. If s.vary is set, it repeats until a new sample adds no goal.
+// run picks rows until they meet every goal found in sampleSize random rows. If s.varyRow is set, it repeats until a new sample adds no goal.
 func (s *coveringSearch) run(sampleSize int) (rows []Row) {
 	random := rand.New(rand.NewPCG(1, 0))
 	for {
 		var pool []scoredRow
 		for sampled := 0; sampled < sampleSize; {
-			if r := s.sample(random); r != nil {
-				sampled, pool = sampled+1, append(pool, s.evaluate(r))
+			if r := s.sampleRow(random); r != nil {
+				sampled, pool = sampled+1, append(pool, s.scoreRow(r))
 			}
 		}
 		before := len(rows)
@@ -209,22 +209,22 @@ func (s *coveringSearch) run(sampleSize int) (rows []Row) {
 				break
 			}
 			best := slices.MaxFunc(pool, func(a, b scoredRow) int { return a.score() - b.score() })
-			rows = append(rows, s.chooseProbes(*s.improve(best).row))
+			rows = append(rows, s.chooseProbes(*s.improveRow(best).row))
 		}
-		if len(rows) == before || s.vary == nil {
+		if len(rows) == before || s.varyRow == nil {
 			return rows
 		}
 	}
 }
 
-// improve changes one value at a time as long as that raises the score.
-func (s *coveringSearch) improve(best scoredRow) scoredRow {
-	for improved := s.vary != nil; improved; {
+// improveRow changes one value at a time as long as that raises the score.
+func (s *coveringSearch) improveRow(best scoredRow) scoredRow {
+	for improved := s.varyRow != nil; improved; {
 		improved = false
 		for i := range Dimensions {
 			for chosen := range uint8(len(Dimensions[i].values) + 1) {
-				if r := s.vary(best.row, i, chosen); r != nil && r.values != best.row.values {
-					if c := s.evaluate(r); c.score() > best.score() {
+				if r := s.varyRow(best.row, i, chosen); r != nil && r.values != best.row.values {
+					if c := s.scoreRow(r); c.score() > best.score() {
 						best, improved = c, true
 					}
 				}

@@ -7,9 +7,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// localRollout lists the successive conditions of backends 0 and 3, which are on node 0 and shut down one after the other. Each state in which
-// neither is ready is followed by one in which one is ready. The backend on the other node stays ready.
-var localRollout = []map[int]scenario.Endpoint{
+// localRolloutConditions lists the successive conditions of backends 0 and 3, which are on node 0 and shut down one after the other. Each state in which
+// neither backend is ready is followed by a state in which backend 3 is ready. The backend on the other node stays ready.
+var localRolloutConditions = []map[int]scenario.Endpoint{
 	{0: readyEndpoint(), 3: drainingEndpoint},
 	{0: drainingEndpoint, 3: endpointWith(false, false, true)},
 	{0: drainingEndpoint, 3: readyEndpoint()},
@@ -24,17 +24,17 @@ func (p *Planner) endpointSelectionScenarios() (all []scenario.Scenario) {
 		return nil
 	}
 	paths := []scenario.Probe{newProbe(scenario.FromPod, 0, scenario.ToClusterIP, 0, 0, 4), newProbe(scenario.FromOutside, 0, scenario.ToNodePort, 0, 0, 4)}
-	for _, others := range [][]string{{}, {asNodePort}, {asNodePort, internalLocal, externalLocal}} {
-		s, _ := setting{}.add(append(others, p.Rule.enabledBy)...)
+	for _, others := range [][]string{{}, {nodePortType}, {nodePortType, internalLocal, externalLocal}} {
+		s, _ := setting{}.add(append(others, p.Rule.enablingCircumstance)...)
 		_, on, off, ok := p.buildStages(s)
 		if !ok || p.observableEffects(s) == 0 {
 			continue
 		}
 		if s.has(internalLocal) && s.has(externalLocal) && p.Supported(requirements(spec.ProxyTrafficDistributionLocalFirst)) {
-			on.Services[0].Distribution = "PreferClose" // the Local policies override it, so it needs no zones
+			on.Services[0].Distribution = "PreferClose" // the Local policies override trafficDistribution, so the nodes need no zones
 		}
 		states := []scenario.State{off, on}
-		for _, local := range localRollout {
+		for _, local := range localRolloutConditions {
 			if !p.Supported(requirements(spec.ProxyTerminatingAvoided, spec.ProxyTerminatingLocalUsed, spec.ProxyUnreadyEndpointAvoided)) {
 				break
 			}

@@ -50,7 +50,7 @@ func (s setting) add(names ...string) (setting, bool) {
 			return s, false
 		}
 		s[c.dimension] = uint8(c.value + 1)
-		if s, ok = s.add(c.circumstance().requires...); !ok {
+		if s, ok = s.add(c.circumstance().prerequisites...); !ok {
 			return s, false
 		}
 	}
@@ -61,14 +61,14 @@ func (s setting) add(names ...string) (setting, bool) {
 func (s setting) replace(c choice) setting {
 	s[c.dimension] = uint8(c.value + 1)
 	for d := range s {
-		if slices.ContainsFunc(s.choiceFor(d).circumstance().requires, func(name string) bool { return !s.has(name) }) {
+		if slices.ContainsFunc(s.choiceFor(d).circumstance().prerequisites, func(name string) bool { return !s.has(name) }) {
 			s[d] = 0
 		}
 	}
 	return s
 }
 
-// beforeUpdate returns the setting that the Service had before its update, or s if it has none.
+// beforeUpdate returns the setting that the Service had before its update, or s if there is no update.
 func (s setting) beforeUpdate() setting {
 	earlier := s
 	for d := range s {

@@ -67,7 +67,7 @@ func (s *surveyedService) valueClassPairs() (all [][2]string) {
 	return all
 }
 
-// chooseRepresentatives greedily picks a few Services that together have every pair of properties that occurs in all.
+// chooseRepresentatives greedily picks a few Services that together have every pair of properties that occurs in the given list.
 func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 	open := make([][][2]string, len(all))
 	for i := range all {
@@ -91,7 +91,7 @@ func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 	}
 }
 
-// Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml. unproxied selects the Services: it is
+// Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml. The last argument selects the Services:
 // spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for those that have a cluster IP.
 func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
 	for i, s := range chooseRepresentatives(slices.DeleteFunc(slices.Clone(loadSurvey()), func(s surveyedService) bool {

@@ -16,7 +16,7 @@ type WireCheck struct {
 	Needs []spec.Capability
 }
 
-// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a release has already named them separately.
+// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a release already has a check for each.
 var WireChecks = []WireCheck{
 	{"generated: carries each packet size, a half-close and a reconnect from the same port on every path",
 		[]candidate.Wire{candidate.EachSize, candidate.HalfClose, candidate.PortReuse}, nil},
