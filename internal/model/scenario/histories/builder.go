@@ -15,14 +15,14 @@ type builder struct {
 
 const secondPort = DefaultPort + 1
 
-// serviceNames holds the name for each Service ID, because package steps refers to Services by name.
+// serviceNames holds the Service names, indexed by Service ID, because package steps refers to Services by name.
 var serviceNames = []string{"0", "1", "2"}
 
 func (w *World) newHistory(changes ...Change) *builder {
-	return (&builder{Lifecycle: w.Lifecycle, Builder: Builder{Supports: w.Supports, Names: serviceNames}}).then(changes...)
+	return (&builder{Lifecycle: w.Lifecycle, Builder: Builder{Supports: w.Supports, Names: serviceNames}}).appendSteps(changes...)
 }
 
-func (b *builder) then(changes ...Change) *builder {
+func (b *builder) appendSteps(changes ...Change) *builder {
 	b.Add(changes...)
 	return b
 }

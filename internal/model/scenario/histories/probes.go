@@ -18,9 +18,9 @@ type World struct {
 	Machines bool
 }
 
-// Probed returns the scenario of b with probes added from every node to every kind of address, leaving out the kind given by except.
+// Probed returns the scenario of b with probes added from every node to every kind of address, except for the given kind.
 func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
-	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).withProbes(0, everyNode...)
+	s := (&builder{Lifecycle: w.Lifecycle, Builder: b}).withProbes(0, allNodeNumbers...)
 	for i := range s.States {
 		s.States[i].Probes = slices.DeleteFunc(s.States[i].Probes, func(p scenario.Probe) bool { return p.To == except })
 	}
@@ -28,13 +28,13 @@ func (w *World) Probed(b Builder, except scenario.To) scenario.Scenario {
 }
 
 var (
-	everyNode = []int{0, 1, 2}
+	allNodeNumbers = []int{0, 1, 2}
 
 	destinationKinds = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress}
 )
 
 // withProbes returns the scenario with probes from the given nodes. Each state probes every address of every Service, and the addresses that a
-// Service has just released. variant selects which probes use UDP.
+// Service has just released. The variant number selects which probes use UDP.
 func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 	for index := range b.States {
 		state := &b.States[index]
@@ -46,14 +46,14 @@ func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 			}
 		}
 		if index > 0 {
-			b.probeFormer(index, variant, nodes)
+			b.probeFormerAddresses(index, variant, nodes)
 		}
 	}
 	return b.Scenario
 }
 
-// probeFormer adds one probe for each address that must stop responding in state index. Only one, because each such probe waits for a timeout.
-func (b *builder) probeFormer(index, variant int, nodes []int) {
+// probeFormerAddresses probes each kind of address that must stop responding in States[index] only once, because the probe waits for a timeout.
+func (b *builder) probeFormerAddresses(index, variant int, nodes []int) {
 	state := &b.States[index]
 	for _, v := range b.States[index-1].Services {
 		var done []scenario.To

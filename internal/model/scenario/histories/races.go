@@ -9,8 +9,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// raceSteps is the number of steps in a history from Races. Each step hands over two cluster IPs.
-const raceSteps = 6
+// raceStepCount is the number of steps in a history from Races. Each step hands over two cluster IPs.
+const raceStepCount = 6
 
 // Races returns histories in which two cluster IPs keep passing from a deleted Service to a new one with another backend.
 // In each step, one of the new Services also has the name of a deleted one.
@@ -21,11 +21,11 @@ func (w *World) Races() (all []scenario.Scenario) {
 			return All(RequestsClusterIP(address), withEndpoints((address+round)%scenario.Nodes), OnlyProtocol(corev1.ProtocolTCP))
 		}
 		b := w.newHistory(AtOnce(putService(0, at(1, 0)), putService(1, at(2, 0))))
-		for round := 1; round <= raceSteps; round++ {
+		for round := 1; round <= raceStepCount; round++ {
 			id := func(offset int) int { return (round + offset) % scenario.MaxServices }
-			b.then(AtOnce(deleteService(id(-1)), recreateService(id(0), at(1, round)), putService(id(1), at(2, round))))
+			b.appendSteps(AtOnce(deleteService(id(-1)), recreateService(id(0), at(1, round)), putService(id(1), at(2, round))))
 		}
-		s := b.withProbes(variant, everyNode...)
+		s := b.withProbes(variant, allNodeNumbers...)
 		for _, state := range s.States {
 			for i := range state.Probes {
 				state.Probes[i].Brief = true // each address has one backend
@@ -46,7 +46,7 @@ func HandOvers(s scenario.Scenario, index int) (n int) {
 	return n
 }
 
-// Shorter reports whether variant has fewer states or Services than s. A race takes many runs to reproduce, so nothing else is worth shrinking.
+// Shorter reports whether the variant has fewer states or Services than s. A race takes many runs to reproduce, so nothing else is worth shrinking.
 func Shorter(variant, s scenario.Scenario) bool {
 	size := func(s scenario.Scenario) (n int) {
 		for _, state := range s.States {

@@ -14,9 +14,9 @@ import (
 type exposure int
 
 const (
-	withExternalIPs exposure = iota // and node ports
-	withIngress                     // and node ports
-	withSelectors                   // on cluster IPs only
+	externalIPExposure exposure = iota // and node ports
+	ingressExposure                    // and node ports
+	selectorExposure                   // on cluster IPs only
 )
 
 // generator picks the steps of random multi-step scenarios.
@@ -41,18 +41,18 @@ var moves = []move{
 		return putService(a.ID, otherPortNumber(a))
 	},
 	func(_ *generator, _ *scenario.State, a, _ *scenario.Service) Change { return deleteService(a.ID) },
-	// Recreate a under the same name, with other backends.
+	// Recreate Service a under the same name, with other backends.
 	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
 		return recreateService(a.ID, g.changeBackends)
 	},
-	// Delete a, and recreate b with all of a's addresses.
+	// Delete Service a, and recreate Service b with all the addresses of Service a.
 	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(deleteService(a.ID), recreateService(b.ID, g.takeAddressesOf(a)))
 	},
 	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(recreateService(a.ID, g.takeAddressesOf(b)), recreateService(b.ID, g.takeAddressesOf(a)))
 	},
-	// Pass a's node ports to b by updating both Services. The next move does the same with a's external address.
+	// Move the node ports of Service a to Service b by updating both. The next move does the same with the external address.
 	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(putService(a.ID, g.requestNodePorts(g.unusedNumber(s, 1, NodePortSets, nodePortOf))), putService(b.ID, g.requestNodePorts(nodePortOf(a))))
 	},
@@ -82,7 +82,7 @@ func externalAddressOf(v *scenario.Service) int {
 	return 0
 }
 
-// unusedNumber returns a random number in [first, last] that the getter `of` returns for no Service in s. There must be such a number.
+// unusedNumber returns a random number in [first, last] that no Service in s uses, according to the getter. There must be such a number.
 func (g *generator) unusedNumber(s *scenario.State, first, last int, of func(*scenario.Service) int) int {
 	for {
 		if n := first + g.IntN(last-first+1); !slices.ContainsFunc(s.Services, func(v scenario.Service) bool { return of(&v) == n }) {
@@ -93,14 +93,14 @@ func (g *generator) unusedNumber(s *scenario.State, first, last int, of func(*sc
 
 func (g *generator) requestNodePorts(number int) Setting {
 	return func(d *Draft) {
-		if g.exposure != withSelectors {
+		if g.exposure != selectorExposure {
 			RequestsNodePorts(number)(d)
 		}
 	}
 }
 
 func (g *generator) useExternalAddress(number int) Setting {
-	return map[exposure]Setting{withExternalIPs: ExternalIPs(number), withIngress: Ingress(number), withSelectors: func(*Draft) {}}[g.exposure]
+	return map[exposure]Setting{externalIPExposure: ExternalIPs(number), ingressExposure: Ingress(number), selectorExposure: func(*Draft) {}}[g.exposure]
 }
 
 func (g *generator) takeAddressesOf(v *scenario.Service) Setting {
@@ -109,7 +109,7 @@ func (g *generator) takeAddressesOf(v *scenario.Service) Setting {
 
 // changeBackends gives a Service a different set of backends. There are so few sets that Services often share backends.
 func (g *generator) changeBackends(d *Draft) {
-	if g.exposure == withSelectors && g.Supports(spec.ProxySelectorAllLabels) {
+	if g.exposure == selectorExposure && g.Supports(spec.ProxySelectorAllLabels) {
 		others := slices.DeleteFunc([]scenario.Selector{scenario.OnePod, scenario.FrontHalf, scenario.BackHalf}, func(s scenario.Selector) bool { return s == d.Selector })
 		d.Selector = others[g.IntN(len(others))]
 		return
@@ -120,8 +120,8 @@ func (g *generator) changeBackends(d *Draft) {
 	withEndpoints(others[g.IntN(len(others))]...)(d)
 }
 
-// createMissing creates the Services that do not exist, with addresses that no other has.
-func (g *generator) createMissing(b *Builder) {
+// createMissingServices creates the Services that do not exist, with addresses that no other has.
+func (g *generator) createMissingServices(b *Builder) {
 	for id := range scenario.MaxServices {
 		if s := b.State(); s.Service(id) == nil {
 			putService(id, g.changeBackends, RequestsClusterIP(g.unusedNumber(s, 1, scenario.MaxServices, clusterIPOf)), g.requestNodePorts(g.unusedNumber(s, 1, NodePortSets, nodePortOf)),
@@ -147,7 +147,7 @@ func (g *generator) addStep(b *builder, event Change) {
 			if first == nil || second == nil || first == second {
 				continue
 			}
-			b.then(AtOnce(event, g.createMissing))
+			b.appendSteps(AtOnce(event, g.createMissingServices))
 			unmoved := scenario.Clone(*b.State())
 			next(g, &unmoved, first, second)(&b.Builder)
 			if !unmoved.SameObjects(b.State()) && canWriteWithoutConflict(was, b.State()) {
@@ -157,7 +157,7 @@ func (g *generator) addStep(b *builder, event Change) {
 	}
 }
 
-// canWriteWithoutConflict reports whether the cluster can go from state was to state is without two Services ever holding the same address. Deletions
+// canWriteWithoutConflict reports whether the cluster can go from the first state to the second without two Services sharing an address. Deletions
 // happen first, and then the other writes in the order of the Services.
 func canWriteWithoutConflict(was, is *scenario.State) bool {
 	for written := range len(is.Services) + 1 {
@@ -174,21 +174,21 @@ func canWriteWithoutConflict(was, is *scenario.State) bool {
 	return true
 }
 
-// randomHistory builds a scenario with one step for each of events. Each step combines that node event with a random move.
+// randomHistory builds a scenario with one step for each given node event. Each step combines that node event with a random move.
 func (g *generator) randomHistory(f exposure, events []Change) *builder {
 	g.exposure = f
-	b := g.newHistory(g.createMissing)
+	b := g.newHistory(g.createMissingServices)
 	for _, event := range events {
 		g.addStep(b, event)
 	}
 	if !g.Inherit {
-		b.dropReleasedRequests()
+		b.dropRequestsForReleasedValues()
 	}
 	return b
 }
 
-// dropReleasedRequests clears each request for a cluster IP or node port that may just have been released, so the API server picks one instead.
-func (b *builder) dropReleasedRequests() {
+// dropRequestsForReleasedValues clears each request for a cluster IP or node port that may just have been released, so the API server picks one instead.
+func (b *builder) dropRequestsForReleasedValues() {
 	for index, state := range b.States {
 		for i := range state.Services {
 			v := &state.Services[i]
@@ -212,7 +212,7 @@ func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
 		putService(0, withEndpoints(2)), putService(1, withEndpoints(0, 2)), putService(0, PortNumber(secondPort)), deleteService(2), deleteService(0))
 	all := []scenario.Scenario{prefixes.withProbes(0, 0)}
 	g := generator{World: w, Rand: random, backendSets: [][]int{{0}, {1}, {2}, {0, 1}, {1, 2}}}
-	for i, f := range []exposure{withExternalIPs, withIngress, withSelectors, exposure(random.IntN(2))} {
+	for i, f := range []exposure{externalIPExposure, ingressExposure, selectorExposure, exposure(random.IntN(2))} {
 		all = append(all, g.randomHistory(f, slices.Repeat([]Change{noChange}, len(prefixes.States)-1)).withProbes(i, (i+1)%scenario.Nodes))
 	}
 	return all
@@ -233,10 +233,10 @@ func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 	// Each step also changes a Service, so its probes pass only once the node's proxy has synced. No endpoint is on that node.
 	g := generator{World: w, Rand: random, backendSets: [][]int{{0}, {1}, {0, 1}}}
 	all := []scenario.Scenario{
-		g.randomHistory(withExternalIPs, events).withProbes(0, scenario.ChangingNode), g.randomHistory(withIngress, events).withProbes(1, scenario.ChangingNode, 0),
+		g.randomHistory(externalIPExposure, events).withProbes(0, scenario.ChangingNode), g.randomHistory(ingressExposure, events).withProbes(1, scenario.ChangingNode, 0),
 	}
 	if zones {
-		all = append(all, w.newHistory(putService(0, withZoneHints)).then(events...).withProbes(0, scenario.ChangingNode))
+		all = append(all, w.newHistory(putService(0, withZoneHints)).appendSteps(events...).withProbes(0, scenario.ChangingNode))
 	}
 	return all
 }
