@@ -9,30 +9,30 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// evidence is a Failure together with the parts of its scenario that determine which requirement to report.
-type evidence struct {
+// failureEvidence is a Failure together with the parts of its scenario that determine which requirement to report.
+type failureEvidence struct {
 	*Check
 	Failure
 	lastState *scenario.State
 	probe     scenario.Probe
 	// service is nil if the probe's Service is deleted.
-	service              *scenario.Service
-	minimal, toClusterIP bool
+	service                     *scenario.Service
+	isMinimal, targetsClusterIP bool
 }
 
-func newEvidence(c *Check, f Failure) *evidence {
+func newEvidence(c *Check, f Failure) *failureEvidence {
 	last := &f.Scenario.States[len(f.Scenario.States)-1]
 	p := last.Probes[0]
-	return &evidence{Check: c, Failure: f, lastState: last, probe: p, service: last.Service(p.Service), minimal: f.Reduction == Minimal, toClusterIP: p.To == scenario.ToClusterIP}
+	return &failureEvidence{Check: c, Failure: f, lastState: last, probe: p, service: last.Service(p.Service), isMinimal: f.Reduction == Minimal, targetsClusterIP: p.To == scenario.ToClusterIP}
 }
 
-func (e *evidence) violatesAny(anyOf ...spec.ID) bool { return slices.Contains(anyOf, e.Broken) }
+func (e *failureEvidence) violatesAny(anyOf ...spec.ID) bool { return slices.Contains(anyOf, e.Broken) }
 
-func (e *evidence) probedPort() scenario.Port {
+func (e *failureEvidence) probedPort() scenario.Port {
 	return e.service.Ports[min(e.probe.Port, len(e.service.Ports)-1)]
 }
 
-func (e *evidence) hasOtherService() bool {
+func (e *failureEvidence) hasOtherService() bool {
 	return slices.ContainsFunc(e.Scenario.States, func(state scenario.State) bool {
 		return slices.ContainsFunc(state.Services, func(v scenario.Service) bool { return v.ID != e.probe.Service })
 	})
@@ -40,7 +40,7 @@ func (e *evidence) hasOtherService() bool {
 
 // updatedRequirement returns the requirement for the field that the check updates, or "". The scenarios for a traffic rule (e.Plan) vary other fields
 // too, so for them it returns "" unless the shrunk scenario still changes the rule's own field.
-func (e *evidence) updatedRequirement() spec.ID {
+func (e *failureEvidence) updatedRequirement() spec.ID {
 	setting := func(v *scenario.Service) any {
 		return map[spec.ID]any{
 			spec.ProxyAffinityClientIP: v.Affinity, spec.ProxyAffinityTimeout: v.AffinityTimeout,

@@ -102,7 +102,7 @@ func clientReachabilityRequirement(p scenario.Probe) spec.ID {
 
 // OutsideCore keeps failures on optional kinds of address from counting against the core profile. On an external IP, a core MUST becomes
 // ProxyExternalIPReachable, and a core SHOULD, which has no counterpart, becomes "". Likewise, a Service that is recreated or inherits addresses
-// violates a core requirement only if it fails on its cluster IP. Otherwise, OutsideCore returns broken.
+// violates a core requirement only if it fails on its cluster IP. In all other cases, the requirement is returned unchanged.
 func OutsideCore(p scenario.Probe, broken spec.ID) spec.ID {
 	switch {
 	case p.Wire != "" && broken == oracle.WireRequirements[p.Wire]: // these requirements apply to every kind of address

@@ -12,7 +12,7 @@ import (
 
 func isMust(id spec.ID) bool { return levelOf(id) == spec.Must }
 
-// A Failure's Scenario and Reduction depend on the time left for shrinking, and Repeats on the order of checks. None may change the reported level.
+// A Failure's Scenario and Reduction depend on the time left for shrinking, and Repeats depends on the order of checks. None may change the reported level.
 func TestNothingLearnedAfterTheObservationChangesItsLevel(t *testing.T) {
 	random, all := rand.New(rand.NewPCG(1, 0)), slices.Concat(Diagnosable, OfHistories)
 	anyID := func() spec.ID { return all[random.IntN(len(all))] }

@@ -21,8 +21,8 @@ func rulesIf(condition bool, rules func() []rule) []rule {
 	return rules()
 }
 
-func (e *evidence) rules() []rule {
-	shrunk := e.Reduction == Partial || e.minimal
+func (e *failureEvidence) rules() []rule {
+	shrunk := e.Reduction == Partial || e.isMinimal
 	return slices.Concat(
 		[]rule{
 			{true, e.Repeats},
@@ -37,52 +37,52 @@ func (e *evidence) rules() []rule {
 }
 
 // historyRules attribute a failure to a node event or to another Service.
-func (e *evidence) historyRules() (rules []rule) {
+func (e *failureEvidence) historyRules() (rules []rule) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
 	// For these requirements, the oracle knows only that the wrong backends answered, or none did.
 	misrouted := e.violatesAny(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
 		spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected, spec.ProxyEndpointRemoved, spec.ProxySelectorAllLabels)
 	// In a fully shrunk scenario, every node event is needed for the failure. Otherwise, only the last step is known to matter.
-	for i := last; p.Node == scenario.ChangingNode && (i == last || e.minimal && i >= 0); i-- {
+	for i := last; p.Node == scenario.ChangingNode && (i == last || e.isMinimal && i >= 0); i-- {
 		was, is := s.NodeBefore(i), s.States[i].Node
 		changed := was.Absent && !is.Absent || was.SecondAddress != is.SecondAddress || was.Moved != is.Moved
 		rules = append(rules, []rule{
 			{was.Moved != is.Moved && e.violatesAny(spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete), spec.ProxyNodeZoneFollowed},
-			{is.Restart && (misrouted || AboutLifecycle(e.Broken)) && e.toClusterIP, spec.ProxyGapFollowed},
-			{changed && misrouted && e.toClusterIP, spec.ProxyClusterIPOnEveryNode},
+			{is.Restart && (misrouted || AboutLifecycle(e.Broken)) && e.targetsClusterIP, spec.ProxyGapFollowed},
+			{changed && misrouted && e.targetsClusterIP, spec.ProxyClusterIPOnEveryNode},
 			{changed && misrouted && p.To == scenario.ToNodePort, spec.ProxyNodePortEveryNode},
 		}...)
 	}
-	causedByOther := e.hasOtherService() && (misrouted || e.violatesAny(spec.ProxyServiceRecreated)) && e.toClusterIP && (e.minimal || last > 0 && unchangedByLastStep(s, p.Service))
+	causedByOther := e.hasOtherService() && (misrouted || e.violatesAny(spec.ProxyServiceRecreated)) && e.targetsClusterIP && (e.isMinimal || last > 0 && unchangedByLastStep(s, p.Service))
 	return append(rules, []rule{
-		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // it passes if its port number is unique
+		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // the scenario passes if the Service's port number is unique
 		{causedByOther, spec.ProxyServicesIndependent},
 	}...)
 }
 
 // serviceRules attribute a failure to a setting of the probed Service.
-func (e *evidence) serviceRules() []rule {
+func (e *failureEvidence) serviceRules() []rule {
 	v, p := e.service, e.probe
 	// The proxy fell back to a terminating endpoint as under a Local policy, on a path where that policy must not apply.
-	fallback := e.minimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
-	policy := e.minimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
-	unused := e.minimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.toClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
+	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
+	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
+	unused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
 	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
 	return append([]rule{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
-		{fallback && v.ExternalLocal && !v.InternalLocal && e.toClusterIP, spec.ProxyExternalPolicyScope},
+		{fallback && v.ExternalLocal && !v.InternalLocal && e.targetsClusterIP, spec.ProxyExternalPolicyScope},
 		{policy && (v.Distribution != "" || slices.ContainsFunc(e.lastState.Slices, hasHints)), spec.ProxyTrafficDistributionLocalFirst},
 		{policy && v.Type == "" && v.ExternalLocal && p.To == scenario.ToExternal, spec.ProxyExternalLocalClusterIPType},
-		{e.minimal && v.AffinityTimeout != 0 && e.violatesAny(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
+		{e.isMinimal && v.AffinityTimeout != 0 && e.violatesAny(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
 		{unused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
-		{general && !e.minimal && p.To != scenario.ToHealth, clientReachabilityRequirement(p)},
-	}, rulesIf(general && e.minimal, e.settingRules)...)
+		{general && !e.isMinimal && p.To != scenario.ToHealth, clientReachabilityRequirement(p)},
+	}, rulesIf(general && e.isMinimal, e.settingRules)...)
 }
 
 // settingRules attribute an unreachable Service or endpoint to a setting without which the scenario passes. Basic reachability comes last: most
-// checks depend on it, so reporting it for a special case would wrongly mark their failures as blocked by it.
-func (e *evidence) settingRules() []rule {
-	v, p, port, inside := e.service, e.probe, e.probedPort(), e.toClusterIP
+// checks depend on it, so blaming it for a special case would wrongly mark those checks' failures as blocked.
+func (e *failureEvidence) settingRules() []rule {
+	v, p, port, inside := e.service, e.probe, e.probedPort(), e.targetsClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
 	return []rule{
 		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // the new endpoint does not respond
