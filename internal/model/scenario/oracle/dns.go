@@ -64,7 +64,7 @@ func readyBackends(state *scenario.State, v *scenario.Service, family int, hostn
 	return set
 }
 
-// Answers yields the last state's DNS questions and expected records. It omits those that never had a record, which would only fill a negative cache.
+// Answers yields the last state's DNS questions and expected records. It omits questions that never had a record, to keep negative caches empty.
 func Answers(states []scenario.State) iter.Seq2[scenario.Question, Records] {
 	return func(yield func(scenario.Question, Records) bool) {
 		last := &states[len(states)-1]

@@ -7,10 +7,10 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// otherServiceWithAddress takes the address of v that p targets, and returns another Service in state that has the same address. It returns nil if
+// otherServiceWithAddress returns another Service in the given state that shares the address of v that p probes. It returns nil if
 // there is none, or if the API server chooses that address.
 func otherServiceWithAddress(state *scenario.State, v *scenario.Service, p scenario.Probe) *scenario.Service {
-	a, ok := addressOf(v, p)
+	a, ok := probedAddress(v, p)
 	if !ok {
 		return nil
 	}
@@ -58,14 +58,14 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// attributeToHandOver makes responses from the address's former backends violate the requirement why. On a cluster IP, any failure violates it.
+// attributeToHandOver makes responses from the address's former backends violate the given requirement. On a cluster IP, any failure does.
 func (o *Outcome) attributeToHandOver(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
 		o.setPremise(why)
 	}
-	for b := range o.excludedBy {
-		if o.excludedBy[b] == spec.ProxyEndpointRemoved || o.excludedBy[b] == spec.ProxySelectorAllLabels {
-			o.excludedBy[b] = why
+	for b := range o.exclusionRequirements {
+		if o.exclusionRequirements[b] == spec.ProxyEndpointRemoved || o.exclusionRequirements[b] == spec.ProxySelectorAllLabels {
+			o.exclusionRequirements[b] = why
 		}
 	}
 }

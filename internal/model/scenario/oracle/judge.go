@@ -19,8 +19,8 @@ type Answer struct {
 	Mishap bool
 }
 
-// Violation returns the requirement that answers violate, preferring a MUST, or "". It checks that every expected backend responded only if complete
-// is true, because that takes many requests.
+// Violation returns the requirement that the answers violate, preferring a MUST, or "". It requires a response from every expected backend only if
+// the parameter complete is true, because reaching every backend takes many requests.
 func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	var seen Set
 	var misrouted, broken spec.ID
@@ -29,18 +29,18 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 		switch {
 		case o.Health != 0:
 			if a.Status != o.Health {
-				broken = o.ifNoResponse
+				broken = o.noResponseRequirement
 			}
 			continue
 		case a.Backend < 0 && o.Backends != 0:
-			broken, usable = moreSevere(broken, o.ifNoResponse), false
+			broken, usable = moreSevere(broken, o.noResponseRequirement), false
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			misrouted, usable = moreSevere(misrouted, o.excludedBy[a.Backend]), false
+			misrouted, usable = moreSevere(misrouted, o.exclusionRequirements[a.Backend]), false
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
-			broken = moreSevere(broken, o.ifWrongSource)
+			broken = moreSevere(broken, o.sourceIPRequirement)
 		}
 		if a.Backend >= 0 {
 			seen |= 1 << a.Backend
@@ -49,10 +49,10 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	uneven := o.Each && complete && seen != o.Backends && (o.preferredBackends == 0 || seen != o.preferredBackends)
 	broken = moreSevere(misrouted, broken)
 	if usable && (o.Affinity && seen.Len() > 1 || uneven) {
-		broken = moreSevere(broken, o.ifWrongSpread)
+		broken = moreSevere(broken, o.spreadRequirement)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
-		return o.ifWireFails
+		return o.wireRequirement
 	}
 	return o.requirementToReport(broken)
 }
@@ -65,7 +65,7 @@ func moreSevere(first, second spec.ID) spec.ID {
 	return first
 }
 
-// requirementToReport returns o.Premise, if set, in place of broken, unless that would turn a SHOULD into a MUST.
+// requirementToReport returns o.Premise, if set, in place of the broken requirement, unless that would turn a SHOULD into a MUST.
 func (o *Outcome) requirementToReport(broken spec.ID) spec.ID {
 	if broken == "" || o.Premise == "" || isMust(o.Premise) && !isMust(broken) {
 		return broken
@@ -77,7 +77,7 @@ func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must 
 
 // Requirements lists every requirement that Violation and Moved can return, or that the outcome depends on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.alsoNeeds, o.ifNoResponse, o.ifWrongSpread, o.ifWrongSource, o.ifWireFails, o.Session.ifMoved}, o.excludedBy[:]...)
+	ids := append([]spec.ID{o.Premise, o.extraRequirement, o.noResponseRequirement, o.spreadRequirement, o.sourceIPRequirement, o.wireRequirement, o.Session.stayRequirement}, o.exclusionRequirements[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

@@ -20,7 +20,7 @@ import (
 
 // Cluster holds the properties of the cluster and the implementation that affect expected outcomes.
 type Cluster struct {
-	// Zones has the zone of each node.
+	// Zones holds the zone of each node, indexed by node number.
 	Zones [scenario.Nodes]string
 	// TwoNodes means that nodes 1 and 2 are the same node.
 	TwoNodes bool
@@ -63,15 +63,15 @@ type Outcome struct {
 	Premise spec.ID
 
 	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
-	ifNoResponse, ifWrongSpread, ifWrongSource spec.ID
-	// ifWireFails is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
-	ifWireFails spec.ID
+	noResponseRequirement, spreadRequirement, sourceIPRequirement spec.ID
+	// wireRequirement is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
+	wireRequirement spec.ID
 	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if Each is true.
 	preferredBackends Set
-	// alsoNeeds is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
-	alsoNeeds spec.ID
-	// excludedBy has, for each backend that must not respond, the requirement that rules it out.
-	excludedBy [scenario.AllPods]spec.ID
+	// extraRequirement is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
+	extraRequirement spec.ID
+	// exclusionRequirements maps the number of each backend that must not respond to the requirement that rules the backend out.
+	exclusionRequirements [scenario.AllPods]spec.ID
 }
 
 // Expect returns the expected outcome of sending p in s.States[index], or false if the documentation does not specify it.
@@ -83,7 +83,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	previous := &s.States[index-1]
 	if p.Former {
 		// Probing a former address makes sense only if the Service no longer has it.
-		former, ok := addressOf(previous.Service(p.Service), p)
+		former, ok := probedAddress(previous.Service(p.Service), p)
 		if _, still := former.servingPort(state.Service(p.Service)); !ok || still || p.Flow {
 			return Outcome{}, false
 		}
@@ -125,7 +125,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 // setPremise sets o.Premise to id, unless the current Premise is weaker than a MUST.
 func (o *Outcome) setPremise(id spec.ID) {
 	if o.Premise == "" || isMust(o.Premise) {
-		o.Premise, o.alsoNeeds = id, cmp.Or(o.alsoNeeds, o.Premise)
+		o.Premise, o.extraRequirement = id, cmp.Or(o.extraRequirement, o.Premise)
 	}
 }
 
@@ -145,7 +145,7 @@ func lifecycleRequirement(states []scenario.State, p scenario.Probe) spec.ID {
 	case was == nil && is.Inherits != nil && previous.Service(*is.Inherits) != nil:
 		return spec.ProxyServiceRemoved
 	}
-	if a, ok := addressOf(was, p); ok && len(state.Services) < len(previous.Services) && a.sharedIn(previous, was) {
+	if a, ok := probedAddress(was, p); ok && len(state.Services) < len(previous.Services) && a.sharedIn(previous, was) {
 		return sharedAddressRequirements[p.To]
 	}
 	return ""
@@ -154,7 +154,7 @@ func lifecycleRequirement(states []scenario.State, p scenario.Probe) spec.ID {
 var sharedAddressRequirements = map[scenario.To]spec.ID{scenario.ToExternal: spec.ProxyExternalIPShared, scenario.ToIngress: spec.ProxyLoadBalancerAddressShared}
 
 func (o *Outcome) allEndpointsRemoved(backends Set) bool {
-	for b, why := range o.excludedBy {
+	for b, why := range o.exclusionRequirements {
 		if backends.Has(b) && why != spec.ProxyEndpointRemoved {
 			return false
 		}
@@ -162,10 +162,10 @@ func (o *Outcome) allEndpointsRemoved(backends Set) bool {
 	return true
 }
 
-// Against returns the expected outcome of sending p in state, to the address that it had in the state addressed. It returns false if unspecified.
-func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (Outcome, bool) {
-	a, ok := addressOf(addressed.Service(p.Service), p)
-	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && otherServiceWithAddress(state, addressed.Service(p.Service), p) != nil {
+// Against returns the expected outcome of sending p in the given state, or false if unspecified. The probed address is looked up in addressState.
+func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe) (Outcome, bool) {
+	a, ok := probedAddress(addressState.Service(p.Service), p)
+	if !ok || !isDocumentedPath(p) || p.To != scenario.ToClusterIP && otherServiceWithAddress(state, addressState.Service(p.Service), p) != nil {
 		return Outcome{}, false
 	}
 	if state.Node.Moved {
@@ -173,11 +173,11 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 		c.Zones[scenario.ChangingNode] = c.Zones[1]
 	}
 	v := state.Service(p.Service)
-	port, claimed := a.servingPort(v)
+	port, hasAddress := a.servingPort(v)
 	var out Outcome
-	if why := a.blockingRequirement(v, claimed, p); why != "" {
+	if why := a.blockingRequirement(v, hasAddress, p); why != "" {
 		out.excludeAll(why)
-		return out, why != unspecified && p.To != scenario.ToHealth && !p.Flow
+		return out, why != unspecifiedRequirement && p.To != scenario.ToHealth && !p.Flow
 	}
 	r := endpointChooser{Cluster: c, Outcome: &out, service: v, probe: p}
 	if !r.fillOutcome(state, port) {
@@ -187,18 +187,18 @@ func (c *Cluster) Against(addressed, state *scenario.State, p scenario.Probe) (O
 		out.Premise = cmp.Or(out.Premise, sharedAddressRequirements[p.To])
 	}
 	if p.Wire != "" {
-		out.ifWireFails = WireRequirements[p.Wire]
+		out.wireRequirement = WireRequirements[p.Wire]
 		return out, out.Backends != 0 && CoversWire(p, port.Protocol)
 	}
 	return out, !p.Flow || out.Backends != 0
 }
 
-// unspecified is used in place of a requirement where the documentation has none.
-const unspecified spec.ID = "unspecified"
+// unspecifiedRequirement is used in place of a requirement where the documentation has none.
+const unspecifiedRequirement spec.ID = "unspecified"
 
 func (o *Outcome) excludeAll(why spec.ID) {
-	for b := range o.excludedBy {
-		o.excludedBy[b] = why
+	for b := range o.exclusionRequirements {
+		o.exclusionRequirements[b] = why
 	}
 }
 
@@ -210,7 +210,7 @@ func isDocumentedPath(p scenario.Probe) bool {
 	case p.To == scenario.ToClusterIP:
 		return !p.From.External()
 	case p.To == scenario.ToNodePort, p.To == scenario.ToHealth:
-		return p.At == p.Node // otherwise either node may choose the backend
+		return p.At == p.Node // if the client probes another node's port, either node may choose the backend
 	}
 	return true
 }
@@ -224,7 +224,7 @@ type address struct {
 	port     scenario.Port
 }
 
-func addressOf(v *scenario.Service, p scenario.Probe) (address, bool) {
+func probedAddress(v *scenario.Service, p scenario.Probe) (address, bool) {
 	if v == nil || p.Port >= len(v.Ports) {
 		return address{}, false
 	}
@@ -294,8 +294,8 @@ func (a *address) sharedIn(state *scenario.State, v *scenario.Service) bool {
 	return a.external >= 0 && slices.ContainsFunc(state.Services, func(other scenario.Service) bool { return other.ID != v.ID && a.belongsTo(&other) })
 }
 
-// blockingRequirement returns the requirement under which p must not reach any endpoint of v, or "". claimed means that v has the address.
-func (a *address) blockingRequirement(v *scenario.Service, claimed bool, p scenario.Probe) spec.ID {
+// blockingRequirement returns the requirement under which p must not reach any endpoint of v, or "". hasAddress is true if v serves address a.
+func (a *address) blockingRequirement(v *scenario.Service, hasAddress bool, p scenario.Probe) spec.ID {
 	switch {
 	case v == nil && p.From == scenario.FromBalancer:
 		return spec.ProxyLoadBalancerCleanupDeletion
@@ -303,18 +303,18 @@ func (a *address) blockingRequirement(v *scenario.Service, claimed bool, p scena
 		return spec.ProxyServiceRemoved
 	case v.Kind == scenario.ExternalName:
 		return spec.ProxyExternalNameStopsProxying
-	case claimed && v.OtherProxy:
+	case hasAddress && v.OtherProxy:
 		return spec.ProxyServiceProxyName
-	case claimed && a.to == scenario.ToIngress:
+	case hasAddress && a.to == scenario.ToIngress:
 		return a.ingressBlockingRequirement(v, p)
-	case claimed:
+	case hasAddress:
 		return ""
 	case p.From == scenario.FromBalancer:
 		return spec.ProxyLoadBalancerCreated
 	case a.to == scenario.ToClusterIP && a.inFamilyOf(v):
 		return spec.ProxyCapturesPort
 	case a.to == scenario.ToNodePort && v.IsLoadBalancer() && v.NoBalancerPorts && p.Former: // existing node ports stay allocated
-		return unspecified
+		return unspecifiedRequirement
 	}
 	return spec.ProxyAddressWithdrawn
 }
@@ -331,7 +331,7 @@ func (a *address) ingressBlockingRequirement(v *scenario.Service, p scenario.Pro
 		has(scenario.FirstExternal) && p.From == scenario.FromOutside:
 		return ""
 	case has(scenario.FirstNode) && !p.From.External(), has(scenario.FirstExternal) && p.From == scenario.FromBalancer:
-		return unspecified // the source address is not known
+		return unspecifiedRequirement // the source address is not known
 	case !p.From.External():
 		return spec.ProxyLoadBalancerSourceRangesInCluster
 	}

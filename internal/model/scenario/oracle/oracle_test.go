@@ -34,7 +34,7 @@ func TestOutcomes(t *testing.T) {
 	two := readyJSON(0, "") + "," + readyJSON(1, "")
 	for name, c := range map[string]struct {
 		states string
-		// backends lists who responds to each request (-1 for nobody), and is nil if the outcome is unspecified. breaks is the expected violation.
+		// backends lists the backend that responds to each request (-1 for none), and is nil if the outcome is unspecified.
 		backends []int
 		breaks   spec.ID
 	}{

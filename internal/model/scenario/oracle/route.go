@@ -17,7 +17,7 @@ type endpointChooser struct {
 	*Outcome
 	service *scenario.Service
 	probe   scenario.Probe
-	// endpoints has an entry for each backend in Outcome.Backends.
+	// endpoints holds the endpoint of each backend in Outcome.Backends, indexed by backend number.
 	endpoints [scenario.AllPods]scenario.Endpoint
 }
 
@@ -28,20 +28,20 @@ var Reachable = map[scenario.To]spec.ID{
 	scenario.ToHealth: spec.ProxyHealthCheckLocalEndpoints,
 }
 
-// fillOutcome computes r.Outcome for a probe of port. It returns false if the outcome is unspecified.
-func (r *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port) bool {
-	v, p := r.service, r.probe
-	r.ifNoResponse, r.ifWrongSpread, r.Each = Reachable[p.To], spec.ProxyEveryEndpointSelected, true
+// fillOutcome computes c.Outcome for a probe of the given port. It returns false if the outcome is unspecified.
+func (c *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port) bool {
+	v, p := c.service, c.probe
+	c.noResponseRequirement, c.spreadRequirement, c.Each = Reachable[p.To], spec.ProxyEveryEndpointSelected, true
 	if port.Protocol == corev1.ProtocolUDP && p.To == scenario.ToHealth {
-		r.alsoNeeds = spec.ProxyUDPForwarded
+		c.extraRequirement = spec.ProxyUDPForwarded
 	} else if port.Protocol == corev1.ProtocolUDP {
-		r.ifNoResponse = spec.ProxyUDPForwarded
+		c.noResponseRequirement = spec.ProxyUDPForwarded
 	}
-	if !r.collectEndpoints(state, port) {
+	if !c.collectEndpoints(state, port) {
 		return false
 	}
 	if p.To == scenario.ToHealth {
-		return r.fillHealthOutcome()
+		return c.fillHealthOutcome()
 	}
 	local := v.InternalLocal
 	if p.To != scenario.ToClusterIP {
@@ -50,7 +50,7 @@ func (r *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port)
 		case v.ExternalLocal && !local && (p.To == scenario.ToNodePort || v.Distribution != ""):
 			return false // either policy may apply to a node port, and hints may or may not apply
 		case v.ExternalLocal && !local:
-			r.ifNoResponse, r.ifWrongSpread = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
+			c.noResponseRequirement, c.spreadRequirement = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
 		}
 		if v.Affinity && v.InternalLocal && !p.From.External() {
 			return false // one affinity entry may have to serve two different sets of endpoints
@@ -58,51 +58,51 @@ func (r *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port)
 	}
 	switch {
 	case p.From == scenario.FromBalancer: // the load balancer chooses a node for each connection
-		r.keepUsable(spec.ProxyTerminatingClusterUsed)
-		r.Each, r.Premise = false, spec.ProxyLoadBalancerCreated
+		c.keepUsableBackends(spec.ProxyTerminatingClusterUsed)
+		c.Each, c.Premise = false, spec.ProxyLoadBalancerCreated
 		if local {
-			r.Premise, r.alsoNeeds = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
+			c.Premise, c.extraRequirement = spec.ProxyLoadBalancerLocal, spec.ProxyHealthCheckLocalEndpoints
 		}
 	case local:
-		if !r.keepLocal() {
+		if !c.keepLocalBackends() {
 			return false
 		}
-		r.keepUsable(spec.ProxyTerminatingLocalUsed)
-	case r.keepUsable(spec.ProxyTerminatingClusterUsed) && !r.keepHinted():
+		c.keepUsableBackends(spec.ProxyTerminatingLocalUsed)
+	case c.keepUsableBackends(spec.ProxyTerminatingClusterUsed) && !c.keepHintedBackends():
 		return false
 	}
-	r.finishOutcome(local)
+	c.finishOutcome(local)
 	return true
 }
 
 // collectEndpoints finds the endpoints of a Service port. It returns false if a backend is listed twice or the slices disagree on the port.
-func (r *endpointChooser) collectEndpoints(state *scenario.State, port scenario.Port) bool {
-	if r.service.Selector != "" {
-		r.collectSelected(state, port)
-		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == r.service.ID })
+func (c *endpointChooser) collectEndpoints(state *scenario.State, port scenario.Port) bool {
+	if c.service.Selector != "" {
+		c.collectSelectedEndpoints(state, port)
+		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == c.service.ID })
 	}
-	r.excludeAll(spec.ProxyEndpointRemoved)
+	c.excludeAll(spec.ProxyEndpointRemoved)
 	for _, slice := range state.Slices {
-		if slice.Service != r.service.ID || slice.Family != r.probe.Family {
+		if slice.Service != c.service.ID || slice.Family != c.probe.Family {
 			continue
 		}
 		i := slices.IndexFunc(slice.Ports, func(p scenario.SlicePort) bool {
 			return p.Name == nil && port.Name == "" || p.Name != nil && *p.Name == port.Name
 		})
-		if i < 0 && r.probe.To == scenario.ToHealth && len(slice.Endpoints) > 0 {
+		if i < 0 && c.probe.To == scenario.ToHealth && len(slice.Endpoints) > 0 {
 			return false
 		}
 		for _, e := range slice.Endpoints {
 			if i < 0 {
-				r.excludedBy[e.Pod] = spec.ProxyEndpointPortNameMatched
+				c.exclusionRequirements[e.Pod] = spec.ProxyEndpointPortNameMatched
 				continue
 			}
 			target := slice.Ports[i]
 			listens := target.Number == scenario.BackendPort || target.Number == scenario.SecondBackendPort
-			if r.Backends.Has(e.Pod) || !listens || target.Protocol != port.Protocol || r.Port != 0 && r.Port != target.Number {
+			if c.Backends.Has(e.Pod) || !listens || target.Protocol != port.Protocol || c.Port != 0 && c.Port != target.Number {
 				return false
 			}
-			r.Backends, r.Port, r.endpoints[e.Pod] = r.Backends|1<<e.Pod, target.Number, e
+			c.Backends, c.Port, c.endpoints[e.Pod] = c.Backends|1<<e.Pod, target.Number, e
 		}
 	}
 	return true
@@ -110,11 +110,11 @@ func (r *endpointChooser) collectEndpoints(state *scenario.State, port scenario.
 
 var truePtr, falsePtr = new(true), new(false)
 
-// collectSelected derives the endpoints from the Service's selector, as the EndpointSlice controller does.
-func (r *endpointChooser) collectSelected(state *scenario.State, port scenario.Port) {
-	v := r.service
-	r.excludeAll(spec.ProxySelectorAllLabels)
-	r.Port = cmp.Or(port.Target, scenario.BackendPort)
+// collectSelectedEndpoints derives the endpoints from the Service's selector, as the EndpointSlice controller does.
+func (c *endpointChooser) collectSelectedEndpoints(state *scenario.State, port scenario.Port) {
+	v := c.service
+	c.excludeAll(spec.ProxySelectorAllLabels)
+	c.Port = cmp.Or(port.Target, scenario.BackendPort)
 	for b := range scenario.AllPods {
 		if !v.Selector.Selects(b) || state.Pods[b] == scenario.Absent {
 			continue
@@ -123,7 +123,7 @@ func (r *endpointChooser) collectSelected(state *scenario.State, port scenario.P
 		switch {
 		case state.Pods[b] == scenario.Ready && !v.Selector.Unready(b):
 		case v.PublishNotReady:
-			r.ifWrongSpread = spec.ProxyPublishNotReadyTraffic
+			c.spreadRequirement = spec.ProxyPublishNotReadyTraffic
 		case state.Pods[b] == scenario.Terminating:
 			e.Ready, e.Terminating = falsePtr, truePtr
 		default:
@@ -135,79 +135,79 @@ func (r *endpointChooser) collectSelected(state *scenario.State, port scenario.P
 		if v.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 			e.Nodes = e.Zones
 		}
-		r.Backends, r.endpoints[b] = r.Backends|1<<b, e
+		c.Backends, c.endpoints[b] = c.Backends|1<<b, e
 	}
 }
 
-// backendsWhere returns those of r.Backends whose endpoint satisfies match.
-func (r *endpointChooser) backendsWhere(match func(e *scenario.Endpoint) bool) (set Set) {
-	for b := range r.endpoints {
-		if r.Backends.Has(b) && match(&r.endpoints[b]) {
+// backendsWhere returns the members of c.Backends whose endpoint satisfies the predicate.
+func (c *endpointChooser) backendsWhere(match func(e *scenario.Endpoint) bool) (set Set) {
+	for b := range c.endpoints {
+		if c.Backends.Has(b) && match(&c.endpoints[b]) {
 			set |= 1 << b
 		}
 	}
 	return set
 }
 
-// keepBackends narrows r.Backends to set, and records why as the requirement that rules out the others.
-func (r *endpointChooser) keepBackends(set Set, why spec.ID) {
-	for b := range r.excludedBy {
-		if r.Backends.Has(b) && !set.Has(b) {
-			r.excludedBy[b] = why
+// keepBackends narrows c.Backends to the given set, and records the given requirement as the reason for excluding the other backends.
+func (c *endpointChooser) keepBackends(set Set, why spec.ID) {
+	for b := range c.exclusionRequirements {
+		if c.Backends.Has(b) && !set.Has(b) {
+			c.exclusionRequirements[b] = why
 		}
 	}
-	r.Backends = set
+	c.Backends = set
 }
 
-// keepLocal applies a Local traffic policy. It returns false if the outcome is unspecified.
-func (r *endpointChooser) keepLocal() bool {
-	if r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
-		r.Premise = spec.ProxyEndpointWithoutNodeRemote
-		if r.NodelessEndpoints == "" {
+// keepLocalBackends applies a Local traffic policy. It returns false if the outcome is unspecified.
+func (c *endpointChooser) keepLocalBackends() bool {
+	if c.backendsWhere(func(e *scenario.Endpoint) bool { return e.Node == scenario.NoNode }) != 0 {
+		c.Premise = spec.ProxyEndpointWithoutNodeRemote
+		if c.NodelessEndpoints == "" {
 			return false
 		}
 	}
-	local := r.backendsWhere(r.isLocal)
+	local := c.backendsWhere(c.isLocal)
 	others, drops := spec.ProxyInternalLocalNodeEndpoints, spec.ProxyInternalLocalDrops
-	if r.probe.To != scenario.ToClusterIP {
+	if c.probe.To != scenario.ToClusterIP {
 		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
 		// Without source NAT, a backend that is really on another node has no route back through this one.
-		if local&r.backendsWhere(func(e *scenario.Endpoint) bool { return !r.onClientNode(e.Pod) }) != 0 {
+		if local&c.backendsWhere(func(e *scenario.Endpoint) bool { return !c.onClientNode(e.Pod) }) != 0 {
 			return false
 		}
 	}
-	if local&r.backendsWhere(func(e *scenario.Endpoint) bool { return isReady(e) || isDraining(e) }) == 0 {
+	if local&c.backendsWhere(func(e *scenario.Endpoint) bool { return isReady(e) || isDraining(e) }) == 0 {
 		others = drops
 	}
-	r.keepBackends(local, others)
+	c.keepBackends(local, others)
 	return true
 }
 
-func (r *endpointChooser) onClientNode(backend int) bool {
+func (c *endpointChooser) onClientNode(backend int) bool {
 	node := backend % scenario.Nodes
-	return node == r.probe.Node || r.TwoNodes && node > 0 && r.probe.Node > 0
+	return node == c.probe.Node || c.TwoNodes && node > 0 && c.probe.Node > 0
 }
 
-func (r *endpointChooser) isLocal(e *scenario.Endpoint) bool {
+func (c *endpointChooser) isLocal(e *scenario.Endpoint) bool {
 	switch e.Node {
 	case scenario.OwnNode:
-		return r.onClientNode(e.Pod)
+		return c.onClientNode(e.Pod)
 	case scenario.OtherNode:
-		return r.onClientNode(e.Pod + 1)
+		return c.onClientNode(e.Pod + 1)
 	}
-	return e.Node == scenario.NoNode && r.NodelessEndpoints == "local"
+	return e.Node == scenario.NoNode && c.NodelessEndpoints == "local"
 }
 
 // nearestBackends returns the backends that a proxy prefers if it derives trafficDistribution from the endpoints' locations, which it may do without
-// the controller's hints. hinted means that some endpoint has hints.
-func (r *endpointChooser) nearestBackends(hinted bool) Set {
-	if local := r.backendsWhere(r.isLocal); local != 0 && r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
+// the controller's hints. The parameter hinted is true if some endpoint has hints.
+func (c *endpointChooser) nearestBackends(hinted bool) Set {
+	if local := c.backendsWhere(c.isLocal); local != 0 && c.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 		return local
 	}
-	if hinted || r.service.Distribution == "" {
+	if hinted || c.service.Distribution == "" {
 		return 0
 	}
-	return r.backendsWhere(func(e *scenario.Endpoint) bool { return r.Zones[e.Pod%scenario.Nodes] == r.Zones[r.probe.Node] })
+	return c.backendsWhere(func(e *scenario.Endpoint) bool { return c.Zones[e.Pod%scenario.Nodes] == c.Zones[c.probe.Node] })
 }
 
 func isReady(e *scenario.Endpoint) bool { return e.Ready == nil || *e.Ready }
@@ -216,115 +216,115 @@ func isDraining(e *scenario.Endpoint) bool {
 	return e.Terminating != nil && *e.Terminating && (e.Serving == nil || *e.Serving)
 }
 
-// keepUsable keeps the ready endpoints, or else those that are terminating but serving. It reports whether any is ready.
-func (r *endpointChooser) keepUsable(fallback spec.ID) bool {
-	if r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Ready == nil }) != 0 {
-		r.Premise = cmp.Or(r.Premise, spec.ProxyReadyUnsetUsed)
+// keepUsableBackends keeps the ready endpoints, or else those that are terminating but serving. It reports whether any is ready.
+func (c *endpointChooser) keepUsableBackends(fallback spec.ID) bool {
+	if c.backendsWhere(func(e *scenario.Endpoint) bool { return e.Ready == nil }) != 0 {
+		c.Premise = cmp.Or(c.Premise, spec.ProxyReadyUnsetUsed)
 	}
-	ready, draining := r.backendsWhere(isReady), r.backendsWhere(isDraining)
-	if ready == 0 && r.backendsWhere(func(e *scenario.Endpoint) bool { return e.Serving == nil || e.Terminating == nil }) != 0 {
-		r.Premise = cmp.Or(r.Premise, spec.ProxyConditionUnset)
+	ready, draining := c.backendsWhere(isReady), c.backendsWhere(isDraining)
+	if ready == 0 && c.backendsWhere(func(e *scenario.Endpoint) bool { return e.Serving == nil || e.Terminating == nil }) != 0 {
+		c.Premise = cmp.Or(c.Premise, spec.ProxyConditionUnset)
 	}
-	r.keepBackends(ready|draining, spec.ProxyUnreadyEndpointAvoided)
+	c.keepBackends(ready|draining, spec.ProxyUnreadyEndpointAvoided)
 	if ready != 0 {
-		r.keepBackends(ready, spec.ProxyTerminatingAvoided)
+		c.keepBackends(ready, spec.ProxyTerminatingAvoided)
 	} else if draining != 0 {
-		r.ifNoResponse, r.Each = fallback, false
+		c.noResponseRequirement, c.Each = fallback, false
 	}
 	return ready != 0
 }
 
-// keepHinted applies topology hints to ready endpoints. It returns false if the outcome is unspecified.
-func (r *endpointChooser) keepHinted() bool {
-	forNodes := r.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
-	forZones := r.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
-	defer func() { r.preferredBackends = r.nearestBackends(forNodes|forZones != 0) }() // deferred, so that it sees only the backends that the hints allow
+// keepHintedBackends applies topology hints to ready endpoints. It returns false if the outcome is unspecified.
+func (c *endpointChooser) keepHintedBackends() bool {
+	forNodes := c.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Nodes) > 0 })
+	forZones := c.backendsWhere(func(e *scenario.Endpoint) bool { return len(e.Zones) > 0 })
+	defer func() { c.preferredBackends = c.nearestBackends(forNodes|forZones != 0) }() // deferred, so that it sees only the backends that the hints allow
 	if forNodes|forZones == 0 {
 		return true
 	}
-	sameNode := r.backendsWhere(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, r.probe.Node) })
-	sameZone := r.backendsWhere(func(e *scenario.Endpoint) bool {
-		return slices.ContainsFunc(e.Zones, func(n int) bool { return n != scenario.Elsewhere && r.Zones[n] == r.Zones[r.probe.Node] })
+	sameNode := c.backendsWhere(func(e *scenario.Endpoint) bool { return slices.Contains(e.Nodes, c.probe.Node) })
+	sameZone := c.backendsWhere(func(e *scenario.Endpoint) bool {
+		return slices.ContainsFunc(e.Zones, func(n int) bool { return n != scenario.Elsewhere && c.Zones[n] == c.Zones[c.probe.Node] })
 	})
 	byNode, byZone := spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsUsed
-	if r.service.Selector != "" {
+	if c.service.Selector != "" {
 		byNode, byZone = spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionSameZone
 		if forNodes != 0 {
 			byZone = spec.ProxyTrafficDistributionNodeFallsBack
 		}
 	}
 	switch {
-	case forNodes == r.Backends && sameNode != 0:
-		r.keepBackends(sameNode, byNode)
-		r.ifWrongSpread = byNode
-	case forZones == r.Backends && sameZone != 0:
-		r.keepBackends(sameZone, byZone)
-		r.ifWrongSpread = byZone
+	case forNodes == c.Backends && sameNode != 0:
+		c.keepBackends(sameNode, byNode)
+		c.spreadRequirement = byNode
+	case forZones == c.Backends && sameZone != 0:
+		c.keepBackends(sameZone, byZone)
+		c.spreadRequirement = byZone
 	default:
-		r.ifWrongSpread = spec.ProxyTopologyHintsIncomplete
+		c.spreadRequirement = spec.ProxyTopologyHintsIncomplete
 	}
 	// The outcome is specified only if trafficDistribution asks for this kind of hint. Otherwise a proxy may ignore the hints.
-	return r.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode || r.service.Distribution != "" && forNodes == 0
+	return c.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode || c.service.Distribution != "" && forNodes == 0
 }
 
-func (r *endpointChooser) fillHealthOutcome() bool {
-	if !r.keepLocal() {
+func (c *endpointChooser) fillHealthOutcome() bool {
+	if !c.keepLocalBackends() {
 		return false
 	}
 	status := http.StatusOK
-	if !r.keepUsable(spec.ProxyTerminatingHealthCheckFails) {
+	if !c.keepUsableBackends(spec.ProxyTerminatingHealthCheckFails) {
 		status = http.StatusServiceUnavailable
 	}
-	r.Behavior = Behavior{Health: status}
+	c.Behavior = Behavior{Health: status}
 	return true
 }
 
 // finishOutcome sets the parts of the outcome that do not depend on how the backends were chosen.
-func (r *endpointChooser) finishOutcome(local bool) {
-	p := r.probe
-	if r.Backends == 0 {
-		r.Behavior = Behavior{}
+func (c *endpointChooser) finishOutcome(local bool) {
+	p := c.probe
+	if c.Backends == 0 {
+		c.Behavior = Behavior{}
 		return
 	}
-	if p.From == scenario.FromBackend && r.Backends.Has(p.Node) {
-		r.Premise = cmp.Or(r.Premise, r.hairpinRequirement())
+	if p.From == scenario.FromBackend && c.Backends.Has(p.Node) {
+		c.Premise = cmp.Or(c.Premise, c.hairpinRequirement())
 	}
 	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
-	if v := r.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (r.Premise == "" || isMust(r.Premise)) {
-		r.Premise = spec.ProxyInternalLocalFromCluster
+	if v := c.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (c.Premise == "" || isMust(c.Premise)) {
+		c.Premise = spec.ProxyInternalLocalFromCluster
 	}
-	if p.To == scenario.ToExternal && len(r.service.Sources) > 0 {
-		r.alsoNeeds, r.ifNoResponse = cmp.Or(r.alsoNeeds, r.ifNoResponse), spec.ProxyLoadBalancerSourceRangesExternalIPs
+	if p.To == scenario.ToExternal && len(c.service.Sources) > 0 {
+		c.extraRequirement, c.noResponseRequirement = cmp.Or(c.extraRequirement, c.noResponseRequirement), spec.ProxyLoadBalancerSourceRangesExternalIPs
 	}
-	timeout := r.service.AffinityTimeout
-	r.Session.Lasts = r.service.Affinity && p.From != scenario.FromBalancer && (timeout == 0 || timeout >= lastingTimeout)
-	several := r.Backends.Len() > 1
-	r.Affinity = r.service.Affinity && several && p.From != scenario.FromBalancer
-	if r.Affinity {
-		r.ifWrongSpread = spec.ProxyAffinityClientIP
+	timeout := c.service.AffinityTimeout
+	c.Session.Lasts = c.service.Affinity && p.From != scenario.FromBalancer && (timeout == 0 || timeout >= minLastingTimeout)
+	several := c.Backends.Len() > 1
+	c.Affinity = c.service.Affinity && several && p.From != scenario.FromBalancer
+	if c.Affinity {
+		c.spreadRequirement = spec.ProxyAffinityClientIP
 	}
-	if r.Affinity && r.Each {
-		r.Choices = r.certainBackends().Len()
+	if c.Affinity && c.Each {
+		c.Choices = c.guaranteedBackends().Len()
 	}
-	if r.Affinity && timeout == scenario.ShortTimeout {
-		r.Affinity, r.Expires = false, r.Choices > 1
+	if c.Affinity && timeout == scenario.ShortTimeout {
+		c.Affinity, c.Expires = false, c.Choices > 1
 	}
-	r.Each = r.Each && several && !r.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
+	c.Each = c.Each && several && !c.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
 	switch {
-	case !p.From.External() && r.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
+	case !p.From.External() && c.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
 	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
-		r.KeepsSource, r.ifWrongSource = true, spec.ProxyClientAddressKept
+		c.KeepsSource, c.sourceIPRequirement = true, spec.ProxyClientAddressKept
 	case local && p.From.External():
-		r.KeepsSource, r.ifWrongSource = true, spec.ProxyExternalLocalClientAddress
+		c.KeepsSource, c.sourceIPRequirement = true, spec.ProxyExternalLocalClientAddress
 	}
 }
 
 // hairpinRequirement returns the requirement that a backend can reach itself through the Service.
-func (r *endpointChooser) hairpinRequirement() spec.ID {
+func (c *endpointChooser) hairpinRequirement() spec.ID {
 	switch {
-	case r.endpoints[r.probe.Node].Node != scenario.OwnNode:
+	case c.endpoints[c.probe.Node].Node != scenario.OwnNode:
 		return spec.ProxyEndpointWithoutNodeRemote
-	case r.probe.To != scenario.ToClusterIP:
+	case c.probe.To != scenario.ToClusterIP:
 		return spec.ProxyHairpinDeclared
 	}
 	return spec.ProxyHairpin

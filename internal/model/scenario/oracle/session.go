@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// lastingTimeout is the shortest affinity timeout, in seconds, that outlasts a check.
-const lastingTimeout = 1800
+// minLastingTimeout is the shortest affinity timeout, in seconds, that outlasts a check.
+const minLastingTimeout = 1800
 
 // Session is what session affinity requires of a client from one state to the next. A client whose backend is no longer
 // in Outcome.Backends must move.
@@ -19,32 +19,32 @@ type Session struct {
 	Lasts bool
 	// Kept are the backends whose clients must stay with them.
 	Kept Set
-	// Returning are backends that the client may have used earlier and that have become usable again. The client may go back to one, because a proxy
+	// Returning are backends that the client may have used earlier and that have become usable again. The client may return to them, because a proxy
 	// can remember clients separately for each endpoint (pkg/proxy/iptables/proxier.go, writeServiceToEndpointRules).
 	Returning Set
 
-	// ifMoved is the requirement violated if the client moves to another backend.
-	ifMoved spec.ID
+	// stayRequirement is the requirement violated if the client moves to another backend.
+	stayRequirement spec.ID
 }
 
-// Moved returns the requirement violated if a client had backend `from` in the previous state and has backend `to` now, or "".
+// Moved returns the requirement violated if a client moves from the first given backend to the second between two states, or "".
 func (o *Outcome) Moved(from, to int) spec.ID {
 	if from == to || !o.Session.Kept.Has(from) || o.Session.Returning.Has(to) {
 		return ""
 	}
-	return o.requirementToReport(o.Session.ifMoved)
+	return o.requirementToReport(o.Session.stayRequirement)
 }
 
 // MovedAfterFirst is like Moved, but compares a client's first connection with a later one.
 func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
-	if from == to || !o.Session.Lasts || !o.certainBackends().Has(from) {
+	if from == to || !o.Session.Lasts || !o.guaranteedBackends().Has(from) {
 		return ""
 	}
 	return o.requirementToReport(spec.ProxyAffinityClientIP)
 }
 
-// certainBackends returns the backends that get traffic no matter how the proxy implements trafficDistribution.
-func (o *Outcome) certainBackends() Set { return cmp.Or(o.preferredBackends, o.Backends) }
+// guaranteedBackends returns the backends that get traffic no matter how the proxy implements trafficDistribution.
+func (o *Outcome) guaranteedBackends() Set { return cmp.Or(o.preferredBackends, o.Backends) }
 
 // continueSession fills in the Session of a probe that is sent in both of the last two states.
 func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scenario.Probe) {
@@ -54,7 +54,7 @@ func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scena
 		return
 	}
 	s := &out.Session
-	s.Kept, s.ifMoved = before.Backends&out.certainBackends(), spec.ProxyAffinityClientIP
+	s.Kept, s.stayRequirement = before.Backends&out.guaranteedBackends(), spec.ProxyAffinityClientIP
 	was, is := endpointsByBackend(previous, p), endpointsByBackend(state, p)
 	for b := range was {
 		if was[b].slice != is[b].slice { // a proxy may see the endpoint leave one slice before it joins the other
@@ -62,23 +62,23 @@ func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scena
 		}
 	}
 	if !reflect.DeepEqual(was, is) || previous.Pods != state.Pods || len(previous.PodsOf(p.Service)) != len(state.PodsOf(p.Service)) {
-		s.ifMoved = spec.ProxyAffinityBackendAdded
+		s.stayRequirement = spec.ProxyAffinityBackendAdded
 	}
 	for i := range states[:len(states)-2] {
 		earlier, known := c.Against(&states[i], &states[i], p)
 		if !known && states[i].Service(p.Service) != nil { // the client may have reached any backend by another address
 			earlier.Backends = out.Backends
 		}
-		s.Returning |= earlier.Backends & out.Backends &^ before.certainBackends()
+		s.Returning |= earlier.Backends & out.Backends &^ before.guaranteedBackends()
 	}
 }
 
-// keepsSessions reports whether affinity sessions must survive from previous to state: p reaches the same port of the same Service, which never lacks
+// keepsSessions reports whether affinity sessions must survive the step between two states: p reaches the same port of the same Service, which never lacks
 // endpoints in between. A changed timeout gives false, because its effect on existing sessions is undocumented.
 func keepsSessions(previous, state *scenario.State, p scenario.Probe) bool {
 	was, is := previous.Service(p.Service), state.Service(p.Service)
-	from, _ := addressOf(was, p)
-	to, _ := addressOf(is, p)
+	from, _ := probedAddress(was, p)
+	to, _ := probedAddress(is, p)
 	// A controller may replace its EndpointSlices, in any order.
 	rewritten := was.Selector != is.Selector || was.Mirrored != is.Mirrored || (is.Selector != "" || is.Mirrored) && !slices.Equal(was.Ports, is.Ports)
 	return from == to && !rewritten && was.Incarnation == is.Incarnation && was.AffinityTimeout == is.AffinityTimeout
