@@ -19,8 +19,8 @@ const (
 	maxFalseAlarmProbability = 1e-9
 	// Tolerance is the timing error to allow, because a proxy may count only whole seconds.
 	Tolerance = time.Second
-	// requiredHolds is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
-	requiredHolds = 4
+	// requiredHoldCount is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
+	requiredHoldCount = 4
 	// minRounds is the number of expiries within which a round-robin proxy must move a client, unless other clients connect in between.
 	minRounds = 4
 )
@@ -31,7 +31,7 @@ type Session struct {
 	// Choices is the number of backends that a new session can get. Sessions with the same Pool share one round-robin rotation.
 	Choices int
 	Pool    any
-	// Groups has a key for each set of similar sessions that this one belongs to. Members of a group must not share an affinity entry. The first key is
+	// Groups holds a key for each set of similar sessions that includes this session. Members of a group must not share an affinity entry. The first key is
 	// the kind of traffic path. Each kind is tested both for keeping sessions and for expiring them.
 	Groups []any
 
@@ -49,13 +49,13 @@ type Session struct {
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
-	// sharedRounds is the value of Rounds when an Expired session of the same Pool last connected, which advances the round-robin rotation.
-	sharedRounds int
+	// roundsAtPoolAdvance is the value of Rounds when an Expired session of the same Pool last connected, which advances the round-robin rotation.
+	roundsAtPoolAdvance int
 	// expectHold means that the next connection is within the timeout. holdOnly or expireOnly is set if there is no time to test both.
 	expectHold, holdOnly, expireOnly bool
 }
 
-// holdTestDelay returns when to test that the session still holds. It counts from the first connection, as later ones need not reset the timer.
+// holdTestDelay returns when to test that the session still holds. It counts from the first connection, as later connections need not reset the timer.
 func (s *Session) holdTestDelay() time.Duration {
 	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
 }
@@ -73,11 +73,11 @@ type Watch struct {
 	Connect func(indexes []int) []string
 	Random  *rand.Rand
 
-	// lastLeaderBackend has, for each pool, the backend of the client that connected first in the previous round.
+	// lastLeaderBackend maps each Session.Pool to the backend of the client that connected first in the previous round.
 	lastLeaderBackend map[any]string
 }
 
-// Run tests the sessions, and records the results in them, until each has a result or Budget has elapsed.
+// Run tests the sessions, and records the results in each Session, until every session has a result or Budget has elapsed.
 func (w *Watch) Run(all []Session) {
 	order := w.Random.Perm(len(all))
 	w.lastLeaderBackend = map[any]string{}
@@ -92,7 +92,7 @@ func (w *Watch) Run(all []Session) {
 			s.expireOnly = !s.holdOnly
 			paths[s.Groups[0]]++
 		}
-		s.schedule(start+Budget, true)
+		s.scheduleNextConnection(start+Budget, true)
 	}
 	groups := groupsOf(all)
 	for due := w.awaitDue(all); len(due) > 0; due = w.awaitDue(all) {
@@ -101,12 +101,12 @@ func (w *Watch) Run(all []Session) {
 		after := w.Now()
 		shared := map[any]bool{}
 		for _, i := range due {
-			all[i].schedule(start+Budget, all[i].record(backends[i], before, after))
+			all[i].scheduleNextConnection(start+Budget, all[i].recordConnection(backends[i], before, after))
 			shared[all[i].Pool] = shared[all[i].Pool] || all[i].Expired
 		}
 		for i := range all {
 			if s := &all[i]; shared[s.Pool] {
-				s.sharedRounds = s.Rounds
+				s.roundsAtPoolAdvance = s.Rounds
 			}
 		}
 		markStuck(all, groups)
@@ -129,7 +129,7 @@ func (w *Watch) awaitDue(all []Session) (due []int) {
 	return slices.DeleteFunc(w.Random.Perm(len(all)), func(i int) bool { return all[i].dueAt == 0 || all[i].dueAt > now })
 }
 
-// connect connects the due sessions, and returns their backends by index. Round robin gives each client the same backend again if all
+// connect connects the due sessions, and returns their backends, keyed by session index. Round robin repeats each client's backend if all clients
 // return in full rotations and in the same order. To prevent that, one client of each pool goes first, chosen so that its backend
 // differs from that of the previous first client.
 func (w *Watch) connect(all []Session, due []int) map[int]string {
@@ -153,8 +153,8 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 	return backends
 }
 
-// record applies the result of a connection made between before and after, and reports whether it began a new session.
-func (s *Session) record(backend string, before, after time.Duration) (fresh bool) {
+// recordConnection applies the result of a connection made between the two given times, and reports whether it began a new session.
+func (s *Session) recordConnection(backend string, before, after time.Duration) (isNewSession bool) {
 	switch {
 	case backend == "" || s.Backend == "":
 	case !s.expectHold:
@@ -167,20 +167,20 @@ func (s *Session) record(backend string, before, after time.Duration) (fresh boo
 		s.Idle, s.MovedTo = after-s.lastUsedAt, backend
 		return false
 	}
-	// A session that has outlived its timeout may end at any time, so only one that has moved is certainly new.
-	fresh = !s.expectHold && backend != "" && s.Backend != "" && backend != s.Backend
+	// A session that has outlived its timeout may end at any time, so only a session that has changed backends is certainly new.
+	isNewSession = !s.expectHold && backend != "" && s.Backend != "" && backend != s.Backend
 	s.Backend, s.beganAt, s.lastUsedAt = backend, before, after
-	return fresh
+	return isNewSession
 }
 
-// schedule sets the time of the session's next connection, if a useful one fits before end. fresh means that the session has just started.
-func (s *Session) schedule(end time.Duration, fresh bool) {
+// scheduleNextConnection sets the time of the session's next connection, if a useful connection fits before the given end time.
+func (s *Session) scheduleNextConnection(end time.Duration, isNewSession bool) {
 	hold, expiry := s.beganAt+s.holdTestDelay(), s.lastUsedAt+s.expiryTestDelay()
-	mustHold := !s.expireOnly && s.Held < requiredHolds && (s.Held == 0 || s.Rounds < 2*requiredHolds)
+	mustHold := !s.expireOnly && s.Held < requiredHoldCount && (s.Held == 0 || s.Rounds < 2*requiredHoldCount)
 	s.dueAt, s.expectHold = 0, false
 	switch {
 	case s.MovedTo != "":
-	case fresh && mustHold && hold > s.lastUsedAt && hold <= end:
+	case isNewSession && mustHold && hold > s.lastUsedAt && hold <= end:
 		s.dueAt, s.expectHold = hold, true
 	case !s.holdOnly && expiry <= end && (!s.Expired || mustHold && expiry+s.holdTestDelay() <= end):
 		s.dueAt = expiry
@@ -207,7 +207,7 @@ func markStuck(all []Session, groups [][]int) {
 	for _, members := range groups {
 		if slices.ContainsFunc(members, func(i int) bool {
 			s := &all[i]
-			return s.Expired || s.dueAt > 0 && s.Rounds-s.sharedRounds < minRounds
+			return s.Expired || s.dueAt > 0 && s.Rounds-s.roundsAtPoolAdvance < minRounds
 		}) {
 			continue
 		}
