@@ -53,7 +53,7 @@ func (b Backend) ForNode(node int) Backend {
 	return b
 }
 
-func podIDs(backends []Backend) (pods []int) {
+func backendNumbers(backends []Backend) (pods []int) {
 	for _, b := range backends {
 		pods = append(pods, b.Pod)
 	}

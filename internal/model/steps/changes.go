@@ -147,7 +147,7 @@ var (
 func setPods(state scenario.PodState) func(...Backend) Change {
 	return func(backends ...Backend) Change {
 		return func(b *Builder) {
-			for _, pod := range podIDs(backends) {
+			for _, pod := range backendNumbers(backends) {
 				b.State().Pods[pod] = state
 			}
 		}
@@ -164,5 +164,5 @@ var (
 	NodeLosesAddress Change = func(b *Builder) { b.State().Node.SecondAddress = false }
 )
 
-// MinutesPass adds 200 idle seconds before the step. Another check of a default run waits that long anyway, so the run takes no longer.
+// MinutesPass adds 200 idle seconds before the step. A default run takes no longer for it, because another check waits as long anyway.
 func MinutesPass(b *Builder) { b.State().IdleSeconds = 200 }

@@ -47,19 +47,29 @@ const (
 )
 
 // AnyOf means that every request is answered by one of these backends.
-func AnyOf(backends ...Backend) Result { return Result{Kind: KindAnyOf, Pods: podIDs(backends)} }
+func AnyOf(backends ...Backend) Result {
+	return Result{Kind: KindAnyOf, Pods: backendNumbers(backends)}
+}
 
 // EachOf is like AnyOf, but each of the backends must also respond at least once.
-func EachOf(backends ...Backend) Result { return Result{Kind: KindEachOf, Pods: podIDs(backends)} }
+func EachOf(backends ...Backend) Result {
+	return Result{Kind: KindEachOf, Pods: backendNumbers(backends)}
+}
 
 // Evenly is like AnyOf, but each of the backends must also get about the same share of the requests.
-func Evenly(backends ...Backend) Result { return Result{Kind: KindEvenly, Pods: podIDs(backends)} }
+func Evenly(backends ...Backend) Result {
+	return Result{Kind: KindEvenly, Pods: backendNumbers(backends)}
+}
 
 // PinnedTo means that all requests of a client go to the same backend, which is one of the given backends.
-func PinnedTo(backends ...Backend) Result { return Result{Kind: KindPinnedTo, Pods: podIDs(backends)} }
+func PinnedTo(backends ...Backend) Result {
+	return Result{Kind: KindPinnedTo, Pods: backendNumbers(backends)}
+}
 
 // NoneOf means that none of the given backends responds. Another pod may, because a released address can pass to another Service.
-func NoneOf(backends ...Backend) Result { return Result{Kind: KindNoneOf, Pods: podIDs(backends)} }
+func NoneOf(backends ...Backend) Result {
+	return Result{Kind: KindNoneOf, Pods: backendNumbers(backends)}
+}
 
 // Results without a backend. NoAnswer accepts both dropped and refused traffic. Healthy and Unhealthy are for traffic to HealthCheck.
 var (
@@ -91,7 +101,7 @@ func (r Result) OnTargetPort() Result {
 	return r
 }
 
-// Verify returns an error if a hand-written expected result contradicts the one that package oracle computes. Each thus tests the other.
+// Verify returns an error if a hand-written expected result contradicts the one that package oracle computes. This cross-checks both sources.
 func (p *Plan) Verify() error {
 	cluster := oracle.Cluster{Zones: [scenario.Nodes]string{"a", "b", "a"}}
 	for index, probes := range p.Probes {

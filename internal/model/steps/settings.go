@@ -48,7 +48,7 @@ func Selects(backends ...Backend) Setting {
 				label = v.Selector.Labels()["app"]
 			}
 		}
-		d.Selector = scenario.Group(label, podIDs(backends)...)
+		d.Selector = scenario.Group(label, backendNumbers(backends)...)
 	}
 }
 
@@ -90,7 +90,7 @@ var (
 	NoNodePorts     Setting = func(d *Draft) { d.NoBalancerPorts = true }
 )
 
-// Exposed gives the Service node ports, an external IP and, where the environment has them, a load balancer IP.
+// Exposed gives the Service node ports, an external IP and, if load balancers are supported, a load balancer IP.
 var Exposed = All(TypeNodePort, ExternalIPs(0), Ingress(1))
 
 // OtherProxy sets or removes the label service.kubernetes.io/service-proxy-name.
@@ -183,13 +183,13 @@ func SourceRanges(sources ...scenario.Source) Setting {
 
 // The remaining settings can be used only in steps that do not state their expected results.
 
-// RequestsClusterIP requests a specific cluster IP. number starts at 1, and equal numbers request the same IP.
+// RequestsClusterIP requests a specific cluster IP. Numbers start at 1, and equal numbers request the same IP.
 func RequestsClusterIP(number int) Setting { return func(d *Draft) { d.Address = number } }
 
 // NodePortSets is the highest number that RequestsNodePorts accepts. It exceeds the number of Services, so one set of node ports is always free.
 const NodePortSets = scenario.MaxServices + 1
 
-// RequestsNodePorts requests a specific node port for each port. Equal values of number request the same node ports.
+// RequestsNodePorts requests a specific node port for each port. Equal numbers request the same node ports.
 func RequestsNodePorts(number int) Setting {
 	return ifSupported(spec.ProxyNodePortReachable, func(d *Draft) {
 		d.Type = cmp.Or(d.Type, corev1.ServiceTypeNodePort)
@@ -207,7 +207,7 @@ func RequestsAddressOf(service string) Setting {
 	return func(d *Draft) { d.Requests = new(d.builder.serviceID(service)) }
 }
 
-// SingleAddressPool takes the load balancer IP from a pool that has only one.
+// SingleAddressPool takes the load balancer IP from a pool with a single address.
 func SingleAddressPool(d *Draft) { d.SingleAddressPool = true }
 
 // Pending sets whether the Service may still lack its load balancer.

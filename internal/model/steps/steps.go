@@ -20,7 +20,7 @@ type Step struct {
 	Text string
 	// Decides, if set, is the one requirement that this step tests, out of the several that its check covers.
 	Decides spec.ID
-	// Synced lists clients. The step waits until the proxies on their nodes have seen the change. See SeenBy.
+	// Synced lists the clients whose nodes' proxies must have seen the change before the step ends. See SeenBy.
 	Synced Clients
 	// Feature, if set, names a feature. If the implementation does not claim it, a check that states its expected results skips the step.
 	Feature string
@@ -29,7 +29,7 @@ type Step struct {
 	traffic Traffic
 }
 
-// Steps happen one after the other.
+// Steps is a list of steps that run in order.
 type Steps []Step
 
 // When returns a step without traffic.
@@ -118,7 +118,7 @@ func (steps Steps) Build(b Builder) (*Plan, error) {
 	return plan, nil
 }
 
-// Pods maps the number of each backend that the steps mention to the labels that its Pod needs. They are nil if no selector matches it.
+// Pods maps the number of each backend that the steps mention to the labels that its Pod needs. The labels are nil if no selector matches the Pod.
 func (p *Plan) Pods() map[int]map[string]string {
 	pods := map[int]map[string]string{}
 	for pod := range scenario.AllPods {

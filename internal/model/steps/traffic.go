@@ -20,11 +20,11 @@ type Client struct {
 // Clients is a list of traffic sources. Its To method says where they send traffic.
 type Clients []Client
 
-var everyNode = []int{0, 1, 2}
+var allNodeNumbers = []int{0, 1, 2}
 
 func clientsOn(from scenario.From, nodes []int) (clients Clients) {
 	if len(nodes) == 0 {
-		nodes = everyNode
+		nodes = allNodeNumbers
 	}
 	for _, node := range nodes {
 		clients = append(clients, Client{from, node})
@@ -45,7 +45,9 @@ func Outside(nodes ...int) Clients { return clientsOn(scenario.FromOutside, node
 func OtherOutside(nodes ...int) Clients { return clientsOn(scenario.FromOutsideOther, nodes) }
 
 // Backends returns clients that send traffic from inside the given backend pods.
-func Backends(backends ...Backend) Clients { return clientsOn(scenario.FromBackend, podIDs(backends)) }
+func Backends(backends ...Backend) Clients {
+	return clientsOn(scenario.FromBackend, backendNumbers(backends))
+}
 
 // From combines clients.
 func From(clients ...Clients) Clients { return slices.Concat(clients...) }
@@ -55,7 +57,7 @@ type Destination []address
 
 type address struct {
 	to scenario.To
-	// at holds node numbers for a node port (default: the client's node), or indexes into a list of IPs (default: all of them).
+	// The field at holds node numbers for a node port (default: the client's node), or indexes into a list of IPs (default: all of them).
 	at []int
 }
 
@@ -63,7 +65,7 @@ type address struct {
 var (
 	ClusterIP         = Destination{{to: scenario.ToClusterIP}}
 	NodePort          = NodePortOn()
-	EveryNodePort     = NodePortOn(everyNode...)
+	EveryNodePort     = NodePortOn(allNodeNumbers...)
 	ExternalIP        = Destination{{to: scenario.ToExternal}}
 	LoadBalancerIP    = Destination{{to: scenario.ToIngress}}
 	HealthCheck       = Destination{{to: scenario.ToHealth}}
@@ -153,7 +155,7 @@ func (t Traffic) In(f Family) Traffic { return t.edit(func(p *path) { p.family =
 // Former uses the addresses and ports that the Service had before this step.
 func (t Traffic) Former() Traffic { return t.edit(func(p *path) { p.former = true }) }
 
-// Gets states the expected result.
+// Gets returns the traffic with r as its expected result.
 func (t Traffic) Gets(r Result) Traffic { return t.edit(func(p *path) { p.Result = r }) }
 
 // About reports a failure of this traffic under the requirement id, instead of the check's main requirement.
