@@ -14,10 +14,10 @@ import (
 func (c *comparison) compareAddresses() {
 	old, sent, got := c.old, c.sent, c.got
 	if !hasClusterIP(got) {
-		c.expectWiped("spec.clusterIP", old.ClusterIP, sent.ClusterIP, got.ClusterIP, spec.APIClusterIPCleared, spec.APITypeExternalName)
-		c.expectWiped("spec.clusterIPs", old.ClusterIPs, sent.ClusterIPs, got.ClusterIPs, spec.APIClusterIPCleared, spec.APITypeExternalName)
-		c.expectWiped("spec.ipFamilies", old.IPFamilies, sent.IPFamilies, got.IPFamilies, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
-		c.expectWiped("spec.ipFamilyPolicy", old.IPFamilyPolicy, sent.IPFamilyPolicy, got.IPFamilyPolicy, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		c.expectCleared("spec.clusterIP", old.ClusterIP, sent.ClusterIP, got.ClusterIP, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.expectCleared("spec.clusterIPs", old.ClusterIPs, sent.ClusterIPs, got.ClusterIPs, spec.APIClusterIPCleared, spec.APITypeExternalName)
+		c.expectCleared("spec.ipFamilies", old.IPFamilies, sent.IPFamilies, got.IPFamilies, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
+		c.expectCleared("spec.ipFamilyPolicy", old.IPFamilyPolicy, sent.IPFamilyPolicy, got.IPFamilyPolicy, spec.APIIPFamiliesCleared, spec.APITypeExternalName)
 		return
 	}
 	before := len(c.differences)
@@ -32,13 +32,13 @@ func (c *comparison) compareClusterIP() {
 	const field = "spec.clusterIP"
 	switch old, sent, got := c.old.ClusterIP, c.sent.ClusterIP, c.got.ClusterIP; {
 	case old != "" && hasClusterIP(c.old) && c.old.Type != c.got.Type:
-		c.expect(field, old, got, asBefore, spec.APITypeChangeKeepsClusterIP, spec.APITypeChange, spec.AllocWellKnownStays)
+		c.expect(field, old, got, reasonAsBefore, spec.APITypeChangeKeepsClusterIP, spec.APITypeChange, spec.AllocWellKnownStays)
 	case old != "" && hasClusterIP(c.old):
-		c.expect(field, old, got, asBefore, spec.APIClusterIPImmutable, spec.AllocWellKnownStays, spec.APIClusterIPKept)
+		c.expect(field, old, got, reasonAsBefore, spec.APIClusterIPImmutable, spec.AllocWellKnownStays, spec.APIClusterIPKept)
 	case sent == corev1.ClusterIPNone:
-		c.expect(field, sent, got, asRequested, c.withUpdateRequirements(spec.APIClusterIPNone)...)
+		c.expect(field, sent, got, reasonAsRequested, c.withUpdateRequirements(spec.APIClusterIPNone)...)
 	case FamilyOf(sent) != "":
-		c.expect(field, canonicalIP(sent), canonicalIP(got), asRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
+		c.expect(field, canonicalIP(sent), canonicalIP(got), reasonAsRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
 	case sent == "" && FamilyOf(got) == "":
 		c.expect(field, "an allocated address", got, "", c.withUpdateRequirements(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
 	}
@@ -62,11 +62,11 @@ func (c *comparison) compareFamilyPolicy() {
 	case sent != nil:
 		c.expectAsSent(field, old, sent, got)
 	case old != nil:
-		c.expect(field, old, got, asBefore, spec.APIIPFamilyPolicyKept)
+		c.expect(field, old, got, reasonAsBefore, spec.APIIPFamilyPolicyKept)
 	case c.allowsAnyFamily():
-		c.expect(field, new(corev1.IPFamilyPolicyRequireDualStack), got, byDefault, spec.APIHeadlessSelectorlessFamilies)
+		c.expect(field, new(corev1.IPFamilyPolicyRequireDualStack), got, reasonByDefault, spec.APIHeadlessSelectorlessFamilies)
 	default:
-		c.expect(field, new(corev1.IPFamilyPolicySingleStack), got, byDefault, spec.APIIPFamilyPolicyDefault)
+		c.expect(field, new(corev1.IPFamilyPolicySingleStack), got, reasonByDefault, spec.APIIPFamilyPolicyDefault)
 	}
 }
 
@@ -85,10 +85,10 @@ func (c *comparison) compareFamilyCount() {
 		expect(1, spec.APIDualStackDowngrade)
 	case policy == corev1.IPFamilyPolicySingleStack:
 		expect(1, spec.APIIPFamiliesDefault, spec.APISingleStack)
-	case had == 1 && same(c.old.IPFamilyPolicy, &policy):
+	case had == 1 && sameValue(c.old.IPFamilyPolicy, &policy):
 		// The cluster was single-stack when the Service got this policy. Only a write that changes the IP family fields may add a family.
-		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && same(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
-			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, asBefore, spec.APIDualStackEnabledExisting)
+		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && sameValue(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
+			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, reasonAsBefore, spec.APIDualStackEnabledExisting)
 		}
 	case c.allowsAnyFamily():
 		expect(2, spec.APIHeadlessSelectorlessFamilies)
@@ -108,14 +108,14 @@ func (c *comparison) comparePrimaryFamily() {
 	const field = "spec.ipFamilies[0]"
 	switch got := elementOrZero(c.got.IPFamilies, 0); {
 	case len(c.old.IPFamilies) > 0 && !c.isHeadless():
-		c.expect(field, c.old.IPFamilies[0], got, asBefore, spec.APIIPFamiliesPrimaryImmutable)
+		c.expect(field, c.old.IPFamilies[0], got, reasonAsBefore, spec.APIIPFamiliesPrimaryImmutable)
 	case len(c.sent.IPFamilies) > 0:
-		c.expect(field, c.sent.IPFamilies[0], got, asRequested, spec.APIIPFamiliesChosen)
+		c.expect(field, c.sent.IPFamilies[0], got, reasonAsRequested, spec.APIIPFamiliesChosen)
 	case len(c.old.IPFamilies) > 0: // kube-apiserver resets the families of a headless Service, which a separate check tests
 	case FamilyOf(c.sent.ClusterIP) != "":
 		c.expect(field, FamilyOf(c.sent.ClusterIP), got, "that of the cluster IP", spec.APIClusterIPsMatchFamilies)
 	case len(c.Families) > 0:
-		c.expect(field, c.Families[0], got, byDefault, spec.APIIPFamiliesDefault)
+		c.expect(field, c.Families[0], got, reasonByDefault, spec.APIIPFamiliesDefault)
 	}
 }
 
@@ -134,13 +134,12 @@ func (c *comparison) compareClusterIPs() {
 		c.expect(field, fmt.Sprint("addresses of ", formatValue(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
 	case len(got) < 2:
 	case len(c.old.ClusterIPs) == 2:
-		c.expect(field, c.old.ClusterIPs, got, asBefore, c.withTypeChange(spec.APIClusterIPsSecondaryImmutable, spec.APIDualStackPolicyChange)...)
+		c.expect(field, c.old.ClusterIPs, got, reasonAsBefore, c.withTypeChange(spec.APIClusterIPsSecondaryImmutable, spec.APIDualStackPolicyChange)...)
 	default:
-		c.expect(field+"[1]", canonicalIP(cmp.Or(elementOrZero(c.sent.ClusterIPs, 1), got[1])), canonicalIP(got[1]), asRequested, spec.APIClusterIPsChosen, spec.APIDualStackUpgrade)
+		c.expect(field+"[1]", canonicalIP(cmp.Or(elementOrZero(c.sent.ClusterIPs, 1), got[1])), canonicalIP(got[1]), reasonAsRequested, spec.APIClusterIPsChosen, spec.APIDualStackUpgrade)
 	}
 }
 
-// elementOrZero returns the element at an index, or the zero value if the index is out of range.
 func elementOrZero[T any](list []T, i int) (element T) {
 	if i >= 0 && i < len(list) {
 		return list[i]

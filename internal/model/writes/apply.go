@@ -43,7 +43,7 @@ types:
 
 var mergeParser = sync.OnceValues(func() (*typed.Parser, error) { return typed.NewParser(mergeSchema) })
 
-// serverSideApply returns the result of a server-side apply. stored is the JSON of old, whose managedFields name the owner of each field.
+// serverSideApply returns the result of a server-side apply. It takes the old Service both as an object, for its managedFields, and as JSON.
 func serverSideApply(old *corev1.Service, stored, configuration []byte, manager string) ([]byte, error) {
 	parser, err := mergeParser()
 	if err != nil {

@@ -33,7 +33,7 @@ func Changed(old, now *corev1.Service, why string, breaks ...spec.ID) []Differen
 }
 
 func (c *comparison) expect(field string, want, got any, why string, breaks ...spec.ID) {
-	if !same(want, got) {
+	if !sameValue(want, got) {
 		c.differences = append(c.differences, Difference{breaks, field, formatValue(want), formatValue(got), why})
 	}
 }
@@ -43,7 +43,7 @@ func isUnset(value any) bool {
 	return !v.IsValid() || v.IsZero() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 }
 
-func same(a, b any) bool { return isUnset(a) && isUnset(b) || reflect.DeepEqual(a, b) }
+func sameValue(a, b any) bool { return isUnset(a) && isUnset(b) || reflect.DeepEqual(a, b) }
 
 func formatValue(value any) string {
 	if isUnset(value) {

@@ -20,10 +20,10 @@ type Cluster struct {
 
 // The reasons for an expected value.
 const (
-	asRequested = "as requested"
-	asBefore    = "as before"
-	byDefault   = "the default"
-	notNeeded   = "because it does not apply to this Service"
+	reasonAsRequested = "as requested"
+	reasonAsBefore    = "as before"
+	reasonByDefault   = "the default"
+	reasonNotNeeded   = "because it does not apply to this Service"
 )
 
 // comparison compares a stored Service with the model. A rule that depends on another field uses that field's stored value,
@@ -35,7 +35,7 @@ type comparison struct {
 	differences    []Difference
 }
 
-// Compare returns what is wrong with the Service that an accepted write has stored.
+// Compare returns the fields in which the Service stored by an accepted write differs from what the model expects.
 func (k Cluster) Compare(w Write, stored *corev1.Service) []Difference {
 	old := cmp.Or(w.Old, &corev1.Service{})
 	c := comparison{Cluster: k, Write: w, old: &old.Spec, sent: &w.Requested.Spec, got: &stored.Spec}
@@ -56,14 +56,14 @@ func (k Cluster) Compare(w Write, stored *corev1.Service) []Difference {
 
 // expectAsSent expects the stored value of a field to equal the value in the request.
 func (c *comparison) expectAsSent(field string, old, sent, got any, breaks ...spec.ID) {
-	if same(sent, got) {
+	if sameValue(sent, got) {
 		return
 	}
-	why, breaks := asRequested, append(breaks, spec.APISpecPreserved)
+	why, breaks := reasonAsRequested, append(breaks, spec.APISpecPreserved)
 	if c.Old != nil {
 		breaks = append(breaks, c.Verb...)
-		if same(old, sent) {
-			why = asBefore
+		if sameValue(old, sent) {
+			why = reasonAsBefore
 		}
 	}
 	c.expect(field, sent, got, why, breaks...)
@@ -71,26 +71,26 @@ func (c *comparison) expectAsSent(field string, old, sent, got any, breaks ...sp
 
 func (c *comparison) expectSentOrDefault(field string, old, sent, got, standard any, breaks ...spec.ID) {
 	if isUnset(sent) {
-		c.expect(field, standard, got, byDefault, breaks...)
+		c.expect(field, standard, got, reasonByDefault, breaks...)
 	} else {
 		c.expectAsSent(field, old, sent, got)
 	}
 }
 
-// expectWiped expects a field that does not apply to be empty. It skips the field if the request sets a new value, which is invalid.
-func (c *comparison) expectWiped(field string, old, sent, got any, cleared, neverSet spec.ID) {
+// expectCleared expects a field that does not apply to be empty. It skips the field if the request sets a new value, which is invalid.
+func (c *comparison) expectCleared(field string, old, sent, got any, cleared, neverSet spec.ID) {
 	switch {
-	case !isUnset(sent) && !same(old, sent):
+	case !isUnset(sent) && !sameValue(old, sent):
 	case isUnset(old):
-		c.expect(field, nil, got, notNeeded, neverSet)
+		c.expect(field, nil, got, reasonNotNeeded, neverSet)
 	case spec.Default().Get(cleared).Level == spec.Must:
-		c.expect(field, nil, got, notNeeded, c.withTypeChange(cleared)...)
+		c.expect(field, nil, got, reasonNotNeeded, c.withTypeChange(cleared)...)
 	default:
-		c.expect(field, nil, got, notNeeded, cleared)
+		c.expect(field, nil, got, reasonNotNeeded, cleared)
 	}
 }
 
-// withTypeChange appends spec.APITypeChange to breaks if the write changes the type of the Service.
+// withTypeChange appends spec.APITypeChange to the given requirements if the write changes the type of the Service.
 func (c *comparison) withTypeChange(breaks ...spec.ID) []spec.ID {
 	if c.Old != nil && c.old.Type != c.got.Type {
 		return append(breaks, spec.APITypeChange)
@@ -125,13 +125,13 @@ func (c *comparison) providerMaySet(old, sent any) bool {
 func (c *comparison) compareAffinity() {
 	c.expectSentOrDefault("spec.sessionAffinity", c.old.SessionAffinity, c.sent.SessionAffinity, c.got.SessionAffinity, corev1.ServiceAffinityNone, spec.APISessionAffinityDefault)
 	if c.got.SessionAffinity != corev1.ServiceAffinityClientIP {
-		c.expectWiped("spec.sessionAffinityConfig", c.old.SessionAffinityConfig, c.sent.SessionAffinityConfig, c.got.SessionAffinityConfig,
+		c.expectCleared("spec.sessionAffinityConfig", c.old.SessionAffinityConfig, c.sent.SessionAffinityConfig, c.got.SessionAffinityConfig,
 			spec.APISessionAffinityConfigCleared, spec.APISessionAffinityConfigNone)
 		return
 	}
 	const field = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
 	if affinityTimeout(c.sent) == nil {
-		c.expect(field, new(int32(3*60*60)), affinityTimeout(c.got), byDefault, spec.APISessionAffinityTimeoutDefault)
+		c.expect(field, new(int32(3*60*60)), affinityTimeout(c.got), reasonByDefault, spec.APISessionAffinityTimeoutDefault)
 	} else {
 		c.expectAsSent(field, affinityTimeout(c.old), affinityTimeout(c.sent), affinityTimeout(c.got), spec.APISessionAffinityConfig)
 	}
@@ -150,7 +150,7 @@ func (c *comparison) compareTrafficPolicies() {
 	case hasNodePorts(c.got):
 		c.expectSentOrDefault(external, old, sent, got, corev1.ServiceExternalTrafficPolicyCluster, c.externalPolicyDefaultIDs()...)
 	case len(c.got.ExternalIPs) == 0 || !hasClusterIP(c.got):
-		c.expectWiped(external, old, sent, got, spec.APIExternalTrafficPolicyCleared, spec.APIExternalTrafficPolicyExternal)
+		c.expectCleared(external, old, sent, got, spec.APIExternalTrafficPolicyCleared, spec.APIExternalTrafficPolicyExternal)
 	case c.PolicyOfExternalIPs:
 		c.expectSentOrDefault(external, old, sent, got, corev1.ServiceExternalTrafficPolicyCluster, spec.APIExternalTrafficPolicyDefault)
 	}
@@ -174,9 +174,9 @@ func (c *comparison) compareLoadBalancerFields() {
 	const allocate, class = "spec.allocateLoadBalancerNodePorts", "spec.loadBalancerClass"
 	old, sent, got := c.old, c.sent, c.got
 	if got.Type != corev1.ServiceTypeLoadBalancer {
-		c.expectWiped(allocate, old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts, got.AllocateLoadBalancerNodePorts,
+		c.expectCleared(allocate, old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts, got.AllocateLoadBalancerNodePorts,
 			spec.APILoadBalancerNodePortsCleared, spec.APILoadBalancerNodePortsType)
-		c.expectWiped(class, old.LoadBalancerClass, sent.LoadBalancerClass, got.LoadBalancerClass, spec.APILoadBalancerClassCleared, spec.APILoadBalancerClassType)
+		c.expectCleared(class, old.LoadBalancerClass, sent.LoadBalancerClass, got.LoadBalancerClass, spec.APILoadBalancerClassCleared, spec.APILoadBalancerClassType)
 		return
 	}
 	c.expectSentOrDefault(allocate, old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts, got.AllocateLoadBalancerNodePorts, new(true), spec.APILoadBalancerNodePortsDefault)
@@ -193,7 +193,7 @@ func (c *comparison) compareLoadBalancerFields() {
 func (c *comparison) compareMetadata(field string, old, sent, got map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(sent)) {
 		if got[key] != sent[key] && (old[key] != sent[key] || got[key] == "") {
-			c.expect(field, sent, got, asRequested, spec.APIMetadataPreserved)
+			c.expect(field, sent, got, reasonAsRequested, spec.APIMetadataPreserved)
 			return
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-const anyNodePort = "an allocated node port"
+const anyNodePortText = "an allocated node port"
 
 func (c *comparison) comparePorts() {
 	c.compareHealthCheckPort()
@@ -43,14 +43,14 @@ func portNames(ports []corev1.ServicePort) (names []string) {
 	return names
 }
 
-// comparePort compares one entry of spec.ports. old is the entry that had the same name before the write.
+// comparePort compares one entry of spec.ports. The parameter old is the entry that had the same name before the write.
 func (c *comparison) comparePort(old, sent, got corev1.ServicePort) {
 	c.expectAsSent("name", old.Name, sent.Name, got.Name)
 	c.expectAsSent("port", old.Port, sent.Port, got.Port)
 	c.expectAsSent("appProtocol", old.AppProtocol, sent.AppProtocol, got.AppProtocol)
 	c.expectSentOrDefault("protocol", old.Protocol, sent.Protocol, got.Protocol, corev1.ProtocolTCP, spec.APIPortProtocolDefault)
 	if sent.TargetPort.IntVal == 0 && sent.TargetPort.StrVal == "" {
-		c.expect("targetPort", intstr.FromInt32(got.Port), got.TargetPort, byDefault, spec.APITargetPortDefault)
+		c.expect("targetPort", intstr.FromInt32(got.Port), got.TargetPort, reasonByDefault, spec.APITargetPortDefault)
 	} else {
 		c.expectAsSent("targetPort", old.TargetPort, sent.TargetPort, got.TargetPort, spec.APITargetPortKinds)
 	}
@@ -63,12 +63,12 @@ func (c *comparison) compareNodePort(old, sent, got int32) {
 	switch {
 	case !hasNodePorts(c.got):
 		if hasNodePorts(c.old) || sent == 0 {
-			c.expectWiped(field, old, sent, got, spec.APINodePortCleared, spec.APITypeClusterIP)
+			c.expectCleared(field, old, sent, got, spec.APINodePortCleared, spec.APITypeClusterIP)
 		}
 	case sent != 0 && !allocatesNodePorts(c.got):
-		c.expect(field, sent, got, asRequested, spec.APILoadBalancerNodePortsExplicit)
+		c.expect(field, sent, got, reasonAsRequested, spec.APILoadBalancerNodePortsExplicit)
 	case sent != 0 && sent == old && c.old.Type != c.got.Type:
-		c.expect(field, sent, got, asBefore, spec.APITypeChange)
+		c.expect(field, sent, got, reasonAsBefore, spec.APITypeChange)
 	case sent != 0:
 		c.expectAsSent(field, old, sent, got, spec.APINodePortChosen)
 	case !allocatesNodePorts(c.got) && old != 0 && old == got:
@@ -76,9 +76,9 @@ func (c *comparison) compareNodePort(old, sent, got int32) {
 	case !allocatesNodePorts(c.got):
 		c.expect(field, nil, got, "because allocateLoadBalancerNodePorts is false", spec.APILoadBalancerNodePortsDisabled)
 	case got == 0:
-		c.expect(field, anyNodePort, got, "", c.withTypeChange(spec.APINodePortAssigned)...)
+		c.expect(field, anyNodePortText, got, "", c.withTypeChange(spec.APINodePortAssigned)...)
 	case old != 0 && allocatesNodePorts(c.old) && !slices.ContainsFunc(c.sent.Ports, moved):
-		c.expect(field, old, got, asBefore, c.withTypeChange(spec.APINodePortKept)...)
+		c.expect(field, old, got, reasonAsBefore, c.withTypeChange(spec.APINodePortKept)...)
 	}
 }
 
@@ -86,12 +86,12 @@ func (c *comparison) compareHealthCheckPort() {
 	const field = "spec.healthCheckNodePort"
 	switch old, sent, got := c.old.HealthCheckNodePort, c.sent.HealthCheckNodePort, c.got.HealthCheckNodePort; {
 	case !NeedsHealthCheck(c.got):
-		c.expectWiped(field, old, sent, got, spec.APIHealthCheckNodePortCleared, spec.APIHealthCheckNodePortApplies)
+		c.expectCleared(field, old, sent, got, spec.APIHealthCheckNodePortCleared, spec.APIHealthCheckNodePortApplies)
 	case old != 0 && NeedsHealthCheck(c.old):
-		c.expect(field, old, got, asBefore, spec.APIHealthCheckNodePortImmutable)
+		c.expect(field, old, got, reasonAsBefore, spec.APIHealthCheckNodePortImmutable)
 	case got == 0:
-		c.expect(field, anyNodePort, got, "", c.withTypeChange(spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortApplies)...)
+		c.expect(field, anyNodePortText, got, "", c.withTypeChange(spec.APIHealthCheckNodePortAssigned, spec.APIHealthCheckNodePortApplies)...)
 	default:
-		c.expect(field, cmp.Or(sent, got), got, asRequested, spec.APIHealthCheckNodePortChosen)
+		c.expect(field, cmp.Or(sent, got), got, reasonAsRequested, spec.APIHealthCheckNodePortChosen)
 	}
 }

@@ -1,5 +1,5 @@
 // Package writes models what an API server stores when it accepts a write of a Service: the previous Service, plus the request, the
-// documented defaults and the documented wipes. It sends nothing, and shares no code with the reference. Start at Cluster.Compare.
+// documented defaults and cleared fields. It sends nothing, and shares no code with the reference implementation. Start at Cluster.Compare.
 package writes
 
 import (
@@ -35,7 +35,7 @@ type Write struct {
 	Verb []spec.ID
 }
 
-// Resolve returns the Write that results from applying the request to old, which is nil for a create.
+// Resolve returns the Write that results from applying the request to the old Service, which is nil for a create.
 func (r Request) Resolve(old *corev1.Service) (Write, error) {
 	w := Write{Old: old, Requested: &corev1.Service{}, Verb: []spec.ID{spec.APIUpdateReplaces}}
 	body, stored := r.Body, []byte("{}")

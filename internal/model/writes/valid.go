@@ -15,7 +15,7 @@ func (w Write) Valid() bool {
 }
 
 // unsetOrSame reports whether a request omits a field or leaves it unchanged. Only then does the server wipe a field that no longer applies.
-func unsetOrSame(old, sent any) bool { return isUnset(sent) || same(old, sent) }
+func unsetOrSame(old, sent any) bool { return isUnset(sent) || sameValue(old, sent) }
 
 func protocolOrTCP(p corev1.ServicePort) corev1.Protocol {
 	return cmp.Or(p.Protocol, corev1.ProtocolTCP)
@@ -88,7 +88,7 @@ func validForType(old, sent *corev1.ServiceSpec) bool {
 	case !hasNodePorts(sent) && len(sent.ExternalIPs) == 0 && !unsetOrSame(old.ExternalTrafficPolicy, sent.ExternalTrafficPolicy):
 		return false
 	case sent.Type == corev1.ServiceTypeLoadBalancer:
-		return old.Type != sent.Type || same(old.LoadBalancerClass, sent.LoadBalancerClass)
+		return old.Type != sent.Type || sameValue(old.LoadBalancerClass, sent.LoadBalancerClass)
 	}
 	return unsetOrSame(old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts) && unsetOrSame(old.LoadBalancerClass, sent.LoadBalancerClass) &&
 		len(sent.LoadBalancerSourceRanges) == 0 && sent.LoadBalancerIP == ""

@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-var dualStack = Cluster{Families: []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}, PolicyOfExternalIPs: true}
+var dualStackCluster = Cluster{Families: []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol}, PolicyOfExternalIPs: true}
 
 const loadBalancerSpec = `{type: LoadBalancer, loadBalancerClass: a/b, allocateLoadBalancerNodePorts: true, externalTrafficPolicy: Local, healthCheckNodePort: 31001,
   clusterIP: 10.96.3.1, clusterIPs: [10.96.3.1], ipFamilies: [IPv4], ipFamilyPolicy: SingleStack, sessionAffinity: None, internalTrafficPolicy: Cluster,
   ports: [{port: 80, targetPort: 80, protocol: TCP, nodePort: 31000}]}`
 
-// patched applies a merge patch to the spec, written in YAML.
-func patched(t testing.TB, old *corev1.Service, patch string) Write {
+// mergePatchWrite applies a merge patch to the spec, written in YAML.
+func mergePatchWrite(t testing.TB, old *corev1.Service, patch string) Write {
 	t.Helper()
 	body, err := yaml.YAMLToJSON([]byte("spec: " + patch))
 	if err != nil {
@@ -51,12 +51,12 @@ func TestOneWrongFieldBreaksOneRequirement(t *testing.T) {
 		{`{loadBalancerClass: null, externalIPs: [192.0.2.2]}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, `{externalIPs: null}`, spec.APISpecPreserved},
 		{`{}`, `{}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, spec.APILoadBalancerIP},
 	} {
-		w := patched(t, patched(t, patched(t, nil, loadBalancerSpec).Requested, c.before).Requested, c.request)
-		right := patched(t, w.Requested, c.right).Requested
-		if got := dualStack.Compare(w, right); len(got) > 0 {
+		w := mergePatchWrite(t, mergePatchWrite(t, mergePatchWrite(t, nil, loadBalancerSpec).Requested, c.before).Requested, c.request)
+		right := mergePatchWrite(t, w.Requested, c.right).Requested
+		if got := dualStackCluster.Compare(w, right); len(got) > 0 {
 			t.Errorf("%s: the right result has the differences %+v", c.request, got)
 		}
-		if got := dualStack.Compare(w, patched(t, right, c.wrong).Requested); len(got) != 1 || got[0].Breaks[0] != c.breaks {
+		if got := dualStackCluster.Compare(w, mergePatchWrite(t, right, c.wrong).Requested); len(got) != 1 || got[0].Breaks[0] != c.breaks {
 			t.Errorf("%s stored as %s: got %+v, want only %s", c.request, c.wrong, got, c.breaks)
 		}
 	}
@@ -88,7 +88,7 @@ func FuzzCompare(f *testing.F) {
 				return
 			}
 		}
-		for _, d := range dualStack.Compare(Write{Old: &services[0], Requested: &services[1]}, &services[2]) {
+		for _, d := range dualStackCluster.Compare(Write{Old: &services[0], Requested: &services[1]}, &services[2]) {
 			if len(d.Breaks) == 0 || d.Field == "" {
 				t.Errorf("incomplete difference %+v", d)
 			}
