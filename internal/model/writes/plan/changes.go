@@ -12,24 +12,24 @@ import (
 // Change is an edit or a deletion of a Service by a client.
 type Change struct {
 	Name string
-	// Needs lists the requirements that define the result. The change is sent only if the first applies to the implementation.
+	// Needs lists the requirements that define the result. The change is sent only if the first requirement applies to the implementation.
 	Needs     []spec.ID
 	DualStack bool
 	// Field is the path of the field that an option sets, or that an invalid change makes invalid.
 	Field   string
 	Invalid bool
 
-	when  condition
-	edit  edit
-	verbs []Verb    // nil means UpdateVerbs
-	parts []*Change // the single changes that a composed change consists of
+	precondition condition
+	edit         edit
+	verbs        []Verb    // nil means UpdateVerbs
+	parts        []*Change // the single changes that a composed change consists of
 }
 
-func change(name string, needs []spec.ID, when condition, edits ...edit) *Change {
-	return &Change{Name: name, Needs: needs, when: when, edit: combineEdits(edits...)}
+func newChange(name string, needs []spec.ID, precondition condition, edits ...edit) *Change {
+	return &Change{Name: name, Needs: needs, precondition: precondition, edit: combineEdits(edits...)}
 }
 
-func (c *Change) dualStack() *Change {
+func (c *Change) requiringDualStack() *Change {
 	c.DualStack = true
 	return c
 }
@@ -48,7 +48,7 @@ func (c *Change) Verbs() []Verb {
 }
 
 // AppliesTo reports whether the change makes sense for a manifest.
-func (c *Change) AppliesTo(manifest *corev1.Service) bool { return c.when(manifest) }
+func (c *Change) AppliesTo(manifest *corev1.Service) bool { return c.precondition(manifest) }
 
 // Of returns a copy of s with the change applied.
 func (c *Change) Of(s *corev1.Service, e *Env) *corev1.Service {
@@ -58,7 +58,7 @@ func (c *Change) Of(s *corev1.Service, e *Env) *corev1.Service {
 }
 
 var (
-	always              = allOf()
+	anyService          = allOf()
 	typeChangeIDs       = ids(spec.APITypeChange)
 	fromExternalNameIDs = ids(spec.APIClusterIPFromExternalName, spec.AllocUpdateToClusterIP, spec.APITypeChange)
 	portChangeIDs       = ids(spec.APINodePortChosen)
@@ -70,97 +70,97 @@ var (
 
 // The changes that checks refer to by name.
 var (
-	AddLabel = change("add a label", ids(spec.APIMetadataPreserved), always, func(s *corev1.Service, _ *Env) {
+	AddLabel = newChange("add a label", ids(spec.APIMetadataPreserved), anyService, func(s *corev1.Service, _ *Env) {
 		s.Labels = labels.Merge(s.Labels, labels.Set{"conformance.example.org/changed": "true"})
 	})
-	Deletion        = change("delete it", ids(spec.APIDeleteRemoves), always).withVerbs(Delete, DeleteCollection)
-	RemoveFinalizer = change("remove the last finalizer", ids(spec.AllocFinalizerKeeps), isTerminating, func(s *corev1.Service, _ *Env) { s.Finalizers = nil })
+	Deletion        = newChange("delete it", ids(spec.APIDeleteRemoves), anyService).withVerbs(Delete, DeleteCollection)
+	RemoveFinalizer = newChange("remove the last finalizer", ids(spec.AllocFinalizerKeeps), hasFinalizer, func(s *corev1.Service, _ *Env) { s.Finalizers = nil })
 
-	ToClusterIP    = change("change the type to ClusterIP", typeChangeIDs, not(isClusterIP), toClusterIP)
-	ToExternalName = change("change the type to ExternalName", typeChangeIDs, not(isExternalName), toExternalName)
-	ToNodePort     = change("change the type to NodePort", typeChangeIDs, allOf(not(isNodePort), not(isHeadless)), toNodePort)
-	ToLoadBalancer = change("change the type to LoadBalancer", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
-	ToHealthCheck  = change("change to a LoadBalancer with policy Local", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless), not(isLocal)), toLoadBalancer, setLocalPolicy)
+	ToClusterIP    = newChange("change the type to ClusterIP", typeChangeIDs, not(isClusterIP), toClusterIP)
+	ToExternalName = newChange("change the type to ExternalName", typeChangeIDs, not(isExternalName), toExternalName)
+	ToNodePort     = newChange("change the type to NodePort", typeChangeIDs, allOf(not(isNodePort), not(isHeadless)), toNodePort)
+	ToLoadBalancer = newChange("change the type to LoadBalancer", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer)
+	ToHealthCheck  = newChange("change to a LoadBalancer with policy Local", typeChangeIDs, allOf(not(isLoadBalancer), not(isHeadless), not(hasLocalPolicy)), toLoadBalancer, setLocalPolicy)
 
-	ToRequestedIP          = change("change to a requested cluster IP", fromExternalNameIDs, isExternalName, toClusterIP, requestClusterIP)
-	ToRequestedNodePort    = change("change to a requested node port", portChangeIDs, allOf(not(hasNodePortType), not(isHeadless)), toNodePort, requestNodePort)
-	ToRequestedHealthCheck = change("change to a requested health check node port", ids(spec.APIHealthCheckNodePortChosen), allOf(not(hasHealthCheck), not(isHeadless)),
+	ToRequestedIP          = newChange("change to a requested cluster IP", fromExternalNameIDs, isExternalName, toClusterIP, requestClusterIP)
+	ToRequestedNodePort    = newChange("change to a requested node port", portChangeIDs, allOf(not(hasNodePortType), not(isHeadless)), toNodePort, requestNodePort)
+	ToRequestedHealthCheck = newChange("change to a requested health check node port", ids(spec.APIHealthCheckNodePortChosen), allOf(not(hasHealthCheck), not(isHeadless)),
 		toLoadBalancer, setLocalPolicy, requestHealthCheck)
 
-	PolicyToLocal   = change("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, not(isLocal)), setLocalPolicy)
-	PolicyToCluster = change("set externalTrafficPolicy to Cluster", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, isLocal),
+	PolicyToLocal   = newChange("set externalTrafficPolicy to Local", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, not(hasLocalPolicy)), setLocalPolicy)
+	PolicyToCluster = newChange("set externalTrafficPolicy to Cluster", ids(spec.APIExternalTrafficPolicyValues), allOf(hasNodePortType, hasLocalPolicy),
 		editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyCluster }))
 
-	AddPort          = change("add a port", ids(spec.APISpecPreserved), always, addPort)
-	AddRequestedPort = change("add a port with a requested node port", portChangeIDs, hasNodePortType, addPort, requestNodePort)
-	ChangeNodePort   = change("request another node port", ids(spec.APINodePortChanged), hasNodePortType, requestNodePort)
-	EnableNodePorts  = change("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), allocateNodePorts(true))
-	RemoveNodePorts  = change("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), allOf(isLoadBalancer, hasNodePort),
+	AddPort          = newChange("add a port", ids(spec.APISpecPreserved), anyService, addPort)
+	AddRequestedPort = newChange("add a port with a requested node port", portChangeIDs, hasNodePortType, addPort, requestNodePort)
+	ChangeNodePort   = newChange("request another node port", ids(spec.APINodePortChanged), hasNodePortType, requestNodePort)
+	EnableNodePorts  = newChange("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), allocateNodePorts(true))
+	RemoveNodePorts  = newChange("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), allOf(isLoadBalancer, hasNodePort),
 		allocateNodePorts(false), removeNodePorts)
 
-	Upgrade          = change("upgrade to RequireDualStack", upgradeIDs, allOf(not(isDualStack), not(isExternalName)), requireDualStack).dualStack()
-	UpgradeRequested = change("upgrade with a requested secondary cluster IP", upgradeIDs, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).dualStack()
-	Downgrade        = change("downgrade to SingleStack", downgradeIDs, isDualStack, singleStack).dualStack()
-	ToDualStack      = change("change to a dual-stack ClusterIP", fromExternalNameIDs, isExternalName, toClusterIP, preferDualStack).dualStack()
-	ToOtherFamily    = change("change to a ClusterIP of the secondary family", fromExternalNameIDs, isExternalName, toClusterIP, setFamilies(1)).dualStack()
+	Upgrade          = newChange("upgrade to RequireDualStack", upgradeIDs, allOf(not(isDualStack), not(isExternalName)), requireDualStack).requiringDualStack()
+	UpgradeRequested = newChange("upgrade with a requested secondary cluster IP", upgradeIDs, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).requiringDualStack()
+	Downgrade        = newChange("downgrade to SingleStack", downgradeIDs, isDualStack, singleStack).requiringDualStack()
+	ToDualStack      = newChange("change to a dual-stack ClusterIP", fromExternalNameIDs, isExternalName, toClusterIP, preferDualStack).requiringDualStack()
+	ToOtherFamily    = newChange("change to a ClusterIP of the secondary family", fromExternalNameIDs, isExternalName, toClusterIP, setFamilies(1)).requiringDualStack()
 )
 
-// requestEverything requests each value of a new Service explicitly, which reveals whether a rejected create leaks one.
-var requestEverything = change("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).withVerbs(Create)
+// requestAllValuesChange requests each value of a new Service explicitly, which reveals whether a rejected create leaks one.
+var requestAllValuesChange = newChange("request all of its values", ids(spec.AllocStaticExact), hasClusterIP, RequestValues).withVerbs(Create)
 
 // Changes lists the valid changes that can affect the cluster IPs and node ports of a Service.
 var Changes = []*Change{
 	AddLabel, Deletion, RemoveFinalizer,
 
 	ToClusterIP, ToExternalName, ToNodePort, ToLoadBalancer, ToHealthCheck, ToRequestedIP, ToRequestedNodePort, ToRequestedHealthCheck,
-	change("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), allOf(not(isLoadBalancer), not(isHeadless)),
-		keepNodePorts, toLoadBalancer, allocateNodePorts(false)),
-	change("change to a headless Service", fromExternalNameIDs, isExternalName, toClusterIP, makeHeadless),
-	change("change the type to ClusterIP, and remove a port", typeChangeIDs, allOf(hasNodePortType, hasTwoPorts), toClusterIP, removeFirstPort),
-	change("change the type to ClusterIP, and add a port", typeChangeIDs, hasNodePortType, toClusterIP, addPort),
-	change("change the type to ClusterIP, with an external IP", typeChangeIDs, allOf(hasNodePortType, isLocal), addExternalIP, toClusterIP),
+	newChange("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), allOf(not(isLoadBalancer), not(isHeadless)),
+		copyStoredNodePorts, toLoadBalancer, allocateNodePorts(false)),
+	newChange("change to a headless Service", fromExternalNameIDs, isExternalName, toClusterIP, makeHeadless),
+	newChange("change the type to ClusterIP, and remove a port", typeChangeIDs, allOf(hasNodePortType, hasMultiplePorts), toClusterIP, removeFirstPort),
+	newChange("change the type to ClusterIP, and add a port", typeChangeIDs, hasNodePortType, toClusterIP, addPort),
+	newChange("change the type to ClusterIP, with an external IP", typeChangeIDs, allOf(hasNodePortType, hasLocalPolicy), addExternalIP, toClusterIP),
 
 	PolicyToLocal, PolicyToCluster,
 
 	AddPort, AddRequestedPort, ChangeNodePort, EnableNodePorts, RemoveNodePorts,
-	change("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), keepNodePorts, allocateNodePorts(false)),
-	change("remove the first port", portChangeIDs, hasTwoPorts, removeFirstPort),
-	change("remove the last port", portChangeIDs, hasTwoPorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
-	change("reverse the ports", portChangeIDs, hasTwoPorts, editSpec(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
-	change("replace a port", ids(spec.APINodePortAssigned), allocatesNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
-	change("rename a port", portChangeIDs, hasNodePort, keepNodePorts, func(s *corev1.Service, _ *Env) { lastPort(s).Name = "renamed" }),
-	change("change a port number", portChangeIDs, hasNodePort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Port = 65535 })),
-	change("change every protocol", portChangeIDs, hasNodePort, keepNodePorts, flipProtocols),
-	change("swap two node ports", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), keepNodePorts,
+	newChange("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), copyStoredNodePorts, allocateNodePorts(false)),
+	newChange("remove the first port", portChangeIDs, hasMultiplePorts, removeFirstPort),
+	newChange("remove the last port", portChangeIDs, hasMultiplePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
+	newChange("reverse the ports", portChangeIDs, hasMultiplePorts, editSpec(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
+	newChange("replace a port", ids(spec.APINodePortAssigned), allocatesNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0] = corev1.ServicePort{Name: "other", Port: 81} })),
+	newChange("rename a port", portChangeIDs, hasNodePort, copyStoredNodePorts, func(s *corev1.Service, _ *Env) { lastPort(s).Name = "renamed" }),
+	newChange("change a port number", portChangeIDs, hasNodePort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Port = 65535 })),
+	newChange("change every protocol", portChangeIDs, hasNodePort, copyStoredNodePorts, flipProtocols),
+	newChange("swap two node ports", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasMultiplePorts), copyStoredNodePorts,
 		editSpec(func(s *corev1.ServiceSpec) {
 			s.Ports[0].NodePort, s.Ports[1].NodePort = s.Ports[1].NodePort, s.Ports[0].NodePort
 		})),
-	change("move a node port to a new port", ids(spec.APINodePortChanged), allocatesNodePorts, keepNodePorts, addPort,
+	newChange("move a node port to a new port", ids(spec.APINodePortChanged), allocatesNodePorts, copyStoredNodePorts, addPort,
 		func(s *corev1.Service, e *Env) {
 			lastPort(s).NodePort, s.Spec.Ports[0].NodePort = s.Spec.Ports[0].NodePort, e.Port(New)
 		}),
-	change("add two ports that share a node port", ids(spec.APINodePortShared), allOf(isNodePort, not(sharesNodePort)), addSharedPorts),
+	newChange("add two ports that share a node port", ids(spec.APINodePortShared), allOf(isNodePort, not(hasDuplicatePortNumber)), addSharedPorts),
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,
-	change("upgrade, and change the type to NodePort", upgradeIDs, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).dualStack(),
-	change("downgrade, and change the type to NodePort", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).dualStack(),
-	change("downgrade, and remove the secondary family", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
+	newChange("upgrade, and change the type to NodePort", upgradeIDs, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).requiringDualStack(),
+	newChange("downgrade, and change the type to NodePort", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).requiringDualStack(),
+	newChange("downgrade, and remove the secondary family", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs, s.Spec.IPFamilies = e.Stored.Spec.ClusterIP, []string{e.Stored.Spec.ClusterIP}, []corev1.IPFamily{e.family(s, 0)}
-	}).dualStack(),
-	change("change to the other dual-stack policy", ids(spec.APIDualStackPolicyChange), isDualStack, func(s *corev1.Service, e *Env) {
+	}).requiringDualStack(),
+	newChange("change to the other dual-stack policy", ids(spec.APIDualStackPolicyChange), isDualStack, func(s *corev1.Service, e *Env) {
 		if p := s.Spec.IPFamilyPolicy; p != nil && *p == corev1.IPFamilyPolicyPreferDualStack {
 			requireDualStack(s, e)
 		} else {
 			preferDualStack(s, e)
 		}
-	}).dualStack(),
-	change("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), allOf(isDualStack, hasClusterIP),
-		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).dualStack(),
+	}).requiringDualStack(),
+	newChange("omit the fields of dual-stack, like an old client", ids(spec.APIIPFamilyPolicyKept), allOf(isDualStack, hasClusterIP),
+		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs, s.IPFamilies, s.IPFamilyPolicy = nil, nil, nil })).requiringDualStack(),
 
 	// Add new changes at the end, because the position of a change determines which verb it is sent with.
-	change("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
-	change("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasTwoPorts), moveNodePort(1, 0)).withVerbs(wholeListVerbs...),
-	change("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, not(hasTwoPorts)), addPort, moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
+	newChange("move a node port to the next port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasMultiplePorts), moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
+	newChange("move a node port to the previous port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, hasMultiplePorts), moveNodePort(1, 0)).withVerbs(wholeListVerbs...),
+	newChange("move a node port to a new port, and leave its own blank", ids(spec.APINodePortChanged), allOf(allocatesNodePorts, not(hasMultiplePorts)), addPort, moveNodePort(0, 1)).withVerbs(wholeListVerbs...),
 }
 
 func removeFirstPort(s *corev1.Service, _ *Env) { s.Spec.Ports = s.Spec.Ports[1:] }

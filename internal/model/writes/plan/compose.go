@@ -26,10 +26,10 @@ func Compose(parts ...*Change) *Change {
 	if i := slices.IndexFunc(parts, func(p *Change) bool { return spec.Default().Get(p.Needs[0]).Level != spec.Must }); i >= 0 {
 		c.Needs = parts[i].Needs
 	}
-	c.when = func(manifest *corev1.Service) bool {
+	c.precondition = func(manifest *corev1.Service) bool {
 		s := manifest.DeepCopy()
 		return !slices.ContainsFunc(parts, func(part *Change) bool {
-			if !part.when(s) {
+			if !part.precondition(s) {
 				return true
 			}
 			part.edit(s, PlaceholdersFor(manifest))
@@ -67,7 +67,7 @@ func (c *Change) Parts() []*Change {
 // Composed reports whether the change has several parts.
 func (c *Change) Composed() bool { return c.parts != nil }
 
-// Includes reports whether part is c itself, or one of the parts of c.
+// Includes reports whether the given change equals c or is one of the parts of c.
 func (c *Change) Includes(part *Change) bool { return slices.Contains(c.Parts(), part) }
 
 // Simpler returns the cases that differ from c in one way that makes a failure easier to read: without one of its changes, as a
@@ -91,7 +91,7 @@ func (c Case) Simpler() (simpler []Case) {
 	if c.Options {
 		add(func(s *Case) { s.Options = false })
 	}
-	if c.Obstacle == DryRun && c.Change != requestEverything { // a real create keeps its values, which would look like a leak
+	if c.Obstacle == DryRun && c.Change != requestAllValuesChange { // a real create keeps its values, which would look like a leak
 		add(func(s *Case) { s.Obstacle = None })
 	}
 	return simpler

@@ -10,7 +10,7 @@ import (
 
 //go:generate go run ./generate composed.tsv
 
-// composedTable has the result of SearchComposed, which takes too long to repeat in every worker.
+// composedTable holds the result of SearchComposed, which takes too long to repeat in every worker.
 //
 //go:embed composed.tsv
 var composedTable string
@@ -68,7 +68,7 @@ func findByName[T any](all []T, name string, nameOf func(T) string) T {
 	return all[i]
 }
 
-// WithComposed adds the composed (multi-change) writes of k to cases. Unless keepSingles is set, each replaces the case that sends its
+// WithComposed adds the composed (multi-change) writes of k to cases. Unless keepSingles is set, each such write replaces the case that sends its
 // Lead change alone with the same verb, so that covering every pair of changes takes few additional requests.
 func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	cases = slices.Clone(cases)

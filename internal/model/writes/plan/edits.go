@@ -17,7 +17,7 @@ type Env struct {
 	// IP and Port return a free value. Calls with the same purpose return the same value.
 	IP   func(purpose string, family corev1.IPFamily) string
 	Port func(purpose string) int32
-	// Stored is the Service that is being changed, as the server has it.
+	// Stored is the Service that is being changed, as the server has stored it.
 	Stored *corev1.Service
 }
 
@@ -53,7 +53,7 @@ func PlaceholdersFor(manifest *corev1.Service) *Env {
 	return e
 }
 
-// documentationIPs has addresses that are reserved for documentation.
+// documentationIPs maps each IP family to an address that is reserved for documentation.
 var documentationIPs = map[corev1.IPFamily]string{corev1.IPv4Protocol: "203.0.113.251", corev1.IPv6Protocol: "2001:db8:ffff::251"}
 
 // family returns the primary (0) or secondary (1) IP family of a Service.
@@ -64,7 +64,7 @@ func (e *Env) family(s *corev1.Service, i int) corev1.IPFamily {
 	return e.Families[i]
 }
 
-// An edit modifies a Service manifest, or a Service read from the server. It leaves the fields that the server must wipe.
+// An edit modifies a Service manifest, or a Service read from the server. It leaves in place any field that the server itself must clear.
 type edit func(*corev1.Service, *Env)
 
 func ids(list ...spec.ID) []spec.ID { return list }
@@ -158,8 +158,8 @@ func requestSecondaryIP(s *corev1.Service, e *Env) {
 func requestNodePort(s *corev1.Service, e *Env)    { lastPort(s).NodePort = e.Port(New) }
 func requestHealthCheck(s *corev1.Service, e *Env) { s.Spec.HealthCheckNodePort = e.Port(New) }
 
-// keepNodePorts writes the allocated node ports into a manifest.
-func keepNodePorts(s *corev1.Service, e *Env) {
+// copyStoredNodePorts writes the allocated node ports into a manifest.
+func copyStoredNodePorts(s *corev1.Service, e *Env) {
 	for i, p := range s.Spec.Ports {
 		if k := slices.IndexFunc(e.Stored.Spec.Ports, func(stored corev1.ServicePort) bool { return stored.Name == p.Name }); k >= 0 {
 			s.Spec.Ports[i].NodePort = e.Stored.Spec.Ports[k].NodePort
@@ -167,9 +167,9 @@ func keepNodePorts(s *corev1.Service, e *Env) {
 	}
 }
 
-// moveNodePort gives the node port of one port to another, and leaves it to the server to allocate a new one.
+// moveNodePort moves a node port between the Service ports at two indexes. The server must allocate a new node port for the first.
 func moveNodePort(from, to int) edit {
-	return combineEdits(keepNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
+	return combineEdits(copyStoredNodePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports[to].NodePort, s.Ports[from].NodePort = s.Ports[from].NodePort, 0 }))
 }
 
 func addFinalizer(s *corev1.Service, _ *Env) { s.Finalizers = []string{"conformance.example.org/hold"} }
@@ -203,22 +203,22 @@ func allOf(conditions ...condition) condition {
 
 func not(holds condition) condition { return func(s *corev1.Service) bool { return !holds(s) } }
 
-func isClusterIP(s *corev1.Service) bool     { return s.Spec.Type == corev1.ServiceTypeClusterIP }
-func isNodePort(s *corev1.Service) bool      { return s.Spec.Type == corev1.ServiceTypeNodePort }
-func isLoadBalancer(s *corev1.Service) bool  { return s.Spec.Type == corev1.ServiceTypeLoadBalancer }
-func isExternalName(s *corev1.Service) bool  { return s.Spec.Type == corev1.ServiceTypeExternalName }
-func hasNodePortType(s *corev1.Service) bool { return isNodePort(s) || isLoadBalancer(s) }
-func isHeadless(s *corev1.Service) bool      { return s.Spec.ClusterIP == corev1.ClusterIPNone }
-func isTerminating(s *corev1.Service) bool   { return len(s.Finalizers) > 0 }
-func hasClusterIP(s *corev1.Service) bool    { return !isHeadless(s) && !isExternalName(s) }
-func hasExternalIPs(s *corev1.Service) bool  { return len(s.Spec.ExternalIPs) > 0 }
-func hasSelector(s *corev1.Service) bool     { return len(s.Spec.Selector) > 0 }
-func hasHealthCheck(s *corev1.Service) bool  { return writes.NeedsHealthCheck(&s.Spec) }
-func hasNodePort(s *corev1.Service) bool     { return allocatesNodePorts(s) || lastPort(s).NodePort != 0 }
-func hasTwoPorts(s *corev1.Service) bool     { return len(s.Spec.Ports) > 1 }
+func isClusterIP(s *corev1.Service) bool      { return s.Spec.Type == corev1.ServiceTypeClusterIP }
+func isNodePort(s *corev1.Service) bool       { return s.Spec.Type == corev1.ServiceTypeNodePort }
+func isLoadBalancer(s *corev1.Service) bool   { return s.Spec.Type == corev1.ServiceTypeLoadBalancer }
+func isExternalName(s *corev1.Service) bool   { return s.Spec.Type == corev1.ServiceTypeExternalName }
+func hasNodePortType(s *corev1.Service) bool  { return isNodePort(s) || isLoadBalancer(s) }
+func isHeadless(s *corev1.Service) bool       { return s.Spec.ClusterIP == corev1.ClusterIPNone }
+func hasFinalizer(s *corev1.Service) bool     { return len(s.Finalizers) > 0 }
+func hasClusterIP(s *corev1.Service) bool     { return !isHeadless(s) && !isExternalName(s) }
+func hasExternalIPs(s *corev1.Service) bool   { return len(s.Spec.ExternalIPs) > 0 }
+func hasSelector(s *corev1.Service) bool      { return len(s.Spec.Selector) > 0 }
+func hasHealthCheck(s *corev1.Service) bool   { return writes.NeedsHealthCheck(&s.Spec) }
+func hasNodePort(s *corev1.Service) bool      { return allocatesNodePorts(s) || lastPort(s).NodePort != 0 }
+func hasMultiplePorts(s *corev1.Service) bool { return len(s.Spec.Ports) > 1 }
 
-// sharesNodePort reports whether two ports have the same number, as those of addSharedPorts do.
-func sharesNodePort(s *corev1.Service) bool {
+// hasDuplicatePortNumber reports whether two ports have the same number, as those of addSharedPorts do.
+func hasDuplicatePortNumber(s *corev1.Service) bool {
 	for i, p := range s.Spec.Ports {
 		if slices.ContainsFunc(s.Spec.Ports[:i], func(q corev1.ServicePort) bool { return p.Port == q.Port }) {
 			return true
@@ -227,7 +227,7 @@ func sharesNodePort(s *corev1.Service) bool {
 	return false
 }
 
-func isLocal(s *corev1.Service) bool {
+func hasLocalPolicy(s *corev1.Service) bool {
 	return s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
 }
 

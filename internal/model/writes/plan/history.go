@@ -24,7 +24,7 @@ const (
 	HeldValues
 )
 
-// Step is one write of a history. If it has a Kind, it creates a Service of that kind, and otherwise it changes the existing one.
+// Step is one write of a history. If it has a Kind, it creates a Service of that kind, and otherwise it changes the existing Service.
 // A step that does not apply to the current state of its Service is skipped, so shrinking can remove any steps from a history.
 type Step struct {
 	Case
@@ -32,7 +32,7 @@ type Step struct {
 	Source  Source
 }
 
-var addingFinalizer = change("add a finalizer", ids(spec.APIFinalizerHolds), not(isTerminating), addFinalizer) // a deletion then leaves it terminating
+var addFinalizerChange = newChange("add a finalizer", ids(spec.APIFinalizerHolds), not(hasFinalizer), addFinalizer) // a deletion then leaves the Service terminating
 
 // KindOf returns a Kind whose manifest is the stored Service without the cluster IPs and node ports that the server allocated.
 func KindOf(stored *corev1.Service) *Kind {
@@ -43,30 +43,30 @@ func KindOf(stored *corev1.Service) *Kind {
 		if !isHeadless(s) {
 			s.Spec.ClusterIP = ""
 		}
-		if allocatesNodePorts(s) && !sharesNodePort(s) {
+		if allocatesNodePorts(s) && !hasDuplicatePortNumber(s) {
 			removeNodePorts(s, nil)
 		}
 	}}}
 }
 
-func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+func pickRandom[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 // RandomStep draws a step from the same tables as the fixed plan. An entry of services is nil if that Service does not exist.
 func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
-	step := Step{Service: r.IntN(HistoryServices), Source: oneOf(r, FreshValues, ReleasedValues, ReleasedValues, HeldValues)}
+	step := Step{Service: r.IntN(HistoryServices), Source: pickRandom(r, FreshValues, ReleasedValues, ReleasedValues, HeldValues)}
 	stored := services[step.Service]
 	switch roll := r.IntN(12); {
 	case stored == nil:
-		step.Case = Case{Kind: oneOf(r, Kinds...), Change: AddLabel, Verb: oneOf(r, Update, Apply), Options: roll < 4}
+		step.Case = Case{Kind: pickRandom(r, Kinds...), Change: AddLabel, Verb: pickRandom(r, Update, Apply), Options: roll < 4}
 		if roll%4 == 0 && !step.Kind.Terminating {
 			step.Kind = step.Kind.terminating()
 		}
 	case roll == 0:
-		step.Case = oneOf(r, Case{Verb: Delete}, Case{Verb: DeleteCollection}, Case{Verb: Delete, Obstacle: oneOf(r, DryRun, StaleVersion)})
+		step.Case = pickRandom(r, Case{Verb: Delete}, Case{Verb: DeleteCollection}, Case{Verb: Delete, Obstacle: pickRandom(r, DryRun, StaleVersion)})
 		step.Change = Deletion
 	case roll == 1:
-		step.Change = oneOf(r, slices.Concat(invalidValues, invalidAllocations)...)
-		step.Verb = oneOf(r, nonMergingVerbs...)
+		step.Change = pickRandom(r, slices.Concat(invalidValueChanges, invalidAllocationChanges)...)
+		step.Verb = pickRandom(r, nonMergingVerbs...)
 	default:
 		step.Change = randomChange(r, KindOf(stored))
 		step.Verb, step.Obstacle = randomVerb(r, step.Change)
@@ -79,12 +79,12 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 func randomChange(r *rand.Rand, k *Kind) *Change {
 	manifest := k.Manifest(Placeholders())
 	var parts []*Change
-	if isTerminating(manifest) && r.IntN(3) == 0 {
+	if hasFinalizer(manifest) && r.IntN(3) == 0 {
 		parts = append(parts, RemoveFinalizer)
 	}
 	for n := 1 + r.IntN(maxParts); len(parts) < n; {
-		part := oneOf(r, oneOf(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addingFinalizer})...)
-		if part == Deletion || slices.Contains(parts, part) || part == addingFinalizer && k.Terminating { // a terminating Service cannot gain a finalizer
+		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addFinalizerChange})...)
+		if part == Deletion || slices.Contains(parts, part) || part == addFinalizerChange && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
 		}
 		if longer := Compose(append(slices.Clip(parts), part)...); longer.AppliesTo(manifest) {
@@ -97,18 +97,18 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 // randomVerb returns a verb that can express c and, for up to a third of the calls, an obstacle that keeps it from being stored.
 func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
 	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
-	if c.Includes(RemoveFinalizer) || c.Includes(addingFinalizer) { // an apply removes only a finalizer that its manager has applied
+	if c.Includes(RemoveFinalizer) || c.Includes(addFinalizerChange) { // an apply removes only a finalizer that its manager has applied
 		verbs = slices.DeleteFunc(slices.Clone(verbs), func(v Verb) bool { return v == Apply })
 	} else if !c.Includes(AddLabel) { // a status update can change metadata
 		obstacles = append(obstacles, StatusOnly)
 	}
 	if r.IntN(3) == 0 {
-		obstacle := oneOf(r, obstacles...)
-		if verb := oneOf(r, verbs...); obstacle == DryRun || slices.Contains(obstructedVerbs[obstacle], verb) {
+		obstacle := pickRandom(r, obstacles...)
+		if verb := pickRandom(r, verbs...); obstacle == DryRun || slices.Contains(verbsByObstacle[obstacle], verb) {
 			return verb, obstacle
 		}
 	}
-	return oneOf(r, verbs...), None
+	return pickRandom(r, verbs...), None
 }
 
 // Simpler returns the steps that differ from s in one way that makes a failure easier to read.

@@ -14,18 +14,18 @@ import (
 // nonMergingVerbs send lists unchanged. The other verbs would merge two ports that have the same key.
 var nonMergingVerbs = []Verb{Update, MergePatch, JSONPatch}
 
-// invalidChange returns a change that the server must reject. The argument what completes the phrase "a Service with ...".
-func invalidChange(field, what string, id spec.ID, when condition, edits ...edit) *Change {
-	c := change(what, ids(id), when, edits...).withVerbs(append([]Verb{Create}, nonMergingVerbs...)...)
+// invalidChange returns a change that the server must reject. The second argument completes the phrase "a Service with ...".
+func invalidChange(field, what string, id spec.ID, precondition condition, edits ...edit) *Change {
+	c := newChange(what, ids(id), precondition, edits...).withVerbs(append([]Verb{Create}, nonMergingVerbs...)...)
 	c.Field, c.Invalid = "spec."+field, true
 	return c
 }
 
-// invalidPort returns an update that makes the first port invalid, and a create with an additional, invalid port.
-func invalidPort(field, what string, id spec.ID, invalidate func(*corev1.ServicePort)) []*Change {
+// invalidPortChanges returns two changes: an update that makes the first port invalid, and a create with an additional, invalid port.
+func invalidPortChanges(field, what string, id spec.ID, invalidate func(*corev1.ServicePort)) []*Change {
 	return []*Change{
-		invalidChange("ports."+field, what+" in its first port", id, always, func(s *corev1.Service, _ *Env) { invalidate(&s.Spec.Ports[0]) }).withVerbs(nonMergingVerbs...),
-		invalidChange("ports."+field, what+" in its last port", id, always, addPort, func(s *corev1.Service, _ *Env) { invalidate(lastPort(s)) }).withVerbs(Create),
+		invalidChange("ports."+field, what+" in its first port", id, anyService, func(s *corev1.Service, _ *Env) { invalidate(&s.Spec.Ports[0]) }).withVerbs(nonMergingVerbs...),
+		invalidChange("ports."+field, what+" in its last port", id, anyService, addPort, func(s *corev1.Service, _ *Env) { invalidate(lastPort(s)) }).withVerbs(Create),
 	}
 }
 
@@ -36,35 +36,35 @@ func setClusterIP(s *corev1.Service, ip string) {
 	}
 }
 
-// invalidValues are rejected by validation alone, so a dry run can test them.
-var invalidValues = slices.Concat(
-	invalidPort("port", "the number 65536", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 65536, intstr.FromInt32(80) }),
-	invalidPort("port", "the number 0", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 0, intstr.FromInt32(80) }),
-	invalidPort("protocol", "the protocol udp", spec.APIPortProtocolValues, func(p *corev1.ServicePort) { p.Protocol = "udp" }),
-	invalidPort("name", "a dot in the name", spec.APIPortNameSyntax, func(p *corev1.ServicePort) { p.Name = "a.b" }),
-	invalidPort("targetPort", "the targetPort 65536", spec.APITargetPortNumber, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromInt32(65536) }),
-	invalidPort("targetPort", "a targetPort of 16 letters", spec.APITargetPortName, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromString(strings.Repeat("a", 16)) }),
-	invalidPort("appProtocol", "two slashes in the appProtocol", spec.APIAppProtocolSyntax, func(p *corev1.ServicePort) { p.AppProtocol = new("a/b/c") }),
+// invalidValueChanges are rejected by validation alone, so a dry run can test them.
+var invalidValueChanges = slices.Concat(
+	invalidPortChanges("port", "the number 65536", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 65536, intstr.FromInt32(80) }),
+	invalidPortChanges("port", "the number 0", spec.APIPortValues, func(p *corev1.ServicePort) { p.Port, p.TargetPort = 0, intstr.FromInt32(80) }),
+	invalidPortChanges("protocol", "the protocol udp", spec.APIPortProtocolValues, func(p *corev1.ServicePort) { p.Protocol = "udp" }),
+	invalidPortChanges("name", "a dot in the name", spec.APIPortNameSyntax, func(p *corev1.ServicePort) { p.Name = "a.b" }),
+	invalidPortChanges("targetPort", "the targetPort 65536", spec.APITargetPortNumber, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromInt32(65536) }),
+	invalidPortChanges("targetPort", "a targetPort of 16 letters", spec.APITargetPortName, func(p *corev1.ServicePort) { p.TargetPort = intstr.FromString(strings.Repeat("a", 16)) }),
+	invalidPortChanges("appProtocol", "two slashes in the appProtocol", spec.APIAppProtocolSyntax, func(p *corev1.ServicePort) { p.AppProtocol = new("a/b/c") }),
 	[]*Change{
-		invalidChange("ports.name", "a first port without a name", spec.APIPortNameOptional, always, addPort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })),
-		invalidChange("ports.name", "a UDP port without a name", spec.APIPortNameOptional, always, copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "", corev1.ProtocolUDP })),
-		invalidChange("ports.name", "one name for two port numbers", spec.APIPortNamesUnique, always, addPort, copyPort(func(p *corev1.ServicePort) { p.Port++ })),
-		invalidChange("ports.name", "one name for two protocols", spec.APIPortNamesUnique, always, copyPort(func(p *corev1.ServicePort) { p.Protocol = corev1.ProtocolUDP })),
-		invalidChange("ports", "the same port and protocol twice", spec.APIPortsDistinct, always, addPort,
+		invalidChange("ports.name", "a first port without a name", spec.APIPortNameOptional, anyService, addPort, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].Name = "" })),
+		invalidChange("ports.name", "a UDP port without a name", spec.APIPortNameOptional, anyService, copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "", corev1.ProtocolUDP })),
+		invalidChange("ports.name", "one name for two port numbers", spec.APIPortNamesUnique, anyService, addPort, copyPort(func(p *corev1.ServicePort) { p.Port++ })),
+		invalidChange("ports.name", "one name for two protocols", spec.APIPortNamesUnique, anyService, copyPort(func(p *corev1.ServicePort) { p.Protocol = corev1.ProtocolUDP })),
+		invalidChange("ports", "the same port and protocol twice", spec.APIPortsDistinct, anyService, addPort,
 			copyPort(func(p *corev1.ServicePort) { p.Name, p.TargetPort = "again", intstr.FromInt32(81) })),
 		invalidChange("selector", "a space in a selector value", spec.APISelectorSyntax, not(isExternalName), editSpec(func(s *corev1.ServiceSpec) { s.Selector = map[string]string{"app": "a b"} })),
-		invalidChange("sessionAffinity", "the sessionAffinity Cookie", spec.APISessionAffinityValues, always,
+		invalidChange("sessionAffinity", "the sessionAffinity Cookie", spec.APISessionAffinityValues, anyService,
 			editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "Cookie", nil })),
-		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 0", spec.APISessionAffinityTimeoutPositive, always, setAffinity(0)),
-		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, always, setAffinity(86401)),
+		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 0", spec.APISessionAffinityTimeoutPositive, anyService, setAffinity(0)),
+		invalidChange("sessionAffinityConfig.clientIP.timeoutSeconds", "an affinity timeout of 86401", spec.APISessionAffinityTimeoutMaximum, anyService, setAffinity(86401)),
 		invalidChange("internalTrafficPolicy", "the internalTrafficPolicy local", spec.APIInternalTrafficPolicyValues, not(isExternalName),
 			setInternalPolicy(new(corev1.ServiceInternalTrafficPolicy("local")))),
 		invalidChange("externalTrafficPolicy", "the externalTrafficPolicy local", spec.APIExternalTrafficPolicyValues, hasClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "local" })),
 		invalidChange("ipFamilyPolicy", "the ipFamilyPolicy DualStack", spec.APIIPFamilyPolicyValues, not(isExternalName), setFamilyPolicy("DualStack")),
 		invalidChange("ipFamilies", "the same IP family twice", spec.APIIPFamiliesAtMostTwo, not(isExternalName), preferDualStack, setFamilies(0, 0)),
-		invalidChange("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, setFamilies(0, 1)).withVerbs(Create).dualStack(),
-		invalidChange("externalName", "upper case in externalName", spec.APIExternalNameSyntax, always, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "Example.org" })),
-		invalidChange("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, always, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
+		invalidChange("ipFamilyPolicy", "two IP families and SingleStack", spec.APIIPFamiliesPolicy, not(isExternalName), singleStack, setFamilies(0, 1)).withVerbs(Create).requiringDualStack(),
+		invalidChange("externalName", "upper case in externalName", spec.APIExternalNameSyntax, anyService, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "Example.org" })),
+		invalidChange("externalName", "type ExternalName and no externalName", spec.APIExternalNameRequired, anyService, toExternalName, editSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "" })),
 		invalidChange("allocateLoadBalancerNodePorts", "allocateLoadBalancerNodePorts on another type", spec.APILoadBalancerNodePortsType, not(isLoadBalancer), allocateNodePorts(false)),
 		invalidChange("loadBalancerClass", "a loadBalancerClass on another type", spec.APILoadBalancerClassType, not(isLoadBalancer), setLoadBalancerClass("example.org/other")),
 		invalidChange("loadBalancerClass", "a space in loadBalancerClass", spec.APILoadBalancerClassSyntax, allOf(not(isLoadBalancer), not(isHeadless)), toLoadBalancer, setLoadBalancerClass("a b")),
@@ -73,13 +73,13 @@ var invalidValues = slices.Concat(
 	},
 )
 
-// invalidAllocations request values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
+// invalidAllocationChanges request values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
 // After the rejection, the Service must still hold its values.
-var invalidAllocations = []*Change{
+var invalidAllocationChanges = []*Change{
 	invalidChange("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), setOtherClusterIP).withVerbs(nonMergingVerbs...),
 	invalidChange("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, allOf(not(isExternalName), not(isNodePort)), toNodePort, setOtherClusterIP).withVerbs(nonMergingVerbs...),
 	invalidChange("clusterIP", "another cluster IP and type ClusterIP", spec.APIClusterIPImmutable, hasNodePortType, toClusterIP, setOtherClusterIP).withVerbs(nonMergingVerbs...),
-	invalidChange("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, allOf(hasClusterIP, not(isDualStack)), requireDualStack, setOtherClusterIP).withVerbs(nonMergingVerbs...).dualStack(),
+	invalidChange("clusterIP", "another cluster IP and a second family", spec.APIClusterIPImmutable, allOf(hasClusterIP, not(isDualStack)), requireDualStack, setOtherClusterIP).withVerbs(nonMergingVerbs...).requiringDualStack(),
 	invalidChange("clusterIP", "another cluster IP and one family less", spec.APIClusterIPImmutable, allOf(hasClusterIP, isDualStack), singleStack, setOtherClusterIP,
 		editSpec(func(s *corev1.ServiceSpec) { s.ClusterIPs = []string{s.ClusterIP} })).withVerbs(nonMergingVerbs...),
 	invalidChange("clusterIP", "None in place of its cluster IP", spec.APIClusterIPImmutable, hasClusterIP, toClusterIP, makeHeadless,
@@ -104,9 +104,9 @@ var invalidAllocations = []*Change{
 		func(s *corev1.Service, _ *Env) { lastPort(s).NodePort = cmp.Or(s.Spec.HealthCheckNodePort, -1) }).withVerbs(nonMergingVerbs...),
 	invalidChange("healthCheckNodePort", "another health check node port", spec.APIHealthCheckNodePortImmutable, hasHealthCheck, requestHealthCheck).withVerbs(nonMergingVerbs...),
 	invalidChange("loadBalancerClass", "another loadBalancerClass", spec.APILoadBalancerClassImmutable, isLoadBalancer, setLoadBalancerClass("service-conformance/other")).withVerbs(nonMergingVerbs...),
-	{Name: "the name and values of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
+	{Name: "the name and values of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, precondition: anyService, verbs: []Verb{Create},
 		edit: func(s *corev1.Service, e *Env) { s.Name, s.Spec = e.Stored.Name, *e.Stored.Spec.DeepCopy() }},
-	{Name: "the name of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, when: always, verbs: []Verb{Create},
+	{Name: "the name of an existing one", Needs: ids(spec.APINameUnique), Field: "metadata.name", Invalid: true, precondition: anyService, verbs: []Verb{Create},
 		edit: func(s *corev1.Service, e *Env) { s.Name = e.Stored.Name }},
 }
 

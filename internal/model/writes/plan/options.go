@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func optionChange(field string, id spec.ID, when condition, edits ...edit) *Change {
-	c := change("change "+field, ids(id), when, edits...)
+func optionChange(field string, id spec.ID, precondition condition, edits ...edit) *Change {
+	c := newChange("change "+field, ids(id), precondition, edits...)
 	c.Field = field
 	return c
 }
@@ -26,13 +26,13 @@ func setInternalPolicy(p *corev1.ServiceInternalTrafficPolicy) edit {
 
 const timeoutField = "spec.sessionAffinityConfig.clientIP.timeoutSeconds"
 
-// Options set the fields that allocate nothing to non-default values, which reveals whether a write resets one of them.
+// Options lists changes that give non-default values to fields unrelated to allocation, to reveal whether a write resets such a field.
 var Options = []*Change{
 	optionChange("spec.internalTrafficPolicy", spec.APIInternalTrafficPolicyValues, not(isExternalName), setInternalPolicy(new(corev1.ServiceInternalTrafficPolicyLocal))),
-	optionChange(timeoutField, spec.APISessionAffinityConfig, always, setAffinity(600)),
-	optionChange("spec.publishNotReadyAddresses", spec.APIPublishNotReadyAddresses, always, editSpec(func(s *corev1.ServiceSpec) { s.PublishNotReadyAddresses = true })),
+	optionChange(timeoutField, spec.APISessionAffinityConfig, anyService, setAffinity(600)),
+	optionChange("spec.publishNotReadyAddresses", spec.APIPublishNotReadyAddresses, anyService, editSpec(func(s *corev1.ServiceSpec) { s.PublishNotReadyAddresses = true })),
 	optionChange("spec.trafficDistribution", spec.APITrafficDistributionPreferClose, hasClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = new("PreferClose") })),
-	optionChange("spec.ports.appProtocol", spec.APIAppProtocolKubernetesNames, always, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].AppProtocol = new("kubernetes.io/h2c") })),
+	optionChange("spec.ports.appProtocol", spec.APIAppProtocolKubernetesNames, anyService, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].AppProtocol = new("kubernetes.io/h2c") })),
 	optionChange("spec.ports.targetPort", spec.APITargetPortKinds, hasClusterIP, func(s *corev1.Service, _ *Env) {
 		lastPort(s).TargetPort, s.Spec.Ports[0].TargetPort = intstr.FromInt32(9000), intstr.FromString("http")
 	}),
@@ -45,12 +45,12 @@ var Options = []*Change{
 var optionChanges = []*Change{
 	optionChange("spec.internalTrafficPolicy", spec.APIInternalTrafficPolicyValues, not(isExternalName), setInternalPolicy(new(corev1.ServiceInternalTrafficPolicyCluster))),
 	optionChange("spec.internalTrafficPolicy", spec.APIInternalTrafficPolicyDefault, not(isExternalName), setInternalPolicy(nil)),
-	optionChange("spec.externalTrafficPolicy", spec.APIExternalTrafficPolicyDefault, isLocal, editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "" })),
-	optionChange(timeoutField, spec.APISessionAffinityTimeoutPositive, always, setAffinity(1)),
-	optionChange(timeoutField, spec.APISessionAffinityTimeoutMaximum, always, setAffinity(86400)),
-	optionChange(timeoutField, spec.APISessionAffinityTimeoutDefault, always, editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinityConfig = nil })),
-	optionChange("spec.sessionAffinity", spec.APISessionAffinityDefault, always, editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "", nil })),
-	optionChange("spec.publishNotReadyAddresses", spec.APIPublishNotReadyAddresses, always, editSpec(func(s *corev1.ServiceSpec) { s.PublishNotReadyAddresses = false })),
+	optionChange("spec.externalTrafficPolicy", spec.APIExternalTrafficPolicyDefault, hasLocalPolicy, editSpec(func(s *corev1.ServiceSpec) { s.ExternalTrafficPolicy = "" })),
+	optionChange(timeoutField, spec.APISessionAffinityTimeoutPositive, anyService, setAffinity(1)),
+	optionChange(timeoutField, spec.APISessionAffinityTimeoutMaximum, anyService, setAffinity(86400)),
+	optionChange(timeoutField, spec.APISessionAffinityTimeoutDefault, anyService, editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinityConfig = nil })),
+	optionChange("spec.sessionAffinity", spec.APISessionAffinityDefault, anyService, editSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity, s.SessionAffinityConfig = "", nil })),
+	optionChange("spec.publishNotReadyAddresses", spec.APIPublishNotReadyAddresses, anyService, editSpec(func(s *corev1.ServiceSpec) { s.PublishNotReadyAddresses = false })),
 	optionChange("spec.trafficDistribution", spec.APITrafficDistributionOptional, hasClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = nil })),
 	optionChange("spec.ports.targetPort", spec.APITargetPortDefault, hasClusterIP, editSpec(func(s *corev1.ServiceSpec) { s.Ports[0].TargetPort, s.Ports[0].AppProtocol = intstr.IntOrString{}, nil })),
 	optionChange("spec.selector", spec.APISelectorOptional, hasSelector, editSpec(func(s *corev1.ServiceSpec) { s.Selector = nil })),

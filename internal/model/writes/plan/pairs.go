@@ -12,14 +12,14 @@ import (
 // maxParts limits the changes in one composed write, because each extra change can hide a bug that shows only if some field is unchanged.
 const maxParts = 4
 
-// pair is two changes in the order of Changes.
-type pair [2]*Change
+// changePair is two changes in the order of Changes.
+type changePair [2]*Change
 
-func pairOf(a, b *Change) pair {
+func pairOf(a, b *Change) changePair {
 	if slices.Index(Changes, a) > slices.Index(Changes, b) {
-		return pair{b, a}
+		return changePair{b, a}
 	}
-	return pair{a, b}
+	return changePair{a, b}
 }
 
 // baseService is a live or terminating Service to which composed writes are applied. It holds the manifest and the stored form.
@@ -28,11 +28,11 @@ type baseService struct {
 	terminating      bool
 	manifest, stored *corev1.Service
 	// pairs maps a pair of changes to true if they can be combined on this Service, and allocate, release or move a cluster IP or node port.
-	pairs map[pair]bool
+	pairs map[changePair]bool
 }
 
 func newBaseService(k *Kind, deleted bool) *baseService {
-	s := &baseService{kind: k, terminating: deleted, pairs: map[pair]bool{}}
+	s := &baseService{kind: k, terminating: deleted, pairs: map[changePair]bool{}}
 	if deleted {
 		k = k.terminating()
 	}
@@ -67,7 +67,7 @@ func completeAllocations(s *corev1.Service, e *Env) {
 	}
 }
 
-// applyChanges returns the object that a client sends after it has made the changes to from.
+// applyChanges returns the object that a client sends after it has made the changes to the given Service.
 func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev1.Service {
 	e := PlaceholdersFor(s.stored)
 	e.Port = func(purpose string) int32 { // a part gets the same port in every subset of parts, and that port differs from all stored ones
@@ -83,8 +83,8 @@ func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev
 	return request
 }
 
-// compatible reports whether the changes make a valid update in this order, and none of them undoes another.
-func (s *baseService) compatible(parts ...*Change) bool {
+// areCompatible reports whether the changes make a valid update in this order, and none of them undoes another.
+func (s *baseService) areCompatible(parts ...*Change) bool {
 	if c := Compose(parts...); len(c.Verbs()) == 0 || !c.AppliesTo(s.manifest) {
 		return false
 	}
@@ -107,8 +107,8 @@ func (s *baseService) compatible(parts ...*Change) bool {
 // valueConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
 var valueConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
 
-// keepsResultOf reports whether applying all parts preserves every cluster IP and node port that applying lead alone would give the
-// Service. Otherwise the other parts could hide a bug in which lead loses one of them.
+// keepsResultOf reports whether applying all parts preserves every cluster IP and node port that the lead change alone would give the
+// Service. Otherwise the other parts could hide a bug in which the lead change loses an IP or port.
 func (s *baseService) keepsResultOf(lead *Change, parts []*Change) bool {
 	alone, whole := s.applyChanges(s.stored, []*Change{lead}), s.applyChanges(s.stored, parts)
 	if slices.ContainsFunc(valueConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
@@ -121,7 +121,7 @@ func (s *baseService) keepsResultOf(lead *Change, parts []*Change) bool {
 // movesAllocation reports whether two changes are compatible, and allocate a value, release one or move one to another port.
 // The release of all values when the last finalizer is removed does not count.
 func (s *baseService) movesAllocation(a, b *Change) bool {
-	if !s.compatible(a, b) {
+	if !s.areCompatible(a, b) {
 		return false
 	}
 	before, after := s.stored, s.applyChanges(s.stored, []*Change{a, b})
@@ -134,7 +134,6 @@ func (s *baseService) movesAllocation(a, b *Change) bool {
 	return allocatesNodePorts(after) && slices.ContainsFunc(after.Spec.Ports, blank) || !reflect.DeepEqual(nodePorts(before), nodePorts(after))
 }
 
-// nodePorts returns the node ports of a Service by the name, number and protocol of their port.
 func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
 	all := map[corev1.ServicePort]bool{}
 	for _, p := range s.Spec.Ports {
@@ -146,13 +145,13 @@ func nodePorts(s *corev1.Service) map[corev1.ServicePort]bool {
 }
 
 type pairSearch struct {
-	bases   []*baseService
-	missing map[pair]bool // not yet covered by any row
-	rows    []composedRow
+	bases        []*baseService
+	missingPairs map[changePair]bool // not yet covered by any row
+	rows         []composedRow
 }
 
 func newPairSearch() *pairSearch {
-	search := &pairSearch{missing: map[pair]bool{}}
+	search := &pairSearch{missingPairs: map[changePair]bool{}}
 	for _, deleted := range []bool{false, true} {
 		for _, k := range Kinds {
 			if !k.Terminating {
@@ -163,7 +162,7 @@ func newPairSearch() *pairSearch {
 	for _, s := range search.bases {
 		for p, moves := range s.pairs {
 			if moves {
-				search.missing[p] = true
+				search.missingPairs[p] = true
 			}
 		}
 	}
@@ -172,13 +171,13 @@ func newPairSearch() *pairSearch {
 
 // newlyCoveredPairs returns the missing pairs that a write covers. A write that removes the last finalizer covers only the pairs with that
 // change, because the Service is deleted before the results of the other changes can be seen.
-func (search *pairSearch) newlyCoveredPairs(s *baseService, parts []*Change) (pairs []pair) {
+func (search *pairSearch) newlyCoveredPairs(s *baseService, parts []*Change) (pairs []changePair) {
 	for i, a := range parts {
 		for _, b := range parts[:i] {
 			p := pairOf(a, b)
 			// A pair that can run on a single-stack cluster counts as covered only by a write that can run there too.
-			runsOnEveryCluster := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.onSingleStack(p)
-			if search.missing[p] && s.pairs[p] && runsOnEveryCluster && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
+			runsOnEveryCluster := !s.kind.DualStack && !Compose(parts...).DualStack || a.DualStack || b.DualStack || !search.runsOnSingleStack(p)
+			if search.missingPairs[p] && s.pairs[p] && runsOnEveryCluster && s.terminating == slices.Contains(p[:], RemoveFinalizer) {
 				pairs = append(pairs, p)
 			}
 		}
@@ -186,7 +185,7 @@ func (search *pairSearch) newlyCoveredPairs(s *baseService, parts []*Change) (pa
 	return pairs
 }
 
-func (search *pairSearch) onSingleStack(p pair) bool {
+func (search *pairSearch) runsOnSingleStack(p changePair) bool {
 	return slices.ContainsFunc(search.bases, func(s *baseService) bool { return !s.kind.DualStack && s.pairs[p] })
 }
 
@@ -200,7 +199,7 @@ func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(p
 			}
 			for at := len(parts); at >= 0; at-- {
 				longer := slices.Insert(slices.Clone(parts), at, c)
-				if n := len(search.newlyCoveredPairs(s, longer)); n > most && s.compatible(longer...) && allowed(longer) {
+				if n := len(search.newlyCoveredPairs(s, longer)); n > most && s.areCompatible(longer...) && allowed(longer) {
 					best, most = longer, n
 				}
 			}
@@ -215,7 +214,7 @@ func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(p
 
 func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*Change) {
 	for _, p := range search.newlyCoveredPairs(s, parts) {
-		delete(search.missing, p)
+		delete(search.missingPairs, p)
 	}
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
 }
@@ -237,7 +236,7 @@ func (search *pairSearch) extendSingleWrites(s *baseService) {
 }
 
 // addWrite adds a write for a pair, on the base Service where that write can cover the most missing pairs.
-func (search *pairSearch) addWrite(p pair) {
+func (search *pairSearch) addWrite(p changePair) {
 	var best []*Change
 	var bestBase *baseService
 	for _, s := range search.bases {
@@ -245,7 +244,7 @@ func (search *pairSearch) addWrite(p pair) {
 		if len(search.newlyCoveredPairs(s, parts)) == 0 {
 			continue
 		}
-		if !s.compatible(parts...) {
+		if !s.areCompatible(parts...) {
 			parts = []*Change{p[1], p[0]}
 		}
 		dualStack := s.kind.DualStack || Compose(parts...).DualStack
@@ -268,7 +267,7 @@ func SearchComposed() string {
 	}
 	for i, a := range Changes {
 		for _, b := range Changes[:i] {
-			if search.missing[pairOf(a, b)] {
+			if search.missingPairs[pairOf(a, b)] {
 				search.addWrite(pairOf(a, b))
 			}
 		}

@@ -18,24 +18,24 @@ func composedCases(keepSingles bool) (all []Case) {
 
 func TestEveryCompatiblePairIsPersisted(t *testing.T) {
 	search := newPairSearch()
-	for _, p := range []pair{pairOf(RemoveFinalizer, ChangeNodePort), pairOf(RemoveFinalizer, ToExternalName), pairOf(Downgrade, AddPort)} {
-		if !search.missing[p] {
+	for _, p := range []changePair{pairOf(RemoveFinalizer, ChangeNodePort), pairOf(RemoveFinalizer, ToExternalName), pairOf(Downgrade, AddPort)} {
+		if !search.missingPairs[p] {
 			t.Errorf("%q and %q are not considered compatible", p[0].Name, p[1].Name)
 		}
 	}
-	for _, p := range []pair{pairOf(ToClusterIP, ToExternalName), pairOf(ToClusterIP, ChangeNodePort), pairOf(Upgrade, Downgrade), pairOf(Deletion, AddPort)} {
-		if search.missing[p] {
+	for _, p := range []changePair{pairOf(ToClusterIP, ToExternalName), pairOf(ToClusterIP, ChangeNodePort), pairOf(Upgrade, Downgrade), pairOf(Deletion, AddPort)} {
+		if search.missingPairs[p] {
 			t.Errorf("%q and %q are considered compatible", p[0].Name, p[1].Name)
 		}
 	}
 	for _, row := range composedRows() {
 		s := search.bases[slices.IndexFunc(search.bases, func(s *baseService) bool { return s.kind == row.kind && s.terminating == row.terminating })]
-		if !s.compatible(row.parts...) || !slices.Contains(Compose(row.parts...).Verbs(), row.verb) {
+		if !s.areCompatible(row.parts...) || !slices.Contains(Compose(row.parts...).Verbs(), row.verb) {
 			t.Errorf("not a valid write: %s; run make plan", &row)
 		}
 		search.add(s, row.verb, row.lead, row.parts)
 	}
-	for p := range search.missing {
+	for p := range search.missingPairs {
 		t.Errorf("no write has both %q and %q; run make plan", p[0].Name, p[1].Name)
 	}
 }
@@ -61,7 +61,7 @@ func TestRandomStepsMeetEveryChangeVerbAndObstacle(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	changes, verbs, obstacles := map[*Change]bool{}, map[Verb]bool{}, map[Obstacle]bool{}
 	for range 3000 {
-		stored := oneOf(r, Kinds...).Manifest(Placeholders())
+		stored := pickRandom(r, Kinds...).Manifest(Placeholders())
 		if r.IntN(2) == 0 {
 			addFinalizer(stored, nil)
 			stored.DeletionTimestamp = &metav1.Time{}

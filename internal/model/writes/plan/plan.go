@@ -81,7 +81,7 @@ func (c Case) withObstacle(o Obstacle, verbs ...Verb) Case {
 	return c
 }
 
-// Cases returns the cases for the valid changes of k. Each change is sent as a dry run with every verb, for real with one verb (or all, if
+// Cases returns the cases for the valid changes of k. Each change is sent as a dry run with every verb, as a real write with one verb (or all, if
 // persistAll is set), and with obstacles that keep it from being stored.
 func Cases(k *Kind, persistAll bool) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
@@ -91,7 +91,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.withObstacle(DryRun, verb))
 			if first := verb == c.withObstacle(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
 				persisted := c.withObstacle(None, verb)
-				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(everyRivalKinds, k)
+				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(fullyContestedKinds, k)
 				cases = append(cases, persisted)
 			}
 		}
@@ -111,7 +111,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.withObstacle(early[c.Turn%len(early)], MergePatch, Update))
 		}
 	}
-	for _, c := range applicableCases(k, []*Change{requestEverything}) {
+	for _, c := range applicableCases(k, []*Change{requestAllValuesChange}) {
 		cases = append(cases, c.withObstacle(InvalidField, Create), c.withObstacle(PortInUse, Create), c.withObstacle(DryRun, Create))
 	}
 	for _, c := range applicableCases(k, optionChanges) {
@@ -122,7 +122,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 
 // InvalidCases returns the requests for a kind that must be rejected, each as a create and as an update where both make sense.
 func InvalidCases(k *Kind) (cases []Case) {
-	for o, changes := range [][]*Change{None: invalidAllocations, DryRun: invalidValues} {
+	for o, changes := range [][]*Change{None: invalidAllocationChanges, DryRun: invalidValueChanges} {
 		for _, c := range applicableCases(k, changes) {
 			verbs := c.Change.Verbs()
 			if verbs[0] == Create {
@@ -137,7 +137,7 @@ func InvalidCases(k *Kind) (cases []Case) {
 }
 
 // FirstSlice returns the cases that a run sends first: a persisted case of each valid change, and a create and an update of each
-// invalid one. They rotate through the kinds.
+// invalid one. Successive cases use different kinds of Service.
 var FirstSlice = sync.OnceValue(func() (slice []Case) {
 	var groups [][]Case
 	for _, k := range Kinds {
@@ -160,7 +160,7 @@ var FirstSlice = sync.OnceValue(func() (slice []Case) {
 
 // Validations returns the requirements that InvalidCases test.
 func Validations() (all []spec.ID) {
-	for _, c := range slices.Concat(invalidValues, invalidAllocations) {
+	for _, c := range slices.Concat(invalidValueChanges, invalidAllocationChanges) {
 		all = append(all, c.Needs...)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(all)))
@@ -170,7 +170,7 @@ func Validations() (all []spec.ID) {
 func WithoutDryRuns(cases []Case) (kept []Case) {
 	for _, c := range cases {
 		verbs := c.Change.Verbs()
-		if c.Obstacle == DryRun && c.Change != requestEverything && (c.Change.Field != "" || c.Verb == verbs[(c.Turn+1)%len(verbs)]) {
+		if c.Obstacle == DryRun && c.Change != requestAllValuesChange && (c.Change.Field != "" || c.Verb == verbs[(c.Turn+1)%len(verbs)]) {
 			c.Obstacle = None
 		}
 		if c.Obstacle != DryRun {
@@ -180,18 +180,18 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 	return kept
 }
 
-// everyRivalKinds are the kinds tested with Case.EveryRival. Together they cover each type of cluster IP and node port, and termination.
-var everyRivalKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
+// fullyContestedKinds are the kinds tested with Case.EveryRival. Together they cover each type of cluster IP and node port, and termination.
+var fullyContestedKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
-// obstructedVerbs lists, for each obstacle other than a dry run, the verbs that it is tested with.
-var obstructedVerbs = [][]Verb{
+// verbsByObstacle lists, for each obstacle other than a dry run, the verbs that it is tested with.
+var verbsByObstacle = [][]Verb{
 	InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
 	WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
 }
 
 // Unpersisted returns cases that send a change with each obstacle, so that it must not be stored.
 func Unpersisted(k *Kind, change *Change) (cases []Case) {
-	for o, verbs := range obstructedVerbs {
+	for o, verbs := range verbsByObstacle {
 		for _, v := range verbs {
 			cases = append(cases, Case{Kind: k, Change: change, Verb: v, Obstacle: Obstacle(o)})
 		}

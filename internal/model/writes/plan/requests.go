@@ -64,15 +64,15 @@ type Request struct {
 	Query url.Values
 }
 
-// Creation returns the request that creates a Service from manifest. next is the verb that will later update that Service.
+// Creation returns the request that creates a Service from manifest. The given verb is the one that will later update that Service.
 func Creation(manifest *corev1.Service, next Verb) (Request, error) {
-	if next != Apply { // an apply removes only the fields of an earlier apply, so it must also create the Service
+	if next != Apply { // an apply removes only the fields of an earlier apply, so a Service to be updated by apply must be created by apply
 		next = Create
 	}
-	return way(nil, noChange, next).Request(manifest, &Env{Stored: manifest})
+	return newCase(nil, noChange, next).Request(manifest, &Env{Stored: manifest})
 }
 
-// Request returns the HTTP request of the case. Its target is e.Stored, which was created from manifest.
+// Request returns the HTTP request of the case. The request targets e.Stored, which was created from the given manifest.
 func (c Case) Request(manifest *corev1.Service, e *Env) (r Request, err error) {
 	from := e.Stored
 	if c.Verb == Create || c.Verb == Replace || c.Verb == Apply {
@@ -142,14 +142,14 @@ func (c Case) addObstacle(r *Request, to *corev1.Service, e *Env) {
 	}
 }
 
-// withoutZeroValues removes the unset fields that encoding/json does not omit.
-var withoutZeroValues = strings.NewReplacer(`,"targetPort":0`, "", `,"status":{"loadBalancer":{}}`, "")
+// zeroValueRemover removes the unset fields that encoding/json does not omit.
+var zeroValueRemover = strings.NewReplacer(`,"targetPort":0`, "", `,"status":{"loadBalancer":{}}`, "")
 
 func encode(s *corev1.Service) []byte {
 	bare := *s
 	bare.ManagedFields = nil
 	data, _ := json.Marshal(&bare) // a Service always encodes
-	return []byte(withoutZeroValues.Replace(string(data)))
+	return []byte(zeroValueRemover.Replace(string(data)))
 }
 
 type serviceJSON struct {
@@ -184,7 +184,7 @@ func jsonPatch(from, to serviceJSON) []map[string]any {
 
 // strategicPatch returns a strategic merge patch. It replaces the list of ports if two have the same number, which is the merge key.
 func strategicPatch(from, to *corev1.Service) ([]byte, error) {
-	if !sharesNodePort(from) && !sharesNodePort(to) {
+	if !hasDuplicatePortNumber(from) && !hasDuplicatePortNumber(to) {
 		return strategicpatch.CreateTwoWayMergePatch(encode(from), encode(to), corev1.Service{})
 	}
 	var patch serviceJSON

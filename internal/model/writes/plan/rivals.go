@@ -10,18 +10,18 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// A "way" is a Case that allocates a cluster IP or node port. With the verb Create, its change is applied to the manifest, otherwise as an update.
+// These changes build cases that allocate a cluster IP or node port. With Create, a change edits the manifest; otherwise it is sent as an update.
 
 var (
-	withClusterIP    = change("request a cluster IP", ids(spec.APIClusterIPChosen), always, requestClusterIP)
-	withHealthCheck  = change("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), always, requestHealthCheck)
-	withUDP          = change("request a node port for UDP", portChangeIDs, always, flipProtocols, requestNodePort)
-	withUDPBesideTCP = change("request a node port for UDP, beside TCP on the same port", portChangeIDs, always, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("beside") },
+	clusterIPChange    = newChange("request a cluster IP", ids(spec.APIClusterIPChosen), anyService, requestClusterIP)
+	healthCheckChange  = newChange("request a health check node port", ids(spec.APIHealthCheckNodePortChosen), anyService, requestHealthCheck)
+	udpChange          = newChange("request a node port for UDP", portChangeIDs, anyService, flipProtocols, requestNodePort)
+	udpBesideTCPChange = newChange("request a node port for UDP, beside TCP on the same port", portChangeIDs, anyService, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("beside") },
 		copyPort(func(p *corev1.ServicePort) { p.Name, p.Protocol = "udp", corev1.ProtocolUDP }), requestNodePort)
-	noChange = change("leave every value to the server", ids(spec.APIClusterIPAssigned), always)
+	noChange = newChange("leave every value to the server", ids(spec.APIClusterIPAssigned), anyService)
 )
 
-func way(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
+func newCase(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
 
 // WaysToRequest returns the cases in which a Service explicitly requests v. The caller's Env must return v for the purpose New.
 // The simplest is first, and creates come before updates.
@@ -29,25 +29,25 @@ func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	switch writes.FamilyOf(v.IP.String()) {
 	case "":
 		return []Case{
-			way(NodePort, ChangeNodePort, Create), way(NodePort, withUDP, Create), way(NoNodePorts, withHealthCheck, Create),
-			way(LoadBalancer, ChangeNodePort, Create), way(NoNodePorts, ChangeNodePort, Create), way(NodePort, withUDPBesideTCP, Create), way(HealthCheck, withHealthCheck, Create),
-			way(NodePort, ChangeNodePort, Update), way(NodePort, AddRequestedPort, StrategicPatch), way(NodePort, withUDP, JSONPatch), way(NodePort, withUDPBesideTCP, MergePatch),
-			way(NoNodePorts, ChangeNodePort, Apply), way(ClusterIP, ToRequestedNodePort, MergePatch), way(ExternalName, ToRequestedNodePort, Replace),
-			way(LoadBalancer, ToRequestedHealthCheck, MergePatch), way(ClusterIP, ToRequestedHealthCheck, Update),
+			newCase(NodePort, ChangeNodePort, Create), newCase(NodePort, udpChange, Create), newCase(NoNodePorts, healthCheckChange, Create),
+			newCase(LoadBalancer, ChangeNodePort, Create), newCase(NoNodePorts, ChangeNodePort, Create), newCase(NodePort, udpBesideTCPChange, Create), newCase(HealthCheck, healthCheckChange, Create),
+			newCase(NodePort, ChangeNodePort, Update), newCase(NodePort, AddRequestedPort, StrategicPatch), newCase(NodePort, udpChange, JSONPatch), newCase(NodePort, udpBesideTCPChange, MergePatch),
+			newCase(NoNodePorts, ChangeNodePort, Apply), newCase(ClusterIP, ToRequestedNodePort, MergePatch), newCase(ExternalName, ToRequestedNodePort, Replace),
+			newCase(LoadBalancer, ToRequestedHealthCheck, MergePatch), newCase(ClusterIP, ToRequestedHealthCheck, Update),
 		}
 	case primary:
 		return []Case{
-			way(ClusterIP, withClusterIP, Create), way(NodePort, withClusterIP, Create), way(LoadBalancer, withClusterIP, Create),
-			way(ExternalName, ToRequestedIP, MergePatch), way(ExternalName, ToRequestedIP, Apply), way(OtherFamily, UpgradeRequested, Update),
+			newCase(ClusterIP, clusterIPChange, Create), newCase(NodePort, clusterIPChange, Create), newCase(LoadBalancer, clusterIPChange, Create),
+			newCase(ExternalName, ToRequestedIP, MergePatch), newCase(ExternalName, ToRequestedIP, Apply), newCase(OtherFamily, UpgradeRequested, Update),
 		}
 	}
 	return []Case{
-		way(OtherFamily, withClusterIP, Create), way(ClusterIP, UpgradeRequested, MergePatch), way(NodePort, UpgradeRequested, Update),
-		way(ExternalName, change(ToRequestedIP.Name, fromExternalNameIDs, always, toClusterIP, setFamilies(1), requestClusterIP).dualStack(), Update),
+		newCase(OtherFamily, clusterIPChange, Create), newCase(ClusterIP, UpgradeRequested, MergePatch), newCase(NodePort, UpgradeRequested, Update),
+		newCase(ExternalName, newChange(ToRequestedIP.Name, fromExternalNameIDs, anyService, toClusterIP, setFamilies(1), requestClusterIP).requiringDualStack(), Update),
 	}
 }
 
-// RequestingAll returns a Service that requests all node ports among values, and the first cluster IP of each family.
+// RequestingAll returns a Service that requests all node ports among the given values, and the first cluster IP of each family.
 func RequestingAll(values []writes.Value, e *Env) *corev1.Service {
 	s := ClusterIP.Manifest(e)
 	var ports []corev1.ServicePort
@@ -81,27 +81,27 @@ const (
 
 // WaysToAllocate returns the cases that make the server allocate dynamically from a pool, the simplest first.
 func WaysToAllocate(p Pool) []Case {
-	dualStack := []Case{way(DualStack, noChange, Create), way(ExternalName, ToDualStack, Update), way(DualStack, change("reverse the families", upgradeIDs, always, setFamilies(1, 0)), Create)}
+	dualStack := []Case{newCase(DualStack, noChange, Create), newCase(ExternalName, ToDualStack, Update), newCase(DualStack, newChange("reverse the families", upgradeIDs, anyService, setFamilies(1, 0)), Create)}
 	switch p {
 	case PrimaryCIDR:
 		return slices.Concat([]Case{
-			way(ClusterIP, noChange, Create), way(NodePort, noChange, Create), way(HealthCheck, noChange, Create),
-			way(ExternalName, ToClusterIP, Update), way(ExternalName, ToNodePort, Update), way(OtherFamily, Upgrade, Update),
+			newCase(ClusterIP, noChange, Create), newCase(NodePort, noChange, Create), newCase(HealthCheck, noChange, Create),
+			newCase(ExternalName, ToClusterIP, Update), newCase(ExternalName, ToNodePort, Update), newCase(OtherFamily, Upgrade, Update),
 		}, dualStack)
 	case SecondaryCIDR:
 		return slices.Concat([]Case{
-			way(OtherFamily, noChange, Create), way(ClusterIP, Upgrade, Update), way(NodePort, Upgrade, Update), way(ExternalName, ToOtherFamily, Update),
+			newCase(OtherFamily, noChange, Create), newCase(ClusterIP, Upgrade, Update), newCase(NodePort, Upgrade, Update), newCase(ExternalName, ToOtherFamily, Update),
 		}, dualStack)
 	}
 	return []Case{
-		way(NodePort, noChange, Create), way(LoadBalancer, noChange, Create), way(HealthCheck, noChange, Create), way(NoNodePorts, noChange, Create),
-		way(NodePort, change("use UDP", portChangeIDs, always, flipProtocols), Create),
-		way(ClusterIP, ToNodePort, Update), way(ClusterIP, ToHealthCheck, Update), way(ExternalName, ToLoadBalancer, Update),
-		way(NodePort, AddPort, Update), way(LoadBalancer, PolicyToLocal, Update), way(NoNodePorts, EnableNodePorts, Update), way(NoNodePorts, ToNodePort, Update),
+		newCase(NodePort, noChange, Create), newCase(LoadBalancer, noChange, Create), newCase(HealthCheck, noChange, Create), newCase(NoNodePorts, noChange, Create),
+		newCase(NodePort, newChange("use UDP", portChangeIDs, anyService, flipProtocols), Create),
+		newCase(ClusterIP, ToNodePort, Update), newCase(ClusterIP, ToHealthCheck, Update), newCase(ExternalName, ToLoadBalancer, Update),
+		newCase(NodePort, AddPort, Update), newCase(LoadBalancer, PolicyToLocal, Update), newCase(NoNodePorts, EnableNodePorts, Update), newCase(NoNodePorts, ToNodePort, Update),
 	}
 }
 
-// Resemblance is how a competing Service resembles the one that holds a value. It always has the same labels, and one port name and number.
+// Resemblance is how a competing Service resembles the Service that holds an IP or port. The two always share their labels and one port name and number.
 type Resemblance int
 
 // These are the kinds of Resemblance, followed by their number.
