@@ -138,9 +138,9 @@ func (o *Options) basePodCIDRs() []netip.Prefix {
 	return parseValidCIDRs(strings.Split(o.Base.Networking.PodSubnet, ","))
 }
 
-// spareNode returns the configuration of an extra node that resembles the workers of c. It gets the mounts that
+// spareNodeConfig returns the configuration of an extra node that resembles the workers of c. The extra node gets the mounts that
 // all workers have, except writable mounts that only one node has, because those may hold that node's state.
-func spareNode(c *v1alpha4.Cluster) v1alpha4.Node {
+func spareNodeConfig(c *v1alpha4.Cluster) v1alpha4.Node {
 	workers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role != v1alpha4.WorkerRole })
 	if len(workers) == 0 {
 		workers = c.Nodes
@@ -198,8 +198,8 @@ func labelNodes(c *v1alpha4.Cluster, firstSpare int) {
 	}
 }
 
-// pinNetworking makes c.Networking prevail over patches that set the same fields.
-func pinNetworking(c *v1alpha4.Cluster) {
+// overrideNetworkingPatches adds a final patch to each node whose patches set networking or the proxy mode, so that c.Networking takes precedence.
+func overrideNetworkingPatches(c *v1alpha4.Cluster) {
 	for i, p := range nodePatches(c) {
 		n := &c.Nodes[i]
 		if p.Value(kindconfig.ClusterConfiguration, "networking") != nil {

@@ -131,7 +131,7 @@ func TestWeAddOnlyWhatFitsTheConfiguration(t *testing.T) {
 kubeadmConfigPatches: ["kind: ClusterConfiguration\netcd: {external: {endpoints: [x]}}"]
 `, "")
 	c := generatedConfig(t, o)
-	if slices.Contains(c.KubeadmConfigPatches, noLeaderElection) || slices.Contains(c.KubeadmConfigPatches, etcdInMemory) {
+	if slices.Contains(c.KubeadmConfigPatches, noLeaderElectionPatch) || slices.Contains(c.KubeadmConfigPatches, etcdInMemoryPatch) {
 		t.Errorf("patches %q", c.KubeadmConfigPatches)
 	}
 	if c.Nodes[0].Labels[zoneLabel] != "east" || c.Nodes[2].Labels[zoneLabel] != "" || o.TaintedWorkers() != 1 {
@@ -179,7 +179,7 @@ func TestConfigurationsThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzFromConfig asserts that what we give to kind for an accepted file describes the same cluster, plus the spare node.
+// FuzzFromConfig asserts that the configuration generated from an accepted file describes the same cluster, plus the spare node.
 func FuzzFromConfig(f *testing.F) {
 	f.Add(fullConfig)
 	f.Add(patchedNetworkingConfig)

@@ -40,7 +40,7 @@ func (k *Kind) installBinaries(ctx context.Context, binaries []nodebinaries.Bina
 	return installing.Wait()
 }
 
-// runningDigests returns the digest of a component's running binary on each node, or "" where it does not run.
+// runningDigests returns the digest of a component's running binary on each node, or "" for a node that does not run it.
 func runningDigests(ctx context.Context, all []nodes.Node, component string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
@@ -50,7 +50,7 @@ if test -n "$pid" && sum=$(sha256sum /proc/$pid/exe); then printf sha256:%.64s "
 	})
 }
 
-// verifyBinaries returns an error unless each binary runs on all of its nodes.
+// verifyBinaries returns an error unless each binary is running on every node that should run its component.
 func (k *Kind) verifyBinaries(ctx context.Context, binaries []nodebinaries.Binary) error {
 	for _, b := range binaries {
 		all, err := k.nodesRunning(b.Name)

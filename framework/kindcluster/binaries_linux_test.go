@@ -24,7 +24,7 @@ func TestANodeMustRunTheGivenBinary(t *testing.T) {
 		"runs a different kube-proxy": {"pidof": "echo 7", "sha256sum": "echo 1234 $1"},
 		"is not running on node":      {"pidof": "exit 1"},
 	} {
-		fakeNode(t, commands)
+		installFakeNode(t, commands)
 		if err := NewKind("x", "").verifyBinaries(t.Context(), given); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
@@ -33,7 +33,7 @@ func TestANodeMustRunTheGivenBinary(t *testing.T) {
 
 func TestAProcessOlderThanItsManifestIsNotTheCandidate(t *testing.T) {
 	for ps, want := range map[string]bool{"echo ' 30'": false, "exit 1": false, "echo '  5'": true} {
-		fakeNode(t, map[string]string{"ss": "", "sed": "", "head": "", "grep": "echo 7", "ps": ps, "date": "echo 110", "stat": "echo 100"})
+		installFakeNode(t, map[string]string{"ss": "", "sed": "", "head": "", "grep": "echo 7", "ps": ps, "date": "echo 110", "stat": "echo 100"})
 		all, err := NewKind("x", "").nodes()
 		if err != nil {
 			t.Fatal(err)

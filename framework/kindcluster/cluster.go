@@ -50,24 +50,24 @@ const (
 )
 
 // Create creates a kind cluster and waits until it is ready. Its kubeconfig is written to dir. After a failure or cancellation the cluster
-// is deleted, and the error says so if that fails too. After a failure, kind's logs are in the directory given by logs. An existing cluster of that
+// is deleted, and the error also reports a failed deletion. After a failure, kind's logs are in logDir. An existing cluster with the same
 // name is an error, and is left alone.
-func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) {
+func Create(ctx context.Context, o Options, dir, logDir string) (*Cluster, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
 	k := NewKind(o.Name, kubeconfigPath(dir, o.Name))
 	if o.Isolated {
-		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), strict: o.SetUp == "", queries: testQueryPatterns})
+		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), blocksAllEgress: o.SetUp == "", blockedQueryPatterns: testQueryPatterns})
 	}
 	if o.APIOnly && !o.Lasting {
-		k.progress.beforeStage(stageWritingConfiguration, func() { k.lowerCPUWeight(ctx) })
+		k.stageLog.beforeStage(stageWritingConfiguration, func() { k.lowerCPUWeight(ctx) })
 	}
 	if o.isUncustomized() && !o.APIOnly { // a user's pods may have CPU requests, and would then starve the control plane
-		k.progress.beforeStage(stageWritingConfiguration, func() { k.dropCPURequests(ctx) })
+		k.stageLog.beforeStage(stageWritingConfiguration, func() { k.dropCPURequests(ctx) })
 	}
 	var mounts []v1alpha4.Mount
-	if o.Isolated && !o.Lasting { // a lasting node could not restart after the temporary files that it mounts are removed
+	if o.Isolated && !o.Lasting { // a node that must survive a restart (Lasting) cannot mount temporary files
 		var err error
 		if mounts, err = bootMounts(ctx, k.engine, dir, o.bootFiles()); err != nil {
 			return nil, fmt.Errorf("create cluster %s: %w", o.Name, err)
@@ -77,11 +77,11 @@ func Create(ctx context.Context, o Options, dir, logs string) (*Cluster, error) 
 	if err != nil {
 		return nil, err
 	}
-	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logs, &o)
+	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logDir, &o)
 }
 
 // CreateFromFile is like Create, for a kind configuration file. name overrides the name in the file.
-func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster, error) {
+func CreateFromFile(ctx context.Context, name, file, dir, logDir string) (*Cluster, error) {
 	config, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration of cluster %s: %w", name, err)
@@ -90,10 +90,10 @@ func CreateFromFile(ctx context.Context, name, file, dir, logs string) (*Cluster
 	if err := yaml.Unmarshal(config, &parsed); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logs, &Options{})
+	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logDir, &Options{})
 }
 
-func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logs string, o *Options) (*Cluster, error) {
+func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logDir string, o *Options) (*Cluster, error) {
 	name := k.name
 	// Check for an existing cluster before writing the file: if this process is killed, the next run deletes every cluster with a file in dir.
 	existing, err := k.listClusters()
@@ -108,7 +108,7 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
 	var prepareErr error // a hook cannot abort kind, so its error is returned later, by install
-	k.progress.beforeStage(stageWritingConfiguration, func() {
+	k.stageLog.beforeStage(stageWritingConfiguration, func() {
 		prepareErr = k.installBinaries(ctx, o.Binaries)
 		if prepareErr == nil && !o.APIOnly {
 			prepareErr = k.runOnAllNodes(ctx, lowerMTUScript())
@@ -119,31 +119,31 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 			return prepareErr
 		}
 		// Add the test addresses before installing the proxy, because some, such as Cilium, reload their data path when a node gains an address.
-		if err := k.runOnAllNodes(ctx, witnessScript()); err != nil {
+		if err := k.runOnAllNodes(ctx, addWitnessAddressesScript()); err != nil {
 			return err
 		}
-		return k.applyAndAwaitStaticPods(ctx, func() error { return runSetupCommand(ctx, o.SetUp, name, kubeconfig, logs) })
+		return k.applyAndAwaitStaticPods(ctx, func() error { return runSetupCommand(ctx, o.SetUp, name, kubeconfig, logDir) })
 	}
-	return create(ctx, k, name, file, logs, install, func(ctx context.Context, kubeconfig string) error {
-		if err := readinessWaiter(nodes)(ctx, kubeconfig); err != nil {
+	return create(ctx, k, name, file, logDir, install, func(ctx context.Context, kubeconfig string) error {
+		if err := newReadinessWaiter(nodes)(ctx, kubeconfig); err != nil {
 			return err
 		}
 		return k.verifyBinaries(ctx, o.Binaries)
 	})
 }
 
-// CreateWith is like Create, for any provider. config is a file in its format, and nodes the number of nodes in it. The providers of
+// CreateWith is like Create, for any provider. config is a file in the provider's format, which describes nodeCount nodes. The providers of
 // sigs.k8s.io/e2e-framework that can load images implement Provider. Pass the result's kubeconfig to cluster.Open:
 //
 //	p := k3d.NewCluster(name)
 //	p.SetDefaults()
 //	c, err := kindcluster.CreateWith(ctx, p, name, "k3d.yaml", 3, "logs")
-func CreateWith(ctx context.Context, p Provider, name, config string, nodes int, logs string) (*Cluster, error) {
-	return create(ctx, p, name, config, logs, nil, readinessWaiter(nodes))
+func CreateWith(ctx context.Context, p Provider, name, config string, nodeCount int, logDir string) (*Cluster, error) {
+	return create(ctx, p, name, config, logDir, nil, newReadinessWaiter(nodeCount))
 }
 
-// readinessWaiter returns a function that waits until a cluster of this many nodes is ready.
-func readinessWaiter(nodes int) func(ctx context.Context, kubeconfig string) error {
+// newReadinessWaiter returns a function that waits until a cluster with the given number of nodes is ready.
+func newReadinessWaiter(nodes int) func(ctx context.Context, kubeconfig string) error {
 	return func(ctx context.Context, kubeconfig string) error {
 		if err := waitForClusterReady(ctx, kubeconfig, nodes); err != nil {
 			return fmt.Errorf("%w%s", err, inotifyHint(inotifyInstanceLimit()))
@@ -154,15 +154,15 @@ func readinessWaiter(nodes int) func(ctx context.Context, kubeconfig string) err
 
 func kubeconfigPath(dir, name string) string { return filepath.Join(dir, name+".kubeconfig") }
 
-// create creates a cluster, calls install unless it is nil, and then calls ready. The readyTimeout timeout applies only to ready.
-func create(ctx context.Context, p Provider, name, config, logs string, install, ready func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
+// create creates a cluster, calls install unless it is nil, and then calls waitReady, which may take at most readyTimeout.
+func create(ctx context.Context, p Provider, name, config, logDir string, install, waitReady func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
 	kubeconfig, err := p.CreateWithConfig(ctx, config)
 	if err == nil && install != nil {
 		err = install(ctx, kubeconfig)
 	}
 	if err == nil {
 		waiting, cancel := context.WithTimeout(ctx, readyTimeout)
-		err = ready(waiting, kubeconfig)
+		err = waitReady(waiting, kubeconfig)
 		cancel()
 	}
 	if err == nil {
@@ -171,10 +171,10 @@ func create(ctx context.Context, p Provider, name, config, logs string, install,
 	err = fmt.Errorf("create cluster %s: %w", name, err)
 	cluster := &Cluster{Name: name, provider: p}
 	if ctx.Err() == nil {
-		if exportErr := cluster.ExportLogs(ctx, logs); exportErr != nil {
+		if exportErr := cluster.ExportLogs(ctx, logDir); exportErr != nil {
 			err = fmt.Errorf("%w; its logs could not be exported: %w", err, exportErr)
 		} else {
-			err = fmt.Errorf("%w; its logs are in %s", err, logs)
+			err = fmt.Errorf("%w; its logs are in %s", err, logDir)
 		}
 	}
 	deleteErr := cluster.Delete(context.WithoutCancel(ctx))
@@ -201,7 +201,7 @@ func (c *Cluster) LoadImageArchive(ctx context.Context, archive string) error {
 	return nil
 }
 
-// HasImage reports whether every node has an image. It returns false if that cannot be determined.
+// HasImage reports whether every node has the named image. It returns false if that cannot be determined.
 func (c *Cluster) HasImage(name string) bool {
 	k, is := c.provider.(*Kind)
 	if !is {

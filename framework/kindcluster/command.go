@@ -22,13 +22,13 @@ import (
 )
 
 // Command is a Provider that creates and deletes a cluster with the user's shell commands, in which {name} and {service-cidr} are replaced.
-// Their KUBECONFIG is a separate file, so that no tool changes the user's kubeconfig.
+// The commands get a separate KUBECONFIG file, so that no tool changes the user's kubeconfig.
 type Command struct {
 	// Name is the cluster's unique name. ServiceCIDR is one CIDR, or two joined by a comma.
 	Name, ServiceCIDR string
 	// Create creates the cluster, prints a kubeconfig to standard output, and exits when the cluster is ready. It logs to standard error.
 	Create string
-	// Teardown deletes the cluster, and must also succeed for a partial or missing one. If it is empty, the cluster is kept.
+	// Teardown deletes the cluster, and must also succeed for a partial or missing cluster. If Teardown is empty, the cluster is kept.
 	Teardown string
 	// Folder is the directory for the cluster's kubeconfig, log and teardown record. See NewFolder.
 	Folder string
@@ -40,9 +40,9 @@ type Command struct {
 var _ Provider = (*Command)(nil)
 
 const (
-	// recordSuffix is the file name suffix of a teardownRecord, which tells the next run about a cluster that a killed run left behind.
-	recordSuffix   = ".command.json"
-	commandLogName = "cluster-command.log"
+	// teardownRecordSuffix is the file name suffix of a teardownRecord, which tells the next run about a cluster that a killed run left behind.
+	teardownRecordSuffix = ".command.json"
+	commandLogName       = "cluster-command.log"
 	// teardownTimeout is long because cloud providers delete clusters slowly.
 	teardownTimeout = 15 * time.Minute
 	// killGracePeriod is how long an interrupted command may take to exit before it is killed.
@@ -51,9 +51,9 @@ const (
 )
 
 // CreateByCommand creates a cluster with a command, waits until its nodes are ready, and calls validate with the path of its kubeconfig.
-// After a failure or cancellation it runs the teardown command. After a failure, the commands' log is in the directory given by logs.
-func CreateByCommand(ctx context.Context, c Command, logs string, validate func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
-	return create(ctx, &c, c.Name, "", logs, nil, func(ctx context.Context, kubeconfig string) error {
+// After a failure or cancellation it runs the teardown command. After a failure, the commands' log is in logDir.
+func CreateByCommand(ctx context.Context, c Command, logDir string, validate func(ctx context.Context, kubeconfig string) error) (*Cluster, error) {
+	return create(ctx, &c, c.Name, "", logDir, nil, func(ctx context.Context, kubeconfig string) error {
 		if err := waitForRegisteredNodes(ctx, kubeconfig); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (c *Command) Destroy(ctx context.Context) error {
 	if err := c.run(ctx, c.Teardown, nil); err != nil {
 		return fmt.Errorf("teardown command `%s`: %w%s", c.ByHand(), cmp.Or(ctx.Err(), err), c.logTail())
 	}
-	return os.Remove(c.filePath(recordSuffix))
+	return os.Remove(c.filePath(teardownRecordSuffix))
 }
 
 // ByHand returns the teardown command with its placeholders replaced, or "" if there is none.
@@ -182,7 +182,7 @@ func (c *Command) run(ctx context.Context, line string, out *os.File) error {
 	return runShellCommand(ctx, c.expandPlaceholders(line), c.dir, c.filePath(".own.kubeconfig"), log, out)
 }
 
-// runShellCommand runs a shell command, in dir if that exists. Its output goes to log, except for standard output if out is set.
+// runShellCommand runs a shell command, in dir if that exists. The output goes to the log file, but standard output goes to out if out is not nil.
 func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out *os.File) error {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", line)
 	cmd.Stdout, cmd.Stderr = log, log
@@ -212,7 +212,7 @@ func (c *Command) logTail() string {
 	return ""
 }
 
-// teardownRecord lets the next process delete the cluster if this one is killed.
+// teardownRecord lets the next process delete the cluster if this process is killed.
 type teardownRecord struct {
 	Name        string `json:"name"`
 	ServiceCIDR string `json:"serviceCIDR"`
@@ -233,5 +233,5 @@ func (c *Command) writeTeardownRecord() error {
 	if err != nil {
 		return err
 	}
-	return wholefile.Write(c.filePath(recordSuffix), text, 0o600)
+	return wholefile.Write(c.filePath(teardownRecordSuffix), text, 0o600)
 }

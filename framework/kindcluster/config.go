@@ -26,7 +26,7 @@ type Options struct {
 	ServiceCIDRs []netip.Prefix
 	// PodCIDRs are in the same order of IP families as ServiceCIDRs. Empty means those of Base, or kind's defaults.
 	PodCIDRs []netip.Prefix
-	// ProxyMode is a mode of kube-proxy (candidate.ProxyModes); empty is the default one, and NoProxy leaves kube-proxy out.
+	// ProxyMode is a mode of kube-proxy (candidate.ProxyModes); empty means the default mode, and NoProxy leaves kube-proxy out.
 	ProxyMode string
 	// NoNetwork disables kind's default CNI plugin.
 	NoNetwork bool
@@ -36,18 +36,18 @@ type Options struct {
 	// Binaries replace the Kubernetes binaries of the same names in the node image.
 	Binaries []nodebinaries.Binary
 	// Lasting means that the cluster must survive a restart of its nodes. Otherwise etcd keeps its data in memory, so that the disk does not
-	// slow down checks that exhaust a range.
+	// slow down checks that allocate every address or port of a range.
 	Lasting bool
 	// Workers is the number of nodes besides the control-plane node. Without workers, test pods run on that node.
 	Workers int
-	// Spares is the number of extra workers that are reserved for single checks (candidate.SpareLabel).
+	// Spares is the number of extra workers that a check can reserve for itself (candidate.SpareLabel).
 	Spares int
 	// APIOnly says that no check will send traffic or start pods. The nodes then get a lower CPU weight than those of other clusters.
 	APIOnly bool
 	// Isolated blocks traffic from leaving the cluster, including the upstream DNS queries of pods. Nodes can still pull images. If
 	// SetUp is set, its pods may need the network, so only Service, pod and test addresses and the DNS names that tests use are blocked.
 	Isolated bool
-	// Base is the user's kind configuration (see FromConfig). The cluster gets its nodes, and all its settings that
+	// Base is the user's kind configuration (see FromConfig). The cluster gets the nodes of Base, and all settings of Base that
 	// the other options do not override. Workers must then be len(Base.Nodes)-1.
 	Base *v1alpha4.Cluster
 }
@@ -132,16 +132,16 @@ func (o *Options) configYAML(mounts ...v1alpha4.Mount) ([]byte, error) {
 	if o.Isolated && o.SetUp == "" && n.DNSSearch == nil {
 		n.DNSSearch = &[]string{} // the host's search domains would turn lookups of cluster names into upstream queries
 	}
-	firstSpare, spare := len(c.Nodes), spareNode(c)
+	firstSpare, spare := len(c.Nodes), spareNodeConfig(c)
 	for range o.Spares {
 		c.Nodes = append(c.Nodes, *spare.DeepCopy())
 	}
 	labelNodes(c, firstSpare)
-	pinNetworking(c)
+	overrideNetworkingPatches(c)
 	for i := range c.Nodes {
 		c.Nodes[i].ExtraMounts = append(c.Nodes[i].ExtraMounts, mounts...)
 	}
 	c.KubeadmConfigPatches = append(o.kubeadmPatches(c), c.KubeadmConfigPatches...)
-	c.ContainerdConfigPatches = slices.Insert(c.ContainerdConfigPatches, 0, fewContainerdStats)
+	c.ContainerdConfigPatches = slices.Insert(c.ContainerdConfigPatches, 0, fewerContainerdStatsPatch)
 	return yaml.Marshal(c)
 }

@@ -54,7 +54,7 @@ func TestConfigOfNodes(t *testing.T) {
 	}
 }
 
-// generatedConfig returns the kind configuration that o generates. It fails the test if that has a field that kind does not know.
+// generatedConfig returns the kind configuration that o generates. It fails the test if the configuration has a field that kind does not know.
 func generatedConfig(t *testing.T, o Options) v1alpha4.Cluster {
 	t.Helper()
 	data, err := o.configYAML()

@@ -13,8 +13,8 @@ import (
 // Controllers stops and restarts the kube-controller-manager of a kind cluster. It is not safe for concurrent use.
 type Controllers struct{ controlPlaneNodes []nodes.Node }
 
-// killSuspendedManager is a script that kills a suspended kube-controller-manager, so that the kubelet restarts it.
-const killSuspendedManager = `for p in $(pidof kube-controller-manager); do
+// killSuspendedManagerScript is a script that kills a suspended kube-controller-manager, so that the kubelet restarts it.
+const killSuspendedManagerScript = `for p in $(pidof kube-controller-manager); do
 	if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi
 done
 `
@@ -36,7 +36,7 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	c := &Controllers{controlPlaneNodes: control}
-	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return killSuspendedManager }); err != nil {
+	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return killSuspendedManagerScript }); err != nil {
 		return nil, fmt.Errorf("restart a suspended kube-controller-manager: %w", err)
 	}
 	return c, nil
@@ -53,7 +53,7 @@ func (c *Controllers) Stop(ctx context.Context) error {
 // Start kills the suspended process, and waits until the kubelet has restarted it. With leader election, the new process then waits up to 15
 // seconds for the old lease to expire.
 func (c *Controllers) Start(ctx context.Context) error {
-	script := killSuspendedManager + `for i in $(seq 600); do
+	script := killSuspendedManagerScript + `for i in $(seq 600); do
 	if p=$(pidof kube-controller-manager) && ! grep -q '^State:[[:space:]]*[TZ]' /proc/${p%% *}/status; then exit 0; fi
 	sleep 0.1
 done

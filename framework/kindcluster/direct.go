@@ -30,7 +30,7 @@ func (c *Cluster) DirectKubeconfig(ctx context.Context) string {
 	return direct
 }
 
-// soleControlPlaneAddress returns the address of the control-plane node of a kind cluster that has exactly one.
+// soleControlPlaneAddress returns the address of the control-plane node of a kind cluster. It returns false unless there is exactly one such node.
 func (c *Cluster) soleControlPlaneAddress() (netip.Addr, bool) {
 	k, is := c.provider.(*Kind)
 	if !is {
@@ -65,7 +65,7 @@ func redirectKubeconfig(ctx context.Context, from, to, server string) error {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, directTimeout)
+	ctx, cancel := context.WithTimeout(ctx, directConnectTimeout)
 	defer cancel()
 	return client.Get(ctx, "/livez/ping", nil)
 }

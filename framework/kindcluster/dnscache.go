@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/kind/pkg/cluster/nodeutils"
 )
 
-// DNSIsUncached reports whether CoreDNS of a kind cluster is known to cache nothing in the cluster domain, as recent versions of
+// DNSIsUncached reports whether a kind cluster's CoreDNS is known to cache nothing in the cluster domain, as recent versions of
 // kubeadm configure it.
 func DNSIsUncached(ctx context.Context, cluster string) bool {
 	all, err := NewKind(cluster, "").nodes()
@@ -22,13 +22,13 @@ func DNSIsUncached(ctx context.Context, cluster string) bool {
 	output, err := runOnNodes(ctx, planes[:1], func(int) string {
 		return "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'"
 	})
-	return err == nil && cachesNoServices(output[0])
+	return err == nil && disablesClusterDomainCache(output[0])
 }
 
 var clusterZonePattern = regexp.MustCompile(`(?m)^\s*kubernetes (\S+)`)
 
-// cachesNoServices reports whether a Corefile disables both the success and the denial cache for the cluster domain.
-func cachesNoServices(corefile string) bool {
+// disablesClusterDomainCache reports whether a Corefile disables both the success and the denial cache for the cluster domain.
+func disablesClusterDomainCache(corefile string) bool {
 	zone := clusterZonePattern.FindStringSubmatch(corefile)
 	return zone != nil && !slices.ContainsFunc([]string{"success", "denial"}, func(cache string) bool {
 		return !regexp.MustCompile(`(?m)^\s*disable ` + cache + ` ` + regexp.QuoteMeta(zone[1]) + `\s*$`).MatchString(corefile)

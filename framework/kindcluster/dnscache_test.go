@@ -9,7 +9,7 @@ func TestDNSIsUncachedOnlyIfBothCachesAreDisabledForTheClusterDomain(t *testing.
 		"cache 30 {\n disable success example.com\n disable denial example.com\n}":       false,
 		"cache 30": false,
 	} {
-		if got := cachesNoServices(".:53 {\n kubernetes cluster.local in-addr.arpa ip6.arpa {\n }\n" + cache + "\n}"); got != want {
+		if got := disablesClusterDomainCache(".:53 {\n kubernetes cluster.local in-addr.arpa ip6.arpa {\n }\n" + cache + "\n}"); got != want {
 			t.Errorf("%q: got %t", cache, got)
 		}
 	}

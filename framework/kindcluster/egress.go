@@ -19,17 +19,17 @@ import (
 // proxy has seen the packet, so it never affects traffic that has a route within the cluster.
 type egressFilter struct {
 	services, pods []netip.Prefix
-	// strict blocks every destination and all upstream DNS, not only the CIDRs above. Root processes on the node are exempt, to pull images.
-	strict bool
-	// queries are byte strings. A pod's DNS query that contains one is not sent upstream, even if the filter is not strict.
-	queries []string
+	// blocksAllEgress blocks every destination and all upstream DNS, not only the CIDRs above. Root processes on the node are exempt, to pull images.
+	blocksAllEgress bool
+	// blockedQueryPatterns are byte strings. A pod's DNS query that contains any of them is not sent upstream, even if the filter is not strict.
+	blockedQueryPatterns []string
 }
 
 const (
 	egressTable        = "inet conformance-egress"
 	removeEgressScript = "nft delete table " + egressTable + " 2>/dev/null || true\n"
-	// rejectAsProhibited is an nftables verdict with an ICMP error that no proxy sends, so checks cannot mistake the filter for the proxy.
-	rejectAsProhibited = "reject with icmpx type admin-prohibited"
+	// adminProhibitedVerdict is an nftables verdict with an ICMP error that no proxy sends, so checks cannot mistake the filter for the proxy.
+	adminProhibitedVerdict = "reject with icmpx type admin-prohibited"
 )
 
 // testQueryPatterns are fragments, in DNS wire format, of the upstream queries that a test run causes.
@@ -48,11 +48,11 @@ var testQueryPatterns = []string{
 // run from the last field of the DNS header over UDP to the end of a 32-label IPv6 reverse name over TCP.
 func (f *egressFilter) dnsRejectRules() string {
 	const first, last = 18, 140
-	if f.strict {
+	if f.blocksAllEgress {
 		return "reject\n"
 	}
 	var rules strings.Builder
-	for _, encoded := range f.queries {
+	for _, encoded := range f.blockedQueryPatterns {
 		for offset := first; offset <= last; offset++ {
 			fmt.Fprintf(&rules, "@th,%d,%d 0x%x reject\n", 8*offset, 8*len(encoded), encoded)
 		}
@@ -67,11 +67,11 @@ func (f *egressFilter) script() string {
 		fmt.Fprintf(&leaving, "%s daddr %s drop\n", nftFamily(p), p)
 	}
 	for _, p := range slices.Concat(f.services, testNetworks, externalClientNetworks) {
-		fmt.Fprintf(&leaving, "%s daddr %s %s\n", nftFamily(p), p, rejectAsProhibited)
+		fmt.Fprintf(&leaving, "%s daddr %s %s\n", nftFamily(p), p, adminProhibitedVerdict)
 	}
-	if f.strict {
+	if f.blocksAllEgress {
 		// Allow replies: the container engine forwards connections to published ports from its own addresses, outside the cluster.
-		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", rejectAsProhibited)
+		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", adminProhibitedVerdict)
 	}
 	// Docker's resolver listens in the node's network namespace, and Podman's on the gateway.
 	return `gateways() { ip -$1 route show default 2>/dev/null | sed -n 's/^default via \([^ ]*\).*/\1/p'; }
@@ -114,16 +114,16 @@ func (k *Kind) runOnAllNodes(ctx context.Context, script string) error {
 	return err
 }
 
-// isolateOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. The kind library has no hook for that,
-// but it logs each stage synchronously. A failure is not fatal: Cluster.Fence tries again and reports it.
+// isolateOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. The kind library has no hook at that point,
+// but it logs each stage synchronously. A failure is not fatal: Cluster.Fence installs a filter later, and reports any error.
 func (k *Kind) isolateOnCreate(ctx context.Context, f *egressFilter) {
-	k.progress.beforeStage(stageWritingConfiguration, func() { k.isolated.Store(k.runOnAllNodes(ctx, f.script()) == nil) })
+	k.stageLog.beforeStage(stageWritingConfiguration, func() { k.hasEgressFilter.Store(k.runOnAllNodes(ctx, f.script()) == nil) })
 }
 
 // AllowEgress removes the filter of Options.Isolated, for a cluster that is kept after a run. It does nothing on other clusters.
 func (c *Cluster) AllowEgress(ctx context.Context) error {
 	k, is := c.provider.(*Kind)
-	if !is || !k.isolated.Swap(false) {
+	if !is || !k.hasEgressFilter.Swap(false) {
 		return nil
 	}
 	if err := k.runOnAllNodes(ctx, removeEgressScript); err != nil {
@@ -132,15 +132,15 @@ func (c *Cluster) AllowEgress(ctx context.Context) error {
 	return nil
 }
 
-// getentWrapper is a script that shadows getent on a node, and resolves host.docker.internal without DNS. The
+// getentWrapperScript is a script that shadows getent on a node, and resolves host.docker.internal without DNS. The
 // node's entrypoint looks that name up before any filter can be installed. Only Docker Desktop defines it.
 // Docker Engine forwards the query to the host's resolver, which takes five seconds if that is unreachable.
-const getentWrapper = `#!/bin/sh
+const getentWrapperScript = `#!/bin/sh
 if [ "$2" = host.docker.internal ]; then exec /usr/bin/getent -s files "$@"; fi
 exec /usr/bin/getent "$@"
 `
 
-// bootMounts writes files to dir, and returns the mounts that put them at their paths on a node. If the engine cannot see dir, Docker
+// bootMounts writes the given files, keyed by their path on a node, to dir, and returns the mounts for them. If the engine cannot see dir, Docker
 // mounts empty directories, which the shell and systemd skip.
 func bootMounts(ctx context.Context, engine containerengine.Engine, dir string, files map[string]string) (mounts []v1alpha4.Mount, err error) {
 	if engine != containerengine.Docker {

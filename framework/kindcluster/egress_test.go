@@ -11,7 +11,7 @@ import (
 
 func TestOnlyTheQueriesOfChecksAreKeptFromTheUpstreamResolver(t *testing.T) {
 	const udpHeader, tcpHeaderAndLength = 8, 32 + 2
-	rules := (&egressFilter{queries: testQueryPatterns}).dnsRejectRules()
+	rules := (&egressFilter{blockedQueryPatterns: testQueryPatterns}).dnsRejectRules()
 	types := map[string]dnsmessage.Type{"": dnsmessage.TypeA, "AAAA": dnsmessage.TypeAAAA, "NS": dnsmessage.TypeNS, "HINFO": dnsmessage.TypeHINFO}
 	for name, want := range map[string]bool{
 		"example.com.": true, "host.example.com.": true, "9.0.96.10.in-addr.arpa.": true, strings.Repeat("f.", 32) + "ip6.arpa.": true,

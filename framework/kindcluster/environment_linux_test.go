@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/prerequisite"
 )
 
-// fakeCommands sets PATH to a directory that has only the given shell scripts, by command name.
-func fakeCommands(t *testing.T, scripts map[string]string) {
+// installFakeCommands sets PATH to a directory that holds only the given shell scripts, which are keyed by command name.
+func installFakeCommands(t *testing.T, scripts map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
 	for name, script := range scripts {
@@ -31,16 +31,16 @@ func fakeCommands(t *testing.T, scripts map[string]string) {
 	t.Setenv("PATH", dir)
 }
 
-// fakeNode installs a fake docker command that simulates one node, named "node", which has only the given commands.
-func fakeNode(t *testing.T, commands map[string]string) {
+// installFakeNode installs a fake docker command that simulates one node, named "node", which has only the given commands.
+func installFakeNode(t *testing.T, commands map[string]string) {
 	t.Helper()
 	commands["docker"] = `case $1 in ps) echo node;; inspect) echo worker;; exec) while test $1 != sh; do shift; done; shift; exec /bin/sh "$@";; esac`
-	fakeCommands(t, commands)
+	installFakeCommands(t, commands)
 	t.Setenv("KIND_EXPERIMENTAL_PROVIDER", "docker")
 }
 
 func TestProviderVariableSelectsTheEngine(t *testing.T) {
-	fakeCommands(t, map[string]string{"docker": "case $1 in -v) echo Docker version 29;; *) echo on-docker;; esac", "podman": "echo on-podman", "finch": "echo on-finch"})
+	installFakeCommands(t, map[string]string{"docker": "case $1 in -v) echo Docker version 29;; *) echo on-docker;; esac", "podman": "echo on-podman", "finch": "echo on-finch"})
 	for variable, want := range map[string]string{"": "on-docker", "podman": "on-podman", "finch": "on-finch", "lxc": "not supported"} {
 		t.Setenv("KIND_EXPERIMENTAL_PROVIDER", variable)
 		if _, err := Existing("x", t.TempDir()); err == nil || !strings.Contains(err.Error(), want) {
@@ -50,11 +50,11 @@ func TestProviderVariableSelectsTheEngine(t *testing.T) {
 }
 
 func TestAbsentProxyIsUnavailableButBrokenEngineIsNot(t *testing.T) {
-	fakeNode(t, map[string]string{"pidof": "exit 1"})
+	installFakeNode(t, map[string]string{"pidof": "exit 1"})
 	if _, err := OpenProxies(t.Context(), "x"); !candidate.IsUnavailable(err) {
 		t.Errorf("without kube-proxy: got %v", err)
 	}
-	fakeCommands(t, map[string]string{"docker": "case $1 in ps) echo node;; inspect) echo worker;; *) exit 1;; esac"})
+	installFakeCommands(t, map[string]string{"docker": "case $1 in ps) echo node;; inspect) echo worker;; *) exit 1;; esac"})
 	if _, err := OpenProxies(t.Context(), "x"); err == nil || candidate.IsUnavailable(err) {
 		t.Errorf("exec fails: got %v", err)
 	}
@@ -66,7 +66,7 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 		grep        string // the script of the fake grep; exit status 0 simulates that IPVS has virtual servers
 		unavailable bool
 	}{{candidate.FlushRules, "exit 1", false}, {candidate.FlushRules, "exit 0", true}, {candidate.DropRealServers, "exit 1", true}} {
-		s := &Spares{nodes: map[string]*shellPool{"node": fakeShells(t, map[string]string{"grep": c.grep})}}
+		s := &Spares{nodes: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": c.grep})}}
 		if err := s.Interfere(t.Context(), "node", c.what); candidate.IsUnavailable(err) != c.unavailable || !c.unavailable && err != nil {
 			t.Errorf("%+v: got %v", c, err)
 		}
@@ -77,7 +77,7 @@ func TestDockerNeedNotSeeTheAgentsFile(t *testing.T) {
 	tar, err := exec.LookPath("tar")
 	prerequisite.Require(t, err)
 	container := t.TempDir()
-	fakeCommands(t, map[string]string{"docker": `test "$*" = "cp - client:/" && ` + tar + " -xf - -C " + container})
+	installFakeCommands(t, map[string]string{"docker": `test "$*" = "cp - client:/" && ` + tar + " -xf - -C " + container})
 	if err := (&Outside{engine: "docker", name: "client"}).copyAgent(t.Context(), "outside.go"); err != nil {
 		t.Fatal(err)
 	}
@@ -88,18 +88,18 @@ func TestDockerNeedNotSeeTheAgentsFile(t *testing.T) {
 
 func TestOnlyAnMTUThatPreventsFragmentsIsLowered(t *testing.T) {
 	for mtu, want := range map[string]string{"1400": "", "4000": "", "9001": "link set eth0 mtu 1500\n", "65535": "link set eth0 mtu 1500\n"} {
-		if got, err := fakeShells(t, map[string]string{"cat": "echo " + mtu, "ip": `echo "$*"`}).run(t.Context(), lowerMTUScript()); err != nil || got != want {
+		if got, err := newFakeShellPool(t, map[string]string{"cat": "echo " + mtu, "ip": `echo "$*"`}).run(t.Context(), lowerMTUScript()); err != nil || got != want {
 			t.Errorf("MTU %s: got %q, %v", mtu, got, err)
 		}
 	}
 }
 
 func TestServersOnAnIPv6Cluster(t *testing.T) {
-	s := &Servers{credentials: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
+	s := &Servers{adminKubeconfig: []byte("apiVersion: v1\nkind: Config\nclusters: [{name: c, cluster: {server: old}}]")}
 	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcdURL != "https://[::1]:2379" {
 		t.Errorf("etcd is at %q: %v", s.etcdURL, err)
 	}
-	data, _ := withServer(s.credentials, "new")
+	data, _ := withServer(s.adminKubeconfig, "new")
 	if config, err := clientcmd.Load(data); err != nil || config.Clusters["c"].Server != "new" || config.Clusters["c"].TLSServerName != "kubernetes" {
 		t.Errorf("%v:\n%s", err, data)
 	}
@@ -108,12 +108,12 @@ func TestServersOnAnIPv6Cluster(t *testing.T) {
 func TestCustomizedServersKeepTheirFlags(t *testing.T) {
 	flags := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	for minor, keeps := range map[int]bool{31: false, 37: false, 38: false, 99: true} {
-		if got := leanFlags(flags, spec.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
+		if got := withoutSlowFeatures(flags, spec.Version{Minor: minor}); slices.Contains(got, flags[2]) != keeps {
 			t.Errorf("1.%d: got %v", minor, got)
 		}
 	}
 	flags[2] += "api/all=true"
-	if got := leanFlags(flags, spec.Version{Minor: 37}); !slices.Equal(got, flags) {
+	if got := withoutSlowFeatures(flags, spec.Version{Minor: 37}); !slices.Equal(got, flags) {
 		t.Errorf("customized: got %v", got)
 	}
 }
@@ -171,7 +171,7 @@ func TestTunnelCarriesDataAndPropagatesClose(t *testing.T) {
 
 func TestDisconnectFailsIfTheConnectionSurvives(t *testing.T) {
 	for grep, survives := range map[string]bool{"exit 0": true, "exit 1": false} {
-		s := &Spares{nodes: map[string]*shellPool{"node": fakeShells(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
+		s := &Spares{nodes: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
 		if err := s.Interfere(t.Context(), "node", candidate.Disconnect); (err != nil) != survives {
 			t.Errorf("the connection survives: %t; got %v", survives, err)
 		}

@@ -11,14 +11,14 @@ import (
 )
 
 // withCommandOutput adds the failed command's output to an error from kind, which names only the command. If
-// progress is not nil, it also adds the stage that failed.
-func withCommandOutput(err error, progress *stageLogger) error {
+// the logger is not nil, it also adds the stage that failed.
+func withCommandOutput(err error, stageLog *stageLogger) error {
 	if err == nil {
 		return nil
 	}
 	text := ""
-	if progress != nil && progress.currentStage() != "" {
-		text = " at stage \"" + progress.currentStage() + "\""
+	if stageLog != nil && stageLog.currentStage() != "" {
+		text = " at stage \"" + stageLog.currentStage() + "\""
 	}
 	run := exec.RunErrorForError(err)
 	if run == nil {

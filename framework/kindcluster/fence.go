@@ -17,11 +17,11 @@ import (
 
 // Fence keeps test traffic inside a cluster. The nodes reject packets to Service addresses that the proxy does not serve, and to the
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
-// which may even answer them. While the fence is up, each node also has the addresses of candidate.Witness.
+// which may even respond to them. While the fence is installed, each node also has the candidate.Witness addresses on its loopback interface.
 type Fence struct {
 	nodes         []nodes.Node
 	installOutput []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
-	undoScript    string   // a script that removes the egress filter, or "" if the fence did not install one
+	undoScript    string   // a script that removes the egress filter, or "" if the fence installed no filter
 }
 
 // testNetworks are the documentation and benchmark networks (RFC 5737, RFC 2544, RFC 3849) from which Services get external addresses.
@@ -33,10 +33,10 @@ var testNetworks = []netip.Prefix{
 // externalClientNetworks contain the source addresses of all external clients (see clientRanges).
 var externalClientNetworks = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
 
-// icmpLimits are the sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error per
+// icmpLimitSysctls are the sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error per
 // second, so further rejections would look like drops. Clearing the rate masks also lifts the global limit, which
 // all network namespaces share before Linux 6.12. The IPv6 mask is a list of ICMP types, in which type 0 is unused.
-const icmpLimits = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
+const icmpLimitSysctls = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
 
 // Fence installs a Fence on a kind cluster with the given Service CIDRs.
 func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, err error) {
@@ -51,7 +51,7 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	f, script := &Fence{nodes: all}, fenceScript(ranges)
-	if !k.isolated.Load() { // add an egress filter, but not a strict one, because other workloads may need the network
+	if !k.hasEgressFilter.Load() { // add an egress filter, but block only cluster and test addresses, because other workloads may need the network
 		pods, err := podCIDRsOf(ctx, c.Kubeconfig)
 		if err != nil {
 			return nil, err
@@ -86,9 +86,9 @@ func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, e
 // proxy, so they do not match packets that the proxy has translated, rejected or dropped.
 func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
-	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimits)
-	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimits)
-	s.WriteString(witnessScript())
+	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimitSysctls)
+	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimitSysctls)
+	s.WriteString(addWitnessAddressesScript())
 	s.WriteString("nft delete table inet conformance 2>/dev/null || true\nnft -f - <<END\ntable inet conformance {\n\tchain fence {\n")
 	unassigned := slices.Concat(ranges, testNetworks)
 	addRules := func(ranges []netip.Prefix, verdict string) {
@@ -97,7 +97,7 @@ func fenceScript(ranges []netip.Prefix) string {
 		}
 	}
 	addRules(externalClientNetworks, "return")
-	addRules(unassigned, rejectAsProhibited)
+	addRules(unassigned, adminProhibitedVerdict)
 	s.WriteString("\t}\n")
 	for _, hook := range []string{"forward", "output"} {
 		fmt.Fprintf(&s, "\tchain %s {\n\t\ttype filter hook %s priority 50; policy accept;\n\t\tjump fence\n\t}\n", hook, hook)
@@ -109,9 +109,9 @@ func fenceScript(ranges []netip.Prefix) string {
 	return s.String()
 }
 
-// witnessScript returns a script that adds the candidate.Witness addresses to a node's loopback interface, and
-// prints those that it added. It ignores errors, because the node may already have them, or have only one IP family.
-func witnessScript() string {
+// addWitnessAddressesScript returns a script that adds the candidate.Witness addresses to a node's loopback interface, and
+// prints those that it added. It ignores errors, because the node may already have the addresses, or have only one IP family.
+func addWitnessAddressesScript() string {
 	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
 	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
 }
@@ -148,7 +148,7 @@ func sumPacketCounters(listing string) (packets int) {
 	return packets
 }
 
-// Remove removes the fence, if there is one. left is the number of packets to fenced addresses that left a node anyway.
+// Remove removes the fence, if it is installed. It returns the number of packets to fenced addresses that left a node anyway.
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()

@@ -27,10 +27,10 @@ type File struct {
 	Workers *int `json:"workers,omitempty"`
 }
 
-const noNetwork = "none"
+const networkNone = "none"
 
 // NoNetwork reports whether kind's CNI plugin is disabled.
-func (f *File) NoNetwork() bool { return f.Network == noNetwork }
+func (f *File) NoNetwork() bool { return f.Network == networkNone }
 
 // Compatible returns an error if the clusters cannot share a report. A report covers one implementation, whose known deviations may depend
 // on version and mode, and it identifies clusters by their Service CIDRs.
@@ -74,7 +74,7 @@ func ParseFile(path string, data []byte) (c File, err error) {
 	if err := candidate.CheckProxyMode(c.ProxyMode); err != nil && c.ProxyMode != NoProxy {
 		problems = append(problems, fmt.Errorf("proxyMode: %w, or none to omit kube-proxy", err))
 	}
-	if c.Network != "" && c.Network != noNetwork {
+	if c.Network != "" && c.Network != networkNone {
 		problems = append(problems, fmt.Errorf("network: unknown value %q; omit it for kind's default network, or set it to none", c.Network))
 	}
 	if err := errors.Join(problems...); err != nil {
@@ -83,8 +83,8 @@ func ParseFile(path string, data []byte) (c File, err error) {
 	return c, nil
 }
 
-// Matrix returns the default clusters (fixtures/servicecidrs.yaml). They cover both IP families, and the Service CIDR sizes in the
-// Kubernetes documentation.
+// Matrix describes the clusters that a run tests by default (fixtures/servicecidrs.yaml). They cover both IP families, and the Service CIDR
+// sizes in the Kubernetes documentation.
 func Matrix() []File {
 	var f struct {
 		Clusters []File `json:"clusters"`

@@ -24,11 +24,11 @@ func (*stageLogger) Error(string)          {}
 func (*stageLogger) Errorf(string, ...any) {}
 
 // V implements log.Logger. kind logs its stages at level 0, so all other levels are discarded.
-func (j *stageLogger) V(level log.Level) log.InfoLogger {
+func (l *stageLogger) V(level log.Level) log.InfoLogger {
 	if level > 0 {
 		return log.NoopInfoLogger{}
 	}
-	return stageInfoLogger{j}
+	return stageInfoLogger{l}
 }
 
 type stageInfoLogger struct{ logger *stageLogger }
@@ -63,16 +63,16 @@ const (
 )
 
 // beforeStage registers f to be called when kind starts the given stage.
-func (j *stageLogger) beforeStage(stage string, f func()) {
-	j.hooks = append(j.hooks, func(begun string) {
+func (l *stageLogger) beforeStage(stage string, f func()) {
+	l.hooks = append(l.hooks, func(begun string) {
 		if begun == stage {
 			f()
 		}
 	})
 }
 
-func (j *stageLogger) currentStage() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.stage
+func (l *stageLogger) currentStage() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.stage
 }

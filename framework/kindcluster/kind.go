@@ -22,15 +22,15 @@ import (
 // Kind is the Provider for kind. It uses the engine that KIND_EXPERIMENTAL_PROVIDER names, or the first of Docker, Podman and nerdctl that
 // it finds. It never touches the user's kubeconfig.
 type Kind struct {
-	name       string
-	kubeconfig string
-	progress   *stageLogger
-	library    *kind.Provider
-	engine     containerengine.Engine
-	engineErr  error // why there is no engine
+	name         string
+	kubeconfig   string
+	stageLog     *stageLogger
+	kindProvider *kind.Provider
+	engine       containerengine.Engine
+	engineErr    error // the reason why no container engine was found
 
-	interrupted atomic.Bool // creation was canceled
-	isolated    atomic.Bool // the nodes have had an egress filter since creation
+	creationCanceled atomic.Bool // creation was canceled
+	hasEgressFilter  atomic.Bool // the nodes got an egress filter when they were created
 
 	nodesMu     sync.Mutex
 	cachedNodes []nodes.Node
@@ -40,7 +40,7 @@ var _ Provider = (*Kind)(nil)
 
 // NewKind returns the provider for the named cluster. kubeconfig is the path to which its kubeconfig is written.
 func NewKind(name, kubeconfig string) *Kind {
-	progress := &stageLogger{}
+	stageLog := &stageLogger{}
 	engine, err := containerengine.Detect()
 	provider := kind.ProviderWithNerdctl(string(engine))
 	switch engine {
@@ -49,7 +49,7 @@ func NewKind(name, kubeconfig string) *Kind {
 	case containerengine.Podman:
 		provider = kind.ProviderWithPodman()
 	}
-	return &Kind{name: name, kubeconfig: kubeconfig, progress: progress, library: kind.NewProvider(kind.ProviderWithLogger(progress), provider), engine: engine, engineErr: err}
+	return &Kind{name: name, kubeconfig: kubeconfig, stageLog: stageLog, kindProvider: kind.NewProvider(kind.ProviderWithLogger(stageLog), provider), engine: engine, engineErr: err}
 }
 
 // Available returns nil if kind clusters can be created on this machine, and otherwise an error that says what is missing.
@@ -62,7 +62,7 @@ func (k *Kind) listClusters() ([]string, error) {
 	if k.engineErr != nil {
 		return nil, k.engineErr
 	}
-	names, err := k.library.List()
+	names, err := k.kindProvider.List()
 	if err != nil {
 		return nil, fmt.Errorf("cannot list kind clusters; start %s and make sure that your user may access it: %w", k.engine, withCommandOutput(err, nil))
 	}
@@ -76,7 +76,7 @@ func (k *Kind) nodes() ([]nodes.Node, error) {
 	if len(k.cachedNodes) > 0 {
 		return k.cachedNodes, nil
 	}
-	all, err := k.library.ListInternalNodes(k.name)
+	all, err := k.kindProvider.ListInternalNodes(k.name)
 	if err != nil {
 		return nil, withCommandOutput(err, nil)
 	}
@@ -94,7 +94,7 @@ const pollInterval = 300 * time.Millisecond
 // fails if the network appears after kind has looked for it.
 var networkCreationLock = make(chan struct{}, 1)
 
-// CreateWithConfig implements Provider. kind's library takes no context, so on cancellation this keeps deleting the nodes until kind fails
+// CreateWithConfig implements Provider. kind's library takes no context, so on cancellation this method keeps deleting the nodes until kind fails
 // and returns.
 func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error) {
 	if err := cmp.Or(ctx.Err(), k.engineErr); err != nil {
@@ -107,26 +107,26 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 	}
 	release := sync.OnceFunc(func() { <-networkCreationLock })
 	defer release()
-	k.progress.beforeStage(stagePreparingNodes, release)
+	k.stageLog.beforeStage(stagePreparingNodes, release)
 	done := make(chan error, 1)
 	go func() {
 		// Retain the nodes after a failure, so that their logs can be exported.
-		done <- k.library.Create(k.name, kind.CreateWithConfigFile(file), kind.CreateWithKubeconfigPath(k.kubeconfig), kind.CreateWithRetain(true))
+		done <- k.kindProvider.Create(k.name, kind.CreateWithConfigFile(file), kind.CreateWithKubeconfigPath(k.kubeconfig), kind.CreateWithRetain(true))
 	}()
 	select {
 	case err := <-done:
 		if ctx.Err() != nil { // Ctrl-C at a terminal also kills the commands that kind runs, which causes err
-			k.interrupted.Store(true)
+			k.creationCanceled.Store(true)
 			return "", ctx.Err()
 		}
-		return k.kubeconfig, withCommandOutput(err, k.progress)
+		return k.kubeconfig, withCommandOutput(err, k.stageLog)
 	case <-ctx.Done():
 	}
-	k.interrupted.Store(true)
+	k.creationCanceled.Store(true)
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for {
-		_ = k.library.Delete(k.name, k.kubeconfig) // Destroy reports errors
+		_ = k.kindProvider.Delete(k.name, k.kubeconfig) // Destroy runs later and reports any deletion error
 		select {
 		case err := <-done:
 			return "", cmp.Or(ctx.Err(), err)
@@ -162,26 +162,26 @@ func (k *Kind) LoadImageArchive(ctx context.Context, archive string, _ ...string
 
 // ExportLogs implements Provider.
 func (k *Kind) ExportLogs(ctx context.Context, folder string) error {
-	return runCancelable(ctx, func() error { return withCommandOutput(k.library.CollectLogs(k.name, folder), nil) })
+	return runCancelable(ctx, func() error { return withCommandOutput(k.kindProvider.CollectLogs(k.name, folder), nil) })
 }
 
-// emptyListsNeeded is how many consecutive listings must show no node after creation was canceled. The engine finishes the requests that it
+// requiredEmptyListings is how many consecutive listings must show no node after creation was canceled. The engine finishes the requests that it
 // has already received, so a node can appear late.
-const emptyListsNeeded = 5
+const requiredEmptyListings = 5
 
 // Destroy implements Provider. It retries until no node is left, because the engine refuses to remove a node that it is still creating.
 func (k *Kind) Destroy(ctx context.Context) error {
 	needed := 1
-	if k.interrupted.Load() {
-		needed = emptyListsNeeded
+	if k.creationCanceled.Load() {
+		needed = requiredEmptyListings
 	}
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	for emptyLists := 0; ; {
 		left := 0
 		err := runCancelable(ctx, func() error {
-			deleteErr := k.library.Delete(k.name, k.kubeconfig)
-			nodes, listErr := k.library.ListNodes(k.name)
+			deleteErr := k.kindProvider.Delete(k.name, k.kubeconfig)
+			nodes, listErr := k.kindProvider.ListNodes(k.name)
 			left = len(nodes)
 			return withCommandOutput(cmp.Or(deleteErr, listErr), nil)
 		})
@@ -216,7 +216,7 @@ func (k *Kind) exportKubeconfig() error {
 		}
 		return fmt.Errorf("kind cluster %q not found; %s", k.name, there)
 	}
-	text, err := k.library.KubeConfig(k.name, false)
+	text, err := k.kindProvider.KubeConfig(k.name, false)
 	if err != nil {
 		return fmt.Errorf("read the kubeconfig of cluster %s: %w", k.name, withCommandOutput(err, nil))
 	}

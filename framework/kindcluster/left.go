@@ -13,15 +13,15 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// scratchKind is the category name under which package scratch tracks the directories that hold cluster files.
-const scratchKind = "kind"
+// scratchCategory is the category name under which package scratch tracks the directories that hold cluster files.
+const scratchCategory = "kind"
 
 const configSuffix = ".yaml"
 
-func init() { scratch.OnSweep(scratchKind, deleteLeftoverClusters) }
+func init() { scratch.OnSweep(scratchCategory, deleteLeftoverClusters) }
 
-// NewFolder creates a directory for cluster files. If this process is killed, the next one deletes the clusters that have files there.
-func NewFolder() (*scratch.Folder, error) { return scratch.New(scratchKind) }
+// NewFolder creates a directory for cluster files. If this process is killed, the next run deletes the clusters that have files in it.
+func NewFolder() (*scratch.Folder, error) { return scratch.New(scratchCategory) }
 
 // deleteLeftoverClusters deletes the clusters that have files in dir, a directory from NewFolder.
 func deleteLeftoverClusters(dir string) error {
@@ -30,9 +30,9 @@ func deleteLeftoverClusters(dir string) error {
 
 // Commands returns the names of the clusters in dir, a directory from NewFolder, whose teardown command has not succeeded yet.
 func Commands(dir string) (names []string, err error) {
-	records, err := filepath.Glob(filepath.Join(dir, "*"+recordSuffix))
+	records, err := filepath.Glob(filepath.Join(dir, "*"+teardownRecordSuffix))
 	for _, r := range records {
-		names = append(names, strings.TrimSuffix(filepath.Base(r), recordSuffix))
+		names = append(names, strings.TrimSuffix(filepath.Base(r), teardownRecordSuffix))
 	}
 	return names, err
 }
@@ -51,13 +51,13 @@ func runPendingTeardowns(dir string) error {
 }
 
 func tearDown(dir, name string) error {
-	text, err := os.ReadFile(filepath.Join(dir, name+recordSuffix))
+	text, err := os.ReadFile(filepath.Join(dir, name+teardownRecordSuffix))
 	if err != nil {
 		return err
 	}
 	var l teardownRecord
 	if err := json.Unmarshal(text, &l); err != nil {
-		return fmt.Errorf("%s: %w", name+recordSuffix, err)
+		return fmt.Errorf("%s: %w", name+teardownRecordSuffix, err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), teardownTimeout)
 	defer cancel()

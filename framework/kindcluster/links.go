@@ -29,7 +29,7 @@ func OpenLinks(cluster string) (*Links, error) {
 const noRouteMessage = "no route of its own"
 
 // Narrow sets the MTU of a node's route to a pod. kind's CNI plugin gives each pod a host route, which is deleted with the pod. With a
-// plugin that does not, Narrow returns a *candidate.UnavailableError.
+// plugin that adds no such routes, Narrow returns a *candidate.UnavailableError.
 func (l *Links) Narrow(ctx context.Context, node string, pod []netip.Addr, mtu int) error {
 	i := slices.IndexFunc(l.nodes, func(n nodes.Node) bool { return n.String() == node })
 	if i < 0 {

@@ -25,7 +25,7 @@ import (
 )
 
 // Outside is the external client: a container on the nodes' network that runs the test agent. It has one range of source addresses
-// per node. Traffic from a range enters the cluster through that node, its gateway, and all nodes route the replies back through it.
+// per node. Traffic from a range enters the cluster through that node, its gateway, and all nodes route the replies back through that gateway.
 type Outside struct {
 	// URL and Token give access to the agent. Gateways are the names of the nodes.
 	URL, Token string
@@ -40,17 +40,17 @@ type Outside struct {
 // gatewayNode is a node through which external clients reach the cluster.
 type gatewayNode struct {
 	nodes.Node
-	addresses []netip.Addr   // the node's addresses, at most one per IP family
-	clients   []netip.Prefix // the source ranges of its clients, one per IP family
+	addresses   []netip.Addr   // the node's addresses, at most one per IP family
+	clientCIDRs []netip.Prefix // the source ranges of the clients that use this gateway, one per IP family
 }
 
-// outsideTimeout is the timeout for starting the container, and for removing it.
-const outsideTimeout = 2 * time.Minute
+// externalClientTimeout is the timeout for starting the container, and for removing it.
+const externalClientTimeout = 2 * time.Minute
 
-const outsideAgentPort = 9599
+const externalAgentPort = 9599
 
-// outsideRole is the container's kind role label, so that kind does not treat it as a node. kind still deletes it with the cluster.
-const outsideRole = "conformance-outside"
+// externalClientRole is the container's kind role label. With this role, kind does not treat the container as a node, but still deletes it.
+const externalClientRole = "conformance-outside"
 
 // StartOutside starts the external client. program is a static Linux binary that contains the agent, such as `conformance`.
 func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, err error) {
@@ -58,7 +58,7 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, outsideTimeout)
+	ctx, cancel := context.WithTimeout(ctx, externalClientTimeout)
 	defer cancel()
 	o := &Outside{Token: rand.Text(), engine: k.engine, name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
 	if err := o.loadGateways(all); err != nil {
@@ -94,7 +94,7 @@ func (o *Outside) loadGateways(all []nodes.Node) error {
 			if err != nil {
 				return fmt.Errorf("addresses of node %s: %w", n, withCommandOutput(err, nil))
 			}
-			o.nodes[i], o.Gateways[i] = gatewayNode{Node: n, clients: clientRanges(i)}, n.String()
+			o.nodes[i], o.Gateways[i] = gatewayNode{Node: n, clientCIDRs: clientRanges(i)}, n.String()
 			for _, text := range []string{v4, v6} {
 				if a, err := netip.ParseAddr(text); err == nil {
 					o.nodes[i].addresses = append(o.nodes[i].addresses, a)
@@ -127,8 +127,8 @@ func clientAddresses(ranges []netip.Prefix) []netip.Addr {
 	return out
 }
 
-// lowMTUClient returns the client address in a range whose route has a low MTU (candidate.NarrowAddress).
-func lowMTUClient(clients netip.Prefix) netip.Prefix {
+// lowMTUClientAddress returns the client address in a range whose route has a low MTU (candidate.NarrowAddress).
+func lowMTUClientAddress(clients netip.Prefix) netip.Prefix {
 	a := clientAddresses([]netip.Prefix{clients})[candidate.NarrowAddress]
 	return netip.PrefixFrom(a, a.BitLen())
 }
@@ -150,9 +150,9 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 		return err
 	}
 	o.nodeMTU, _ = strconv.Atoi(strings.TrimSpace(mtu[0])) // stays 0 if a CNI plugin has renamed eth0
-	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: outsideAgentPort, Outside: map[string][]netip.Addr{}}
+	config := agent.Config{TokenDigest: agent.TokenDigest(o.Token), Pod: candidate.PodName{Namespace: "outside", Name: o.name}, Control: externalAgentPort, Outside: map[string][]netip.Addr{}}
 	for _, n := range o.nodes {
-		config.Outside[n.String()] = clientAddresses(n.clients)
+		config.Outside[n.String()] = clientAddresses(n.clientCIDRs)
 	}
 	variable, err := json.Marshal(config)
 	if err != nil {
@@ -160,9 +160,9 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	}
 	args := []string{
 		"create", "--name", o.name, "--hostname", o.name, "--network", networks[0],
-		"--label", "io.x-k8s.kind.cluster=" + cluster, "--label", "io.x-k8s.kind.role=" + outsideRole,
+		"--label", "io.x-k8s.kind.cluster=" + cluster, "--label", "io.x-k8s.kind.role=" + externalClientRole,
 		"--cap-add", "NET_ADMIN", "--cap-add", "NET_RAW", // Podman does not grant raw sockets by default
-		"--env", agent.ConfigVariable + "=" + string(variable), "--publish", fmt.Sprintf("127.0.0.1::%d/tcp", outsideAgentPort),
+		"--env", agent.ConfigVariable + "=" + string(variable), "--publish", fmt.Sprintf("127.0.0.1::%d/tcp", externalAgentPort),
 	}
 	if slices.ContainsFunc(o.nodes[0].addresses, netip.Addr.Is6) {
 		args = append(args, "--sysctl", "net.ipv6.conf.all.disable_ipv6=0")
@@ -179,7 +179,7 @@ func (o *Outside) start(ctx context.Context, cluster, program string) error {
 	return nil
 }
 
-// copyAgent puts the program into the container. Docker gets it as a stream, because its snap package cannot read our temporary directory.
+// copyAgent puts the program into the container. Docker gets the program as a stream, because Docker's snap package cannot read our temporary directory.
 func (o *Outside) copyAgent(ctx context.Context, program string) error {
 	if o.engine != containerengine.Docker {
 		_, err := o.engine.Run(ctx, "cp", program, o.name+":/conformance")
@@ -198,7 +198,7 @@ func (o *Outside) copyAgent(ctx context.Context, program string) error {
 // containerEndpoints returns the container's addresses on the nodes' network, and the "host:port" at which its agent is published.
 func (o *Outside) containerEndpoints(ctx context.Context) (containerIPs []netip.Addr, agent string, err error) {
 	text, err := o.engine.Run(ctx, "inspect", "--format",
-		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, outsideAgentPort), o.name)
+		fmt.Sprintf(`{{(index (index .NetworkSettings.Ports "%d/tcp") 0).HostPort}} {{range .NetworkSettings.Networks}}{{.IPAddress}} {{.GlobalIPv6Address}}{{end}}`, externalAgentPort), o.name)
 	if err != nil {
 		return nil, "", err
 	}
@@ -240,11 +240,11 @@ func familyFlag(a netip.Addr) string {
 
 // clientsInFamily returns the node's client range in the IP family of a.
 func (n *gatewayNode) clientsInFamily(a netip.Addr) netip.Prefix {
-	return n.clients[slices.IndexFunc(n.clients, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
+	return n.clientCIDRs[slices.IndexFunc(n.clientCIDRs, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
 }
 
 // addReturnRoutes adds routes from every node to each client range. The range's gateway node routes it to the
-// container (containerIPs), and all other nodes route it to that gateway.
+// container's address in containerIPs, and all other nodes route the range to that gateway.
 func (o *Outside) addReturnRoutes(ctx context.Context, containerIPs []netip.Addr) error {
 	scripts := make([]strings.Builder, len(o.nodes))
 	for g, gateway := range o.nodes {
@@ -261,7 +261,7 @@ func (o *Outside) addReturnRoutes(ctx context.Context, containerIPs []netip.Addr
 				clients := gateway.clientsInFamily(address)
 				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", familyFlag(by), clients, by)
 				if i == g {
-					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", familyFlag(by), lowMTUClient(clients), by, candidate.NarrowMTU)
+					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", familyFlag(by), lowMTUClientAddress(clients), by, candidate.NarrowMTU)
 				}
 			}
 		}
@@ -306,13 +306,13 @@ func (o *Outside) waitForAgent(ctx context.Context) error {
 
 // Remove removes the container and the routes to it. A missing container is not an error.
 func (o *Outside) Remove(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, outsideTimeout)
+	ctx, cancel := context.WithTimeout(ctx, externalClientTimeout)
 	defer cancel()
 	var script strings.Builder
 	for _, gateway := range o.nodes {
 		for _, a := range gateway.addresses {
 			clients := gateway.clientsInFamily(a)
-			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", familyFlag(a), clients, familyFlag(a), lowMTUClient(clients))
+			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", familyFlag(a), clients, familyFlag(a), lowMTUClientAddress(clients))
 		}
 	}
 	var routes sync.WaitGroup

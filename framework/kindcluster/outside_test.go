@@ -23,8 +23,8 @@ func (n namedNode) SerialLogs(io.Writer) error { return nil }
 // The container must have every client address, and route traffic from it only through its gateway.
 func TestClientsOutsideGoByTheirGateway(t *testing.T) {
 	o := &Outside{nodes: []gatewayNode{
-		{Node: namedNode{name: "a"}, addresses: []netip.Addr{netip.MustParseAddr("172.18.0.2"), netip.MustParseAddr("fc00::2")}, clients: clientRanges(0)},
-		{Node: namedNode{name: "b"}, addresses: []netip.Addr{netip.MustParseAddr("172.18.0.3")}, clients: clientRanges(1)},
+		{Node: namedNode{name: "a"}, addresses: []netip.Addr{netip.MustParseAddr("172.18.0.2"), netip.MustParseAddr("fc00::2")}, clientCIDRs: clientRanges(0)},
+		{Node: namedNode{name: "b"}, addresses: []netip.Addr{netip.MustParseAddr("172.18.0.3")}, clientCIDRs: clientRanges(1)},
 	}}
 	lines := strings.Split(strings.TrimSpace(o.entrypointScript()), "\n")
 	for _, want := range []string{

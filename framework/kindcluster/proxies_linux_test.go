@@ -12,15 +12,15 @@ import (
 	"sigs.k8s.io/kind/pkg/exec"
 )
 
-// pidofNode runs scripts on this machine, with a shell function in place of pidof.
-type pidofNode struct {
+// fakePidofNode runs scripts on this machine, with a shell function in place of pidof.
+type fakePidofNode struct {
 	nodes.Node
 	pidof string
 }
 
-func (pidofNode) String() string { return "worker" }
+func (fakePidofNode) String() string { return "worker" }
 
-func (n pidofNode) CommandContext(ctx context.Context, shell string, args ...string) exec.Cmd {
+func (n fakePidofNode) CommandContext(ctx context.Context, shell string, args ...string) exec.Cmd {
 	return exec.CommandContext(ctx, shell, args[0], "pidof() { "+n.pidof+"; }\n"+args[1])
 }
 
@@ -34,7 +34,7 @@ func TestStopIgnoresAChildOfTheProxyThatHasExited(t *testing.T) {
 	t.Setenv("LISTED", filepath.Join(t.TempDir(), "listed"))
 	t.Setenv("EXITED", "4194305") // above the highest process ID of Linux
 	stop := func(pidof string) error {
-		return (&Proxies{nodes: []nodes.Node{pidofNode{pidof: pidof}}}).Stop(t.Context(), "worker")
+		return (&Proxies{nodes: []nodes.Node{fakePidofNode{pidof: pidof}}}).Stop(t.Context(), "worker")
 	}
 
 	for _, pidof := range []string{"false", "echo $EXITED"} {

@@ -13,7 +13,7 @@ import (
 )
 
 // waitForKubeProxy waits until every kube-proxy, if the cluster has any, is watching its Node object. The pods
-// have no readiness probe, so it waits for the Starting event that each sends at that point
+// have no readiness probe, so it waits for the Starting event that each kube-proxy sends at that point
 // (cmd/kube-proxy/app/server.go, lines 632-639 of v1.37.1). Events can be lost, so a timeout is not an error.
 func waitForKubeProxy(ctx context.Context, client apiclient.Interface) {
 	set, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(ctx, "kube-proxy", metav1.GetOptions{})

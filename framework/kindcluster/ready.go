@@ -18,14 +18,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// waitForClusterReady waits until the cluster has this many ready nodes, and the workloads in kube-system are ready: the CNI plugin, the proxy and
+// waitForClusterReady waits until nodeCount nodes are ready, and the workloads in kube-system are ready: the CNI plugin, the proxy and
 // DNS. kind itself waits only for the control plane.
-func waitForClusterReady(ctx context.Context, kubeconfig string, nodes int) error {
+func waitForClusterReady(ctx context.Context, kubeconfig string, nodeCount int) error {
 	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
 		return err
 	}
-	return pollUntilNil(ctx, func(ctx context.Context) error { return checkClusterReady(ctx, client, nodes) })
+	return pollUntilNil(ctx, func(ctx context.Context) error { return checkClusterReady(ctx, client, nodeCount) })
 }
 
 // waitForRegisteredNodes waits until all registered nodes are ready. It is for clusters whose number of nodes is unknown.
@@ -95,14 +95,14 @@ func pollUntilNil(ctx context.Context, condition func(context.Context) error) er
 	return err
 }
 
-// checkNodesReady returns an error unless at least this many nodes have registered, and all are ready.
-func checkNodesReady(ctx context.Context, client apiclient.Interface, nodes int) error {
+// checkNodesReady returns an error unless at least nodeCount nodes have registered, and all are ready.
+func checkNodesReady(ctx context.Context, client apiclient.Interface, nodeCount int) error {
 	list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("list nodes: %w", err)
 	}
-	if len(list.Items) < nodes {
-		return fmt.Errorf("%d of %d nodes have registered", len(list.Items), nodes)
+	if len(list.Items) < nodeCount {
+		return fmt.Errorf("%d of %d nodes have registered", len(list.Items), nodeCount)
 	}
 	for _, n := range list.Items {
 		if !isNodeReady(&n) {
@@ -113,8 +113,8 @@ func checkNodesReady(ctx context.Context, client apiclient.Interface, nodes int)
 }
 
 // checkClusterReady returns an error that names the first node or kube-system workload that is not ready.
-func checkClusterReady(ctx context.Context, client apiclient.Interface, nodes int) error {
-	if err := checkNodesReady(ctx, client, nodes); err != nil {
+func checkClusterReady(ctx context.Context, client apiclient.Interface, nodeCount int) error {
+	if err := checkNodesReady(ctx, client, nodeCount); err != nil {
 		return err
 	}
 	sets, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})

@@ -46,7 +46,7 @@ func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map
 }
 
 // secondaryAddresses picks a second address for the node in each network in the output of `ip -o addr`. Container engines assign addresses
-// in order, so it picks one far from the node's. In a small network, such as Podman's /24, it picks none if that address is taken.
+// in order, so it picks an address far from the node's address. It skips a small network, such as Podman's /24, if that address is taken.
 func secondaryAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)

@@ -15,8 +15,8 @@ import (
 const (
 	// apiServerPort is the port of the cluster's own API server on the node.
 	apiServerPort = 6443
-	// directTimeout is how long to try a direct connection to the node's IP before falling back to tunnels.
-	directTimeout = 5 * time.Second
+	// directConnectTimeout is how long to try a direct connection to the node's IP before falling back to tunnels.
+	directConnectTimeout = 5 * time.Second
 )
 
 // serverConnection holds what this machine needs to reach an API server on the node.
@@ -47,17 +47,17 @@ func (s *Servers) chooseRoute(ctx context.Context) error {
 		defer cancel()
 		return c.client.Get(ctx, "/livez/ping", nil)
 	}
-	if isOnLocalSubnet(s.address) && probe(directTimeout) == nil {
+	if isOnLocalSubnet(s.address) && probe(directConnectTimeout) == nil {
 		return nil
 	}
-	s.tunneled = true
+	s.usesTunnels = true
 	return probe(commandTimeout)
 }
 
 // connect creates a client and a kubeconfig for the server on a port of the node. The caller closes the connection, even after an error.
 func (s *Servers) connect(name string, port int64) (c serverConnection, err error) {
 	host := netip.AddrPortFrom(s.address, uint16(port)).String()
-	if s.tunneled {
+	if s.usesTunnels {
 		c.tunnel, err = openTunnel(func(ctx context.Context) *exec.Cmd {
 			return s.engine.Command(ctx, "exec", "-i", s.shells.node.String(), "bash", "-c", relayScript(port))
 		})
@@ -67,7 +67,7 @@ func (s *Servers) connect(name string, port int64) (c serverConnection, err erro
 		host = c.tunnel.listener.Addr().String()
 	}
 	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.kubeconfigDir, name+".kubeconfig")}
-	kubeconfig, err := withServer(s.credentials, c.access.URL)
+	kubeconfig, err := withServer(s.adminKubeconfig, c.access.URL)
 	if err == nil {
 		err = os.WriteFile(c.access.Kubeconfig, kubeconfig, 0o600)
 	}

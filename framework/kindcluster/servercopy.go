@@ -14,16 +14,16 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 )
 
-// inspectClusterServer records the version, process snapshot and flags of the cluster's API server. The extra servers are copies of it.
+// inspectClusterServer records the version, process snapshot and flags of the cluster's API server. The extra servers copy that server.
 func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
 	if s.version, err = s.originalVersion(ctx); err != nil {
 		return fmt.Errorf("read the version of the cluster's API server: %w", err)
 	}
-	if s.original, err = s.takeSnapshot(ctx, nodebinaries.APIServer); err != nil {
+	if s.apiServerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.APIServer); err != nil {
 		return err
 	}
-	if err := s.readFlags(s.original.Args); err != nil {
-		return fmt.Errorf("copy the cluster's API server %s: %w", s.original.Executable, err)
+	if err := s.readFlags(s.apiServerSnapshot.Args); err != nil {
+		return fmt.Errorf("copy the cluster's API server %s: %w", s.apiServerSnapshot.Executable, err)
 	}
 	return nil
 }
@@ -36,10 +36,10 @@ func (s *Servers) takeSnapshot(ctx context.Context, component string) (*nodeproc
 func (s *Servers) controllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
 	s.controllersMu.Lock()
 	defer s.controllersMu.Unlock()
-	if s.controllers == nil {
-		s.controllers, err = s.takeSnapshot(ctx, nodebinaries.ControllerManager)
+	if s.controllerManagerSnapshot == nil {
+		s.controllerManagerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.ControllerManager)
 	}
-	return s.controllers, err
+	return s.controllerManagerSnapshot, err
 }
 
 // originalVersion returns the version that the cluster's API server reports, which may be newer than the node
@@ -66,8 +66,8 @@ func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
 	return spec.ParseVersion(strings.TrimSpace(text))
 }
 
-// subcommand returns the arguments before the first flag.
-func subcommand(args []string) []string {
+// argsBeforeFlags returns the arguments before the first flag.
+func argsBeforeFlags(args []string) []string {
 	if i := slices.IndexFunc(args, isFlag); i >= 0 {
 		args = args[:i]
 	}
@@ -76,7 +76,7 @@ func subcommand(args []string) []string {
 
 func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
-// readFlags stores in s.flags those of args that the extra servers inherit, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
+// readFlags stores in s.flags the arguments that the extra servers inherit, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
 func (s *Servers) readFlags(args []string) error {
 	for i := 0; i < len(args); i++ {
 		flag := args[i]
@@ -94,21 +94,21 @@ func (s *Servers) readFlags(args []string) error {
 		}
 		s.flags = append(s.flags, flag)
 	}
-	if s.etcdURL == "" { // it may be a proxy in front of the real server, so a copy would serve the cluster's objects
+	if s.etcdURL == "" { // the process may be a proxy in front of the real server, so a copy would serve the cluster's objects
 		return errors.New("it has no --etcd-servers flag, so a copy cannot get its own storage; test it with --tier lab --kube-apiserver-command")
 	}
-	s.hasServiceCIDRAPI = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, disablesServiceCIDRAPI.MatchString)
+	s.hasServiceCIDRAPI = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, serviceCIDRAPIOffPattern.MatchString)
 	return nil
 }
 
-// disablesServiceCIDRAPI matches a flag that turns off the ServiceCIDR API.
-var disablesServiceCIDRAPI = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
+// serviceCIDRAPIOffPattern matches a flag that turns off the ServiceCIDR API.
+var serviceCIDRAPIOffPattern = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
 
 var customizingFlagPattern = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
 
-// leanFlags returns flags with the features turned off that slow down an extra server and do not affect
-// Services. It returns flags unchanged if the cluster has customized its API groups, authorization or admission.
-func leanFlags(flags []string, version spec.Version) []string {
+// withoutSlowFeatures returns the given flags, changed to turn off features that slow down an extra server and do not affect
+// Services. It returns the flags unchanged if the cluster has customized its API groups, authorization or admission.
+func withoutSlowFeatures(flags []string, version spec.Version) []string {
 	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
 	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customizingFlagPattern.MatchString) {

@@ -22,26 +22,26 @@ import (
 )
 
 // Servers starts extra API servers on the control-plane node, for checks that need a particular Service CIDR or node port range, or a
-// server to themselves. Each is a copy of the cluster's API server with other ranges, another port and fewer features (leanFlags). Each has
+// server to themselves. Each is a copy of the cluster's API server with other ranges, another port and fewer features (withoutSlowFeatures). Each has
 // a separate key prefix in the cluster's etcd, so it neither sees nor changes the cluster's objects. Servers is safe for concurrent use.
 type Servers struct {
 	engine            containerengine.Engine
-	tunneled          bool // whether connections use tunnels, because this machine cannot reach the node's IP
+	usesTunnels       bool // whether connections use tunnels, because this machine cannot reach the node's IP
 	etcdURL           string
 	shells            shellPool  // runs scripts on the control-plane node
 	address           netip.Addr // the IP of the control-plane node
 	version           spec.Version
 	hasServiceCIDRAPI bool
 
-	original      *nodeprocess.Snapshot // the process of the cluster's API server, which the extra servers copy
-	flags         []string
-	credentials   []byte // kubeconfig with full rights on every server
-	kubeconfigDir string // the local directory for kubeconfigs
-	prefix        string // the prefix of this run's container names and etcd keys
+	apiServerSnapshot *nodeprocess.Snapshot // the process of the cluster's API server, which the extra servers copy
+	flags             []string
+	adminKubeconfig   []byte // kubeconfig with full rights on every server
+	kubeconfigDir     string // the local directory for kubeconfigs
+	prefix            string // the prefix of this run's container names and etcd keys
 
-	hasControllers bool
-	controllersMu  sync.Mutex
-	controllers    *nodeprocess.Snapshot // the process of kube-controller-manager; nil until a check needs it
+	hasControllerManager      bool
+	controllersMu             sync.Mutex
+	controllerManagerSnapshot *nodeprocess.Snapshot // the process of kube-controller-manager; nil until a check needs it
 
 	pool     *apiservers.Pool
 	lastPort atomic.Int64
@@ -61,7 +61,7 @@ const (
 	serverStartTimeout = 2 * time.Minute
 )
 
-// OpenServers returns the Servers of a kind cluster, and removes any that a killed run left behind. It writes their kubeconfigs to dir.
+// OpenServers returns the Servers of a kind cluster, and removes the extra API servers that a killed run left behind. Kubeconfigs go to dir.
 func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error) {
 	k := NewKind(cluster, "")
 	planes, err := k.nodesRunning(nodebinaries.APIServer)
@@ -90,9 +90,9 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials of cluster %s: %w", cluster, err)
 	}
-	s.credentials = []byte(credentials)
+	s.adminKubeconfig = []byte(credentials)
 	_, err = s.runScript(ctx, "test -e "+manifestDir+"/kube-controller-manager.yaml")
-	s.hasControllers = err == nil
+	s.hasControllerManager = err == nil
 	if err := s.chooseRoute(ctx); err != nil {
 		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.shells.node, s.engine, err)
 	}
@@ -127,7 +127,7 @@ func (s *Servers) poolSize(ctx context.Context) int {
 	return min(max(int(available/2/ServerMemory), minServers), maxServers)
 }
 
-// Limit lowers the number of servers that are kept at once.
+// Limit lowers the maximum number of extra API servers that run at the same time.
 func (s *Servers) Limit(servers int) { s.pool.Limit(servers) }
 
 // MemoryPressure returns /proc/pressure/memory of the kernel that runs the nodes.
@@ -145,7 +145,7 @@ func (s *Servers) Capabilities() []spec.Capability {
 	all := []spec.Capability{spec.ChosenServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers}
 	if s.hasServiceCIDRAPI {
 		all = append(all, spec.ManageServiceCIDRs)
-		if s.hasControllers {
+		if s.hasControllerManager {
 			all = append(all, spec.ServiceCIDRController)
 		}
 	}
@@ -169,7 +169,7 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 	}
 	c := &serverLease{lease: lease, ranges: r, exclusive: q.Exclusive, server: lease.Server().(*extraServer)}
 	if q.ServiceCIDRController {
-		if c.controller, err = c.server.startController(ctx); err != nil {
+		if c.controllerContainer, err = c.server.startController(ctx); err != nil {
 			lease.Release()
 			return nil, err
 		}
@@ -243,7 +243,7 @@ func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*extraServer,
 	return s.startWithEtcdPrefix(ctx, r, "", nil)
 }
 
-// startWithEtcdPrefix starts a server on the given etcd prefix, which another server uses too, or on a new one if prefix is empty.
+// startWithEtcdPrefix starts a server on the given etcd prefix, to share another server's data. If prefix is empty, it picks a new prefix.
 func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*extraServer, error) {
 	port := s.lastPort.Add(1)
 	v := &extraServer{owner: s, ranges: r, port: port, name: fmt.Sprintf("%s%d", s.prefix, port), prefix: prefix, gates: gates}
@@ -278,11 +278,11 @@ func (v *extraServer) launch(ctx context.Context) error {
 	v.container = fmt.Sprintf("%s-%d", v.name, v.startCount)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat(leanFlags(v.owner.flags, v.owner.version), []string{
+	command := slices.Concat(withoutSlowFeatures(v.owner.flags, v.owner.version), []string{
 		"--advertise-address=" + v.advertiseAddress(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
 	}, apiservers.GateFlags(v.owner.version.Minor, v.gates, v.owner.flags))
-	if err := v.owner.startContainer(ctx, container, v.owner.original, command); err != nil {
+	if err := v.owner.startContainer(ctx, container, v.owner.apiServerSnapshot, command); err != nil {
 		return err
 	}
 	return v.owner.waitForContainer(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.owner.hasServiceCIDRAPI) })
@@ -290,13 +290,13 @@ func (v *extraServer) launch(ctx context.Context) error {
 
 var errFeatureGatesRejected = errors.New("the server rejected the feature gates")
 
-// waitForContainer polls until reached returns nil. It fails if the container exits first.
-func (s *Servers) waitForContainer(ctx context.Context, container string, reached func(context.Context) error) error {
+// waitForContainer polls until condition returns nil. It fails if the container exits first.
+func (s *Servers) waitForContainer(ctx context.Context, container string, condition func(context.Context) error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, serverStartTimeout, fmt.Errorf("not usable after %s", serverStartTimeout))
 	defer cancel()
 	looked := time.Now()
 	for {
-		last := reached(ctx)
+		last := condition(ctx)
 		if last == nil {
 			return nil
 		}
@@ -370,7 +370,7 @@ func (v *extraServer) restart(ctx context.Context) error {
 func (v *extraServer) startController(ctx context.Context) (string, error) {
 	name := v.name + "-controller"
 	file := logDir + "/" + name + ".kubeconfig"
-	kubeconfig, err := withServer(v.owner.credentials, fmt.Sprintf("https://127.0.0.1:%d", v.port))
+	kubeconfig, err := withServer(v.owner.adminKubeconfig, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}
@@ -381,7 +381,7 @@ func (v *extraServer) startController(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	err = v.owner.startContainer(ctx, name, manager, append(subcommand(manager.Args),
+	err = v.owner.startContainer(ctx, name, manager, append(argsBeforeFlags(manager.Args),
 		"--kubeconfig="+file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
 	), nodeprocess.Mount{HostPath: logDir, ContainerPath: logDir})
 	if err == nil {
@@ -399,12 +399,12 @@ type serverLease struct {
 	ranges    apiservers.Ranges
 	exclusive bool
 	server    *extraServer
-	// controller is the container of the ServiceCIDR controller, or "" if none was requested.
-	controller string
-	restarted  bool // if set, the server must not be reused
+	// controllerContainer is the container of the ServiceCIDR controller, or "" if none was requested.
+	controllerContainer string
+	restarted           bool // the check restarted the server, so it must not be reused
 
-	mu    sync.Mutex
-	extra []*extraServer // added by AnotherServer
+	mu          sync.Mutex
+	peerServers []*extraServer // added by AnotherServer
 }
 
 var (
@@ -460,7 +460,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.extra = append(l.extra, v)
+	l.peerServers = append(l.peerServers, v)
 	return v.access, nil
 }
 
@@ -468,7 +468,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 func (l *serverLease) Alive(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, v := range append([]*extraServer{l.server}, l.extra...) {
+	for _, v := range append([]*extraServer{l.server}, l.peerServers...) {
 		if err := v.Alive(); err != nil {
 			return err
 		}
@@ -482,18 +482,18 @@ func (l *serverLease) Alive(ctx context.Context) error {
 	return nil
 }
 
-// Release implements candidate.ControlPlane. The pool starts another server if this one was restarted.
+// Release implements candidate.ControlPlane. If the check restarted the server, Release stops it, and the pool starts a replacement.
 func (l *serverLease) Release() {
-	if l.controller != "" {
+	if l.controllerContainer != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), containerRemovalTimeout)
-		_, _ = l.server.owner.runScript(ctx, removeContainerScript(l.controller)) // Servers.Close removes any leftovers
+		_, _ = l.server.owner.runScript(ctx, removeContainerScript(l.controllerContainer)) // Servers.Close removes any leftovers
 		cancel()
 	}
 	l.mu.Lock()
-	for _, v := range l.extra {
+	for _, v := range l.peerServers {
 		v.Stop()
 	}
-	l.extra = nil
+	l.peerServers = nil
 	l.mu.Unlock()
 	if l.restarted {
 		l.server.Stop()

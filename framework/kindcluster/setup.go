@@ -17,14 +17,14 @@ const (
 )
 
 // runSetupCommand runs the user's --kind-setup command, which installs the implementation under test. Its output
-// goes to a file in the directory given by logs, and an error quotes the last lines of that output.
-func runSetupCommand(ctx context.Context, line, name, kubeconfig, logs string) error {
+// goes to a file in logDir, and an error quotes the last lines of that output.
+func runSetupCommand(ctx context.Context, line, name, kubeconfig, logDir string) error {
 	bounded, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
-	if err := os.MkdirAll(logs, 0o755); err != nil {
+	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		return err
 	}
-	path := filepath.Join(logs, setUpLogName)
+	path := filepath.Join(logDir, setUpLogName)
 	log, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err

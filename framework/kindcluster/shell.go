@@ -23,8 +23,8 @@ import (
 type shellPool struct {
 	node nodes.Node
 
-	mu   sync.Mutex
-	idle []*shell
+	mu         sync.Mutex
+	idleShells []*shell
 }
 
 // shellIdleTimeout is how long an unused shell stays open.
@@ -38,7 +38,7 @@ func (s *shellPool) run(ctx context.Context, script string) (string, error) {
 	}
 	stop := context.AfterFunc(ctx, sh.close)
 	stdout, stderr, err := sh.run(script)
-	if stop() && !sh.ended {
+	if stop() && !sh.hasExited {
 		s.put(sh)
 	} else {
 		sh.close()
@@ -52,10 +52,10 @@ func (s *shellPool) run(ctx context.Context, script string) (string, error) {
 func (s *shellPool) take() (*shell, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.idle) > 0 {
-		sh := s.idle[len(s.idle)-1]
-		s.idle = s.idle[:len(s.idle)-1]
-		if sh.expiry.Stop() {
+	for len(s.idleShells) > 0 {
+		sh := s.idleShells[len(s.idleShells)-1]
+		s.idleShells = s.idleShells[:len(s.idleShells)-1]
+		if sh.idleTimer.Stop() {
 			return sh, nil
 		}
 	}
@@ -65,18 +65,18 @@ func (s *shellPool) take() (*shell, error) {
 func (s *shellPool) put(sh *shell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sh.expiry = time.AfterFunc(shellIdleTimeout, sh.close)
-	s.idle = append(s.idle, sh)
+	sh.idleTimer = time.AfterFunc(shellIdleTimeout, sh.close)
+	s.idleShells = append(s.idleShells, sh)
 }
 
 // close stops the idle shells. They also exit when this process does, because that closes their standard input.
 func (s *shellPool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, sh := range slices.Backward(s.idle) {
+	for _, sh := range slices.Backward(s.idleShells) {
 		sh.close()
 	}
-	s.idle = nil
+	s.idleShells = nil
 }
 
 // shell is a long-running sh on a node. After each script, it prints a random marker on stdout and stderr to delimit the output.
@@ -85,8 +85,8 @@ type shell struct {
 	stdout, stderr *bufio.Reader
 	marker         string
 	close          func()
-	expiry         *time.Timer
-	ended          bool
+	idleTimer      *time.Timer
+	hasExited      bool
 }
 
 func openShell(node nodes.Node) (*shell, error) {
@@ -119,8 +119,8 @@ func (sh *shell) run(script string) (stdout, stderr string, err error) {
 	both.Go(func() { stderr, _, _ = sh.readToMarker(sh.stderr) })
 	stdout, status, err := sh.readToMarker(sh.stdout)
 	both.Wait()
-	sh.ended = err != nil
-	if !sh.ended && status != "0" {
+	sh.hasExited = err != nil
+	if !sh.hasExited && status != "0" {
 		err = errors.New("exit status " + status)
 	}
 	return stdout, stderr, err

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-func fakeShells(t *testing.T, commands map[string]string) *shellPool {
+func newFakeShellPool(t *testing.T, commands map[string]string) *shellPool {
 	t.Helper()
 	commands["sleep"] = cmp.Or(commands["sleep"], `exec /bin/sleep "$@"`)
-	fakeNode(t, commands)
+	installFakeNode(t, commands)
 	all, err := NewKind("x", "").nodes()
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func fakeShells(t *testing.T, commands map[string]string) *shellPool {
 }
 
 func TestScriptsShareAShellButNoState(t *testing.T) {
-	s := fakeShells(t, map[string]string{})
+	s := newFakeShellPool(t, map[string]string{})
 	first, _ := s.run(t.Context(), "echo $PPID")
 	large := strings.Repeat("x", 100_000)
 	for _, c := range []struct{ script, stdout, err string }{
@@ -44,7 +44,7 @@ func TestScriptsShareAShellButNoState(t *testing.T) {
 }
 
 func TestAScriptThatWaitsBlocksNoOther(t *testing.T) {
-	s := fakeShells(t, map[string]string{})
+	s := newFakeShellPool(t, map[string]string{})
 	file := t.TempDir() + "/file"
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
@@ -58,7 +58,7 @@ func TestAScriptThatWaitsBlocksNoOther(t *testing.T) {
 }
 
 func TestAShellThatEndsOrIsCanceledIsReplaced(t *testing.T) {
-	s := fakeShells(t, map[string]string{})
+	s := newFakeShellPool(t, map[string]string{})
 	if _, err := s.run(t.Context(), "kill -KILL $PPID"); err == nil {
 		t.Error("the end of the shell is not reported")
 	}

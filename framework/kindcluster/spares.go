@@ -23,18 +23,18 @@ import (
 // Spares manages the spare worker nodes (candidate.SpareLabel), on which a check starts and controls kube-proxy. That proxy has the
 // binary, configuration and permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
 type Spares struct {
-	nodes        map[string]*shellPool
-	secondaryIPs map[string][]netip.Addr
-	config       []byte // the configuration file of the cluster's kube-proxy
-	mode         string
-	kubeconfig   []byte
-	ipvs, ipset  bool // whether the kernel supports IPVS (loaded or not), and whether the nodes have the ipset command
+	nodes             map[string]*shellPool
+	secondaryIPs      map[string][]netip.Addr
+	config            []byte // the configuration file of the cluster's kube-proxy
+	mode              string
+	kubeconfig        []byte
+	hasIPVS, hasIPSet bool // whether the kernel supports IPVS (loaded or not), and whether the nodes have the ipset command
 }
 
 const (
 	// spareDir is the directory on a spare node for the kube-proxy binary and its files.
 	spareDir = "/var/lib/conformance"
-	// spareAPIServerPort is an extra port of the API server that only the proxies of spare nodes use, so that they alone can be disconnected.
+	// spareAPIServerPort is an extra port of the API server that only the proxies of spare nodes use, so that only those proxies get disconnected.
 	spareAPIServerPort = "16443"
 	// prepareSparesTimeout is the timeout for preparing the nodes, which includes waiting for the DaemonSet to remove its pods.
 	prepareSparesTimeout = 3 * time.Minute
@@ -114,7 +114,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	}
 	for i, n := range spare {
 		s.nodes[n.String()] = &shellPool{node: n}
-		s.ipvs, s.ipset = strings.Contains(output[i], "ipvs\n"), strings.Contains(output[i], "ipset\n")
+		s.hasIPVS, s.hasIPSet = strings.Contains(output[i], "ipvs\n"), strings.Contains(output[i], "ipset\n")
 	}
 	if s.secondaryIPs, err = k.addSecondaryAddresses(ctx, spare); err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]ne
 		if err != nil {
 			return fmt.Errorf("address of node %s: %w", n, withCommandOutput(err, nil))
 		}
-		routes[i] = routesVia(pods[i], four, six)
+		routes[i] = fallbackRoutesScript(pods[i], four, six)
 	}
 	_, err := runOnNodes(ctx, all, func(k int) string {
 		var script strings.Builder
@@ -157,8 +157,8 @@ func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]ne
 	return nil
 }
 
-// routesVia returns commands that route networks through a node's address of the same IP family. The high metric makes them a fallback.
-func routesVia(networks []netip.Prefix, four, six string) string {
+// fallbackRoutesScript returns commands that route networks through a node's address of the same IP family. The high metric makes them a fallback.
+func fallbackRoutesScript(networks []netip.Prefix, four, six string) string {
 	var script strings.Builder
 	for _, p := range networks {
 		via := four
@@ -219,9 +219,9 @@ const (
 	copyKubeProxyScript = nodeprocess.FindPID + "mkdir -p " + spareDir + "\n" +
 		"test -x " + spareDir + "/kube-proxy || { pid=$(find_pid kube-proxy); cp /proc/$pid/exe " + spareDir + "/new; mv " + spareDir + "/new " + spareDir + "/kube-proxy; }\n"
 
-	// copyToolsScript makes nft and ipset from kube-proxy's image available on the node. kube-proxy needs that nft,
+	// copyToolsScript makes nft and ipset from kube-proxy's image available on the node. kube-proxy needs that version of nft,
 	// because versions differ in which rules of other programs they can parse. In ipvs mode it also runs ipset,
-	// which the official node image lacks. The link to /dev/stdin is there because nft reads its input from it.
+	// which the official node image lacks. The link to /dev/stdin is needed because nft reads its input from that path.
 	copyToolsScript = nodeprocess.FindPID + `mkdir -p ` + spareDir + `/bin
 cd ` + spareDir + `
 if ! test -x kube-proxy; then
@@ -236,7 +236,7 @@ if test -L image/dev/stdin && chroot image nft --version >/dev/null 2>&1; then
 fi
 if ! command -v ipset >/dev/null && chroot image ipset help >/dev/null 2>&1; then from_image ipset /usr/local/bin; fi
 `
-	// This script blocks `modprobe ip_vs`, which kube-proxy runs with --cleanup and in nftables mode. It would change the user's kernel.
+	// This script blocks `modprobe ip_vs`, which would change the user's kernel. kube-proxy runs it with --cleanup and in nftables mode.
 	blockIPVSModuleScript = `cat >/usr/local/sbin/modprobe <<'END'
 #!/bin/sh
 case "$*" in *ip_vs*) exit 1 ;; esac
@@ -244,7 +244,7 @@ PATH=/usr/sbin:/sbin exec modprobe "$@"
 END
 chmod +x /usr/local/sbin/modprobe
 `
-	// Neither the node image nor kube-proxy's has ipvsadm. A reset falls back to kube-proxy --cleanup, and Interfere reports that it is missing.
+	// Neither the node image nor kube-proxy's has ipvsadm. Reset falls back to kube-proxy --cleanup, and Interfere reports that ipvsadm is missing.
 	ipvsadmFallbackScript      = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareDir + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
 	ipvsadmMissingMessage      = "ipvsadm is missing"
 	reportMissingIPVSAdmScript = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + ipvsadmMissingMessage + " >&3; }\n"
@@ -288,8 +288,8 @@ table inet conformance-cut {
 }
 END
 `
-	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. There the proxy's next packet is answered
-	// with a reset. client-go sends one within 30 seconds.
+	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. On such a kernel, the script rejects the proxy's next packet
+	// with a TCP reset instead. client-go sends a packet at least every 30 seconds.
 	disconnectScript = cutOffScript + `connected() { ss -Htn state established 'dport = :` + spareAPIServerPort + `' | grep -q .; }
 ss -K 'dport = :` + spareAPIServerPort + `' >/dev/null 2>&1 || true
 connected || exit 0
@@ -321,8 +321,8 @@ conntrack -F >/dev/null 2>&1 || true
 // Secondary returns the secondary addresses of each spare node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 
-// IPVS reports whether spare nodes can run kube-proxy in ipvs mode. That loads kernel modules, so the cluster must already use that mode.
-func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.ipvs && s.ipset }
+// IPVS reports whether spare nodes can run kube-proxy in ipvs mode. That mode loads kernel modules, so the cluster must already use it.
+func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.hasIPVS && s.hasIPSet }
 
 func (s *Spares) runScript(ctx context.Context, node, script string) (string, error) {
 	n := s.nodes[node]
@@ -332,9 +332,9 @@ func (s *Spares) runScript(ctx context.Context, node, script string) (string, er
 	return n.run(ctx, script)
 }
 
-// Start starts kube-proxy with a check's configuration, and replaces any that is running.
+// Start starts kube-proxy with a check's configuration, and replaces any kube-proxy that is running on the node.
 func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
-	if p.WithoutIPVS && s.ipvs {
+	if p.WithoutIPVS && s.hasIPVS {
 		return candidate.Unavailable("the kernel of the nodes has IPVS")
 	}
 	config := map[string]any{}
@@ -367,7 +367,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 }
 
 // startScript returns a script that starts kube-proxy in the background, and waits until it runs or has exited. Until
-// then the process is still a shell or setsid, which the shell function alive would mistake for a proxy that has exited.
+// then the process is still a shell or setsid, which the shell function `alive` would mistake for a proxy that has exited.
 func startScript(flags []string) string {
 	return defineAliveScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
 echo $! >%[1]s/pid

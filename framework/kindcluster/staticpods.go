@@ -49,9 +49,9 @@ test -e $manifest || manifest=` + manifestDir + `
 if test $age -le $(($(date +%s) - $(stat -c %Z $manifest))); then printf yes; fi
 `
 
-// applyAndAwaitStaticPods calls change, and waits until the kubelet has restarted the components whose manifests
-// it edited. Until then the cluster looks ready, but still runs the image's components.
-func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, change func() error) error {
+// applyAndAwaitStaticPods calls editManifests, and waits until the kubelet has restarted the components whose manifests
+// changed. Until then the cluster looks ready, but still runs the image's components.
+func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, editManifests func() error) error {
 	planes, err := k.nodesRunning(nodebinaries.APIServer)
 	if err != nil {
 		return err
@@ -66,7 +66,7 @@ func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, change func() error)
 			pods = append(pods, p)
 		}
 	}
-	if err := change(); err != nil {
+	if err := editManifests(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)

@@ -12,21 +12,21 @@ import (
 )
 
 // These patches reduce the collection of pod statistics, which no check reads and which took a third of the CPU
-// time of a cluster with 80 pods. containerd 2.3 collects them every second; older versions ignore these keys.
+// time of a cluster with 80 pods. containerd 2.3 collects the statistics every second; older versions ignore these keys.
 // The kubelet requests them every ten seconds to enforce local storage limits.
 const (
-	fewContainerdStats = `[plugins."io.containerd.cri.v1.runtime"]
+	fewerContainerdStatsPatch = `[plugins."io.containerd.cri.v1.runtime"]
   stats_collect_period = "1h"
   stats_retention_period = "2h"
 `
-	fewKubeletStats = `apiVersion: kubelet.config.k8s.io/v1beta1
+	fewerKubeletStatsPatch = `apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 localStorageCapacityIsolation: false
 `
 )
 
-// rareHousekeeping keeps the kubelet's cAdvisor from reading the statistics of every container and cgroup each ten seconds.
-const rareHousekeeping = `kind: InitConfiguration
+// rareHousekeepingPatch keeps the kubelet's cAdvisor from reading the statistics of every container and cgroup each ten seconds.
+const rareHousekeepingPatch = `kind: InitConfiguration
 nodeRegistration:
   kubeletExtraArgs: {housekeeping-interval: 1h}
 ---
@@ -35,25 +35,25 @@ nodeRegistration:
   kubeletExtraArgs: {housekeeping-interval: 1h}
 `
 
-// etcdInMemory puts etcd's data in /tmp, which is a tmpfs on kind's nodes.
-const etcdInMemory = `kind: ClusterConfiguration
+// etcdInMemoryPatch puts etcd's data in /tmp, which is a tmpfs on kind's nodes.
+const etcdInMemoryPatch = `kind: ClusterConfiguration
 etcd:
   local:
     dataDir: /tmp/etcd
 `
 
-// noLeaderElection keeps the only controller manager and scheduler from exiting when a loaded machine delays their leases, and from waiting
+// noLeaderElectionPatch keeps the only controller manager and scheduler from exiting when a loaded machine delays their leases, and from waiting
 // for the old lease after a restart. kind converts extraArgs to the form of the node's kubeadm API.
-const noLeaderElection = `kind: ClusterConfiguration
+const noLeaderElectionPatch = `kind: ClusterConfiguration
 controllerManager:
   extraArgs: {leader-elect: "false"}
 scheduler:
   extraArgs: {leader-elect: "false"}
 `
 
-// noEndpointControllers turns off the Endpoints and EndpointSlice controllers. It is for clusters without test
+// noEndpointControllersPatch turns off the Endpoints and EndpointSlice controllers. The patch is for clusters without test
 // pods, where no check reads what they write (spec.EndpointControllers).
-const noEndpointControllers = `kind: ClusterConfiguration
+const noEndpointControllersPatch = `kind: ClusterConfiguration
 controllerManager:
   extraArgs: {controllers: "-endpoint,-endpointslice,*,bootstrapsigner,tokencleaner"}
 `
@@ -66,8 +66,8 @@ func (k *Kind) lowerCPUWeight(ctx context.Context) {
 	}
 }
 
-// usePatchDirectory makes kubeadm apply the patches that dropCPURequests writes to /kind. kubeadm ignores the other files there.
-const usePatchDirectory = `kind: InitConfiguration
+// enablePatchDirectoryPatch makes kubeadm apply the patches that dropCPURequests writes to /kind. kubeadm ignores the other files there.
+const enablePatchDirectoryPatch = `kind: InitConfiguration
 patches: {directory: /kind}
 `
 
@@ -81,9 +81,9 @@ done
 `)
 }
 
-// lowCPUControlPlane is a kubeadm patch that saves CPU time. It collects garbage less often, and avoids RSA because every extra API
+// lowCPUControlPlanePatch is a kubeadm patch that saves CPU time. It collects garbage less often, and avoids RSA because every extra API
 // server opens dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
-const lowCPUControlPlane = `apiVersion: kubeadm.k8s.io/v1beta4
+const lowCPUControlPlanePatch = `apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 encryptionAlgorithm: ECDSA-P256
 apiServer:
@@ -95,44 +95,44 @@ etcd:
     extraEnvs: [{name: GOGC, value: "300"}, {name: GOMAXPROCS, value: "%d"}]
 `
 
-// lowCPUNodeAgents is a systemd drop-in that sets GOGC and GOMAXPROCS to save CPU time in the kubelet and containerd. Pods do not inherit it.
-const lowCPUNodeAgents = `[Manager]
+// lowCPUSystemdDropIn is a systemd drop-in that sets GOGC and GOMAXPROCS to save CPU time in the kubelet and containerd. Pods do not inherit it.
+const lowCPUSystemdDropIn = `[Manager]
 DefaultEnvironment=GOGC=300 GOMAXPROCS=%d
 `
 
-// supportProcessThreads returns the GOMAXPROCS for etcd, the kubelet and containerd. They mostly wait, and on a busy
-// machine idle threads cost much of their CPU time. The components under test keep all cores, so that their races can show.
-func supportProcessThreads() int { return max(1, runtime.NumCPU()/2) }
+// supportProcessGOMAXPROCS returns the GOMAXPROCS for etcd, the kubelet and containerd. They mostly wait, and on a busy
+// machine idle threads cost much of their CPU time. The components under test keep all cores, so that their race conditions can show up.
+func supportProcessGOMAXPROCS() int { return max(1, runtime.NumCPU()/2) }
 
-// isUncustomized reports whether the user supplies no configuration and no setup command. Only then is tuning sure to break nothing of theirs.
+// isUncustomized reports whether the user supplies no configuration and no setup command. Otherwise, tuning could break the user's setup.
 func (o *Options) isUncustomized() bool { return o.Base == nil && o.SetUp == "" }
 
-// bootFiles returns the files that a node must have when it boots, by path.
+// bootFiles returns the files that a node must have when it boots, keyed by path.
 func (o *Options) bootFiles() map[string]string {
-	files := map[string]string{"/usr/local/sbin/getent": getentWrapper}
+	files := map[string]string{"/usr/local/sbin/getent": getentWrapperScript}
 	if o.isUncustomized() {
-		files["/etc/systemd/system.conf.d/conformance.conf"] = fmt.Sprintf(lowCPUNodeAgents, supportProcessThreads())
+		files["/etc/systemd/system.conf.d/conformance.conf"] = fmt.Sprintf(lowCPUSystemdDropIn, supportProcessGOMAXPROCS())
 	}
 	return files
 }
 
-// kubeadmPatches returns the tuning patches for c. They go before the user's patches in c, so that the user's take precedence.
+// kubeadmPatches returns the tuning patches for c. They go before the user's patches in c, so that the user's patches take precedence.
 func (o *Options) kubeadmPatches(c *v1alpha4.Cluster) []string {
-	patches := []string{fewKubeletStats}
+	patches := []string{fewerKubeletStatsPatch}
 	if o.isUncustomized() {
-		patches = append(patches, fmt.Sprintf(lowCPUControlPlane, supportProcessThreads()), rareHousekeeping)
+		patches = append(patches, fmt.Sprintf(lowCPUControlPlanePatch, supportProcessGOMAXPROCS()), rareHousekeepingPatch)
 	}
 	if planes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role == v1alpha4.WorkerRole }); len(planes) == 1 {
-		patches = append(patches, noLeaderElection)
+		patches = append(patches, noLeaderElectionPatch)
 	}
 	if o.isUncustomized() && !o.APIOnly {
-		patches = append(patches, usePatchDirectory)
+		patches = append(patches, enablePatchDirectoryPatch)
 	}
 	if o.isUncustomized() && o.APIOnly && !o.Lasting {
-		patches = append(patches, noEndpointControllers)
+		patches = append(patches, noEndpointControllersPatch)
 	}
 	if !o.Lasting && clusterPatches(c).Value(kindconfig.ClusterConfiguration, "etcd", "external") == nil {
-		patches = append(patches, etcdInMemory)
+		patches = append(patches, etcdInMemoryPatch)
 	}
 	return patches
 }

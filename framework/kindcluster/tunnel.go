@@ -15,9 +15,9 @@ import (
 // tunnel forwards a loopback port of this machine to a port of a node through the engine's exec command. It needs neither a route to the
 // node nor a port that was published in advance, so it works with Docker Desktop, rootless engines and existing clusters.
 type tunnel struct {
-	listener net.Listener
-	cancel   context.CancelFunc
-	running  sync.WaitGroup
+	listener   net.Listener
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
 }
 
 // relayScript returns a bash script that connects stdin and stdout to a local port until either side closes. Node images lack socat and nc.
@@ -25,21 +25,21 @@ func relayScript(port int64) string {
 	return fmt.Sprintf("exec 3<>/dev/tcp/127.0.0.1/%d || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p)", port)
 }
 
-// openTunnel listens on a loopback port, and runs one relay command for each connection that it accepts.
-func openTunnel(relay func(context.Context) *exec.Cmd) (*tunnel, error) {
+// openTunnel listens on a loopback port, and runs a command from newRelay for each connection that it accepts.
+func openTunnel(newRelay func(context.Context) *exec.Cmd) (*tunnel, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &tunnel{listener: listener, cancel: cancel}
-	t.running.Go(func() {
+	t.goroutines.Go(func() {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			t.running.Go(func() { t.forward(conn, relay(ctx)) })
+			t.goroutines.Go(func() { t.forward(conn, newRelay(ctx)) })
 		}
 	})
 	return t, nil
@@ -54,7 +54,7 @@ func (t *tunnel) forward(conn net.Conn, relay *exec.Cmd) {
 	}
 	// Killing the engine's client would not stop the relay on the node; closing its input does.
 	relay.Stdout, relay.Cancel, relay.WaitDelay = conn, stdin.Close, 5*time.Second
-	t.running.Go(func() {
+	t.goroutines.Go(func() {
 		_, _ = io.Copy(stdin, conn)
 		stdin.Close()
 	})
@@ -65,7 +65,7 @@ func (t *tunnel) forward(conn net.Conn, relay *exec.Cmd) {
 func (t *tunnel) close() {
 	t.listener.Close()
 	t.cancel()
-	t.running.Wait()
+	t.goroutines.Wait()
 }
 
 // isOnLocalSubnet reports whether address is in the subnet of a local interface. Probes to other addresses would go to the default gateway.

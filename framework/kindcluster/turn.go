@@ -8,14 +8,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// TakeTurn locks an existing cluster against other runs of this user, and returns the function that unlocks it. Runs cannot overlap, because
-// each changes the nodes (Fence, StartOutside) and undoes that at its end. waiting is called once if the lock is held. Without a user cache
+// TakeTurn locks an existing cluster against other runs of this user, and returns the function that unlocks it. Runs must not overlap, because
+// each changes the nodes (Fence, StartOutside) and undoes that at its end. onWait is called once if another run holds the lock. Without a user cache
 // directory there is no locking. The only error is the cancellation of ctx.
-func TakeTurn(ctx context.Context, name string, waiting func()) (end func(), err error) {
+func TakeTurn(ctx context.Context, name string, onWait func()) (end func(), err error) {
 	var lock *scratch.Lock
 	dir, err := os.UserCacheDir()
 	if err == nil {
-		lock, err = scratch.LockFile(ctx, filepath.Join(dir, "conformance", "kind", name+".lock"), waiting)
+		lock, err = scratch.LockFile(ctx, filepath.Join(dir, "conformance", "kind", name+".lock"), onWait)
 	}
 	switch {
 	case lock != nil:
