@@ -8,10 +8,10 @@
 //   - POST PathReady {"ready":true}: sets the status of PathReadyz.
 //   - POST PathKill: closes the backends. Their ports then refuse connections, and established connections are reset.
 //   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and listens on these ports instead.
-//   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and returns a list of outcomes for each.
-//     Named connections belong to the lease.
+//   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and returns a list of outcomes for each probe.
+//     A connection that a probe keeps open by name belongs to the lease.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and returns a list of
-//     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" goes through that list.
+//     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" is resolved through the search list.
 //   - POST PathEnviron: returns the environment of the agent, a list of "NAME=value", sorted.
 //   - POST PathServe?lease=ID {"pod":{…},"gateway":"node","ports":[…]}: starts a backend that identifies itself as this pod, and returns its addresses and
 //     ports. Only an agent outside the cluster supports this. POST PathKillHosted?lease=ID {"namespace":"…","name":"…"} closes it.
@@ -58,20 +58,20 @@ const Threads = 1
 
 // agent is a running agent. Its methods are safe for concurrent use.
 type agent struct {
-	tokenDigest string
-	outside     map[string][]netip.Addr
-	pod         candidate.PodName
-	resolvConf  func() (resolvConf, error) // returns the pod's DNS configuration
-	ready       atomic.Bool
-	exit        func() // closes the ended channel; safe to call more than once
-	ended       chan struct{}
-	replyCache  replyCache
+	tokenDigest              string
+	clientAddressesByGateway map[string][]netip.Addr
+	pod                      candidate.PodName
+	resolvConf               func() (resolvConf, error) // returns the pod's DNS configuration
+	ready                    atomic.Bool
+	exit                     func() // closes exitRequested; safe to call more than once
+	exitRequested            chan struct{}
+	replyCache               replyCache
 
-	mu      sync.Mutex
-	backend *traffic.Server                                  // nil if the pod is only a client
-	probers map[string]*traffic.Prober                       // by lease
-	hosted  map[string]map[candidate.PodName]*traffic.Server // by lease
-	ports   traffic.Ports
+	mu             sync.Mutex
+	backend        *traffic.Server                                  // nil if the pod is only a client
+	probers        map[string]*traffic.Prober                       // keyed by lease ID
+	hostedBackends map[string]map[candidate.PodName]*traffic.Server // keyed by lease ID
+	sourcePorts    traffic.Ports
 }
 
 // Run runs an agent until it receives PathExit or the context ends. The backends start before the control server. An
@@ -90,7 +90,7 @@ func Run(ctx context.Context, config Config) error {
 	return a.serve(ctx, listener)
 }
 
-// Serve is Run with a listener in place of Config.Control.
+// Serve is like Run, but serves the control API on the given listener instead of the port Config.Control.
 func Serve(ctx context.Context, config Config, listener net.Listener) error {
 	a, err := start(config)
 	if err != nil {
@@ -101,8 +101,8 @@ func Serve(ctx context.Context, config Config, listener net.Listener) error {
 }
 
 func start(config Config) (*agent, error) {
-	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, outside: config.Outside, resolvConf: readPodResolvConf, ended: make(chan struct{}), probers: map[string]*traffic.Prober{}, hosted: map[string]map[candidate.PodName]*traffic.Server{}}
-	a.exit = sync.OnceFunc(func() { close(a.ended) })
+	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, clientAddressesByGateway: config.Outside, resolvConf: readPodResolvConf, exitRequested: make(chan struct{}), probers: map[string]*traffic.Prober{}, hostedBackends: map[string]map[candidate.PodName]*traffic.Server{}}
+	a.exit = sync.OnceFunc(func() { close(a.exitRequested) })
 	a.ready.Store(!config.Unready)
 	if len(config.Ports) == 0 {
 		return a, nil
@@ -137,7 +137,7 @@ func (a *agent) serve(ctx context.Context, listener net.Listener) error {
 	select {
 	case err := <-failed:
 		return fmt.Errorf("serve the control port: %w", err)
-	case <-a.ended:
+	case <-a.exitRequested:
 	case <-ctx.Done():
 	}
 	cancelRequests() // probes in flight end as Broken, but their responses are still written
@@ -153,7 +153,7 @@ func (a *agent) close() {
 	a.closeBackends()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for lease := range a.hosted {
+	for lease := range a.hostedBackends {
 		a.closeHostedBackends(lease)
 	}
 	for lease, p := range a.probers {
@@ -176,7 +176,7 @@ func (a *agent) prober(lease string) *traffic.Prober {
 	defer a.mu.Unlock()
 	p := a.probers[lease]
 	if p == nil {
-		p = &traffic.Prober{Ports: &a.ports}
+		p = &traffic.Prober{Ports: &a.sourcePorts}
 		a.probers[lease] = p
 	}
 	return p
@@ -218,7 +218,7 @@ func (a *agent) send(ctx context.Context, lease string, probes []candidate.Probe
 // externalClientAddress returns the address of an external client, in the IP family of the destination.
 func (a *agent) externalClientAddress(from candidate.Client, to netip.Addr) (netip.Addr, error) {
 	left := from.Address
-	for _, address := range a.outside[from.Gateway] {
+	for _, address := range a.clientAddressesByGateway[from.Gateway] {
 		if address.Is4() != to.Unmap().Is4() {
 			continue
 		}
@@ -233,7 +233,7 @@ func (a *agent) externalClientAddress(from candidate.Client, to netip.Addr) (net
 // defaultDomain is the cluster domain that nearly every cluster uses.
 const defaultDomain = "cluster.local"
 
-// resolve sends all questions concurrently to the pod's name server. An empty domain defaults to the one in its resolv.conf.
+// resolve sends all questions concurrently to the pod's name server. An empty domain defaults to the cluster domain in the pod's resolv.conf.
 func (a *agent) resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
 	pod, err := a.resolvConf()
 	if err != nil {
@@ -245,7 +245,7 @@ func (a *agent) resolve(ctx context.Context, domain string, questions []candidat
 	var asked sync.WaitGroup
 	for i, q := range questions {
 		asked.Go(func() {
-			results[i], errs[i] = traffic.Search(q, pod.search, domain, func(q candidate.Question) (candidate.Resolution, error) {
+			results[i], errs[i] = traffic.Search(q, pod.searchList, domain, func(q candidate.Question) (candidate.Resolution, error) {
 				return traffic.Ask(ctx, pod.server, domain+".", q)
 			})
 			results[i].Domain = domain

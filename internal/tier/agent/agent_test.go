@@ -52,11 +52,11 @@ func startTestAgent(t *testing.T, config Config, protocols ...corev1.Protocol) *
 	}
 	r := &testAgent{agent: a, url: "http://" + listener.Addr().String(), serveErr: make(chan error, 1)}
 	r.client = &Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
-		code, answer, err := r.sendRequest(ctx, method, path+"?"+query.Encode(), testToken, bytes.NewReader(body))
+		code, responseBody, err := r.sendRequest(ctx, method, path+"?"+query.Encode(), testToken, bytes.NewReader(body))
 		if err == nil && code != http.StatusOK {
 			err = errors.New(http.StatusText(code))
 		}
-		return answer, err
+		return responseBody, err
 	}}
 	go func() { r.serveErr <- a.serve(context.WithoutCancel(t.Context()), listener) }()
 	t.Cleanup(a.exit)
@@ -64,7 +64,7 @@ func startTestAgent(t *testing.T, config Config, protocols ...corev1.Protocol) *
 }
 
 // sendRequest sends a request with a token to the control server.
-func (r *testAgent) sendRequest(ctx context.Context, method, path, token string, body io.Reader) (code int, answer []byte, err error) {
+func (r *testAgent) sendRequest(ctx context.Context, method, path, token string, body io.Reader) (code int, responseBody []byte, err error) {
 	request, err := http.NewRequestWithContext(ctx, method, r.url+path, body)
 	if err != nil {
 		return 0, nil, err
@@ -77,8 +77,8 @@ func (r *testAgent) sendRequest(ctx context.Context, method, path, token string,
 		return 0, nil, err
 	}
 	defer response.Body.Close()
-	answer, err = io.ReadAll(response.Body)
-	return response.StatusCode, answer, err
+	responseBody, err = io.ReadAll(response.Body)
+	return response.StatusCode, responseBody, err
 }
 
 func (r *testAgent) backendAddress(port int) netip.AddrPort {
@@ -209,9 +209,9 @@ func TestCommandsNeedTheToken(t *testing.T) {
 	r := startTestAgent(t, Config{}, corev1.ProtocolTCP)
 	for path := range commandHandlers {
 		for _, token := range []string{"", "wrong", testToken + "x", testToken[1:], TokenDigest(testToken)} {
-			code, answer, err := r.sendRequest(t.Context(), http.MethodPost, path, token, strings.NewReader("{}"))
-			if err != nil || code != http.StatusUnauthorized || !strings.Contains(string(answer), TokenHeader) {
-				t.Errorf("%s with token %q: %d %s, %v", path, token, code, answer, err)
+			code, responseBody, err := r.sendRequest(t.Context(), http.MethodPost, path, token, strings.NewReader("{}"))
+			if err != nil || code != http.StatusUnauthorized || !strings.Contains(string(responseBody), TokenHeader) {
+				t.Errorf("%s with token %q: %d %s, %v", path, token, code, responseBody, err)
 			}
 		}
 	}
@@ -231,8 +231,8 @@ func TestReadinessIsSwitched(t *testing.T) {
 		expect := func(ready bool) {
 			t.Helper()
 			want := map[bool]int{true: http.StatusOK, false: http.StatusServiceUnavailable}[ready]
-			if code, answer, err := r.sendRequest(t.Context(), http.MethodGet, PathReadyz, "", nil); err != nil || code != want {
-				t.Errorf("readiness %d %s, %v, want %d", code, answer, err, want)
+			if code, responseBody, err := r.sendRequest(t.Context(), http.MethodGet, PathReadyz, "", nil); err != nil || code != want {
+				t.Errorf("readiness %d %s, %v, want %d", code, responseBody, err, want)
 			}
 			if code, _, err := r.sendRequest(t.Context(), http.MethodGet, PathLivez, "", nil); err != nil || code != http.StatusOK {
 				t.Errorf("it lives: %d, %v", code, err)
@@ -274,10 +274,10 @@ func TestMalformedRequestsAreRefused(t *testing.T) {
 		{"POST", "/kill/", ``, 404, "there is no /kill/"},
 		{"GET", "/", ``, 404, "there is no /"},
 	} {
-		code, answer, err := r.sendRequest(t.Context(), c.method, c.path, testToken, strings.NewReader(c.body))
+		code, responseBody, err := r.sendRequest(t.Context(), c.method, c.path, testToken, strings.NewReader(c.body))
 		var response errorResponse
-		if err != nil || code != c.code || json.Unmarshal(answer, &response) != nil || !strings.Contains(response.Error, c.want) {
-			t.Errorf("%s %s %.80s: %d %s, %v, want %d %q", c.method, c.path, c.body, code, answer, err, c.code, c.want)
+		if err != nil || code != c.code || json.Unmarshal(responseBody, &response) != nil || !strings.Contains(response.Error, c.want) {
+			t.Errorf("%s %s %.80s: %d %s, %v, want %d %q", c.method, c.path, c.body, code, responseBody, err, c.code, c.want)
 		}
 	}
 	if o := r.probe(t, "a", candidate.Probe{To: r.backendAddress(0), Protocol: corev1.ProtocolTCP})[0][0]; o.Result != candidate.Answered {
@@ -294,19 +294,21 @@ func TestClientIsToldWhy(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "the agent rejected the probe request: name the lease") {
 		t.Errorf("got %v", err)
 	}
-	for answer, want := range map[string]string{"<html>": "decode the agent", "[]": "returned 0 lists", "[[]]": "returned 0 outcomes"} {
-		c := Client{Do: func(context.Context, string, string, url.Values, []byte) ([]byte, error) { return []byte(answer), nil }}
+	for responseBody, want := range map[string]string{"<html>": "decode the agent", "[]": "returned 0 lists", "[[]]": "returned 0 outcomes"} {
+		c := Client{Do: func(context.Context, string, string, url.Values, []byte) ([]byte, error) {
+			return []byte(responseBody), nil
+		}}
 		if _, err := c.Probe(t.Context(), "a", []candidate.Probe{{}}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", answer, err, want)
+			t.Errorf("%s: got %v, want %q", responseBody, err, want)
 		}
 		if _, err := c.Resolve(t.Context(), "cluster.local", make([]candidate.Question, 2)); err == nil {
-			t.Errorf("%s was taken for two resolutions", answer)
+			t.Errorf("%s was taken for two resolutions", responseBody)
 		}
 	}
 }
 
-// fakeDNS answers every A query with an address, and others with NXDOMAIN. It returns its address and a channel of the queried names.
-func fakeDNS(t *testing.T) (address string, asked chan string) {
+// startFakeDNS starts a DNS server that resolves A queries and returns NXDOMAIN for others. It returns its address and the queried names.
+func startFakeDNS(t *testing.T) (address string, asked chan string) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -332,8 +334,8 @@ func fakeDNS(t *testing.T) (address string, asked chan string) {
 				header := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}
 				m.Answers = []dnsmessage.Resource{{Header: header, Body: &dnsmessage.AResource{A: [4]byte{10, 96, 0, 1}}}}
 			}
-			if answer, err := m.Pack(); err == nil {
-				_, _ = conn.WriteTo(answer, from)
+			if responseBody, err := m.Pack(); err == nil {
+				_, _ = conn.WriteTo(responseBody, from)
 			}
 		}
 	}()
@@ -342,7 +344,7 @@ func fakeDNS(t *testing.T) (address string, asked chan string) {
 
 func TestNamesAreAskedForInOrder(t *testing.T) {
 	r := startTestAgent(t, Config{})
-	server, asked := fakeDNS(t)
+	server, asked := startFakeDNS(t)
 	pod := resolvConf{server: server}
 	r.resolvConf = func() (resolvConf, error) { return pod, nil }
 	questions := []candidate.Question{{Name: "app.ns.svc", Type: candidate.AAAA}, {Name: "app.ns.svc", Type: candidate.A}}

@@ -19,7 +19,7 @@ type serveRequest struct {
 
 // Hosted holds the addresses and ports of a backend outside the cluster.
 type Hosted struct {
-	// Addresses has one IP per family: the one at index candidate.OutsideBackend in the gateway's list in Config.Outside.
+	// Addresses holds one IP per family: the address at index candidate.OutsideBackend in the gateway's list in Config.Outside.
 	Addresses []netip.Addr `json:"addresses"`
 	// Ports are the requested ports, with any number 0 replaced by the assigned number.
 	Ports []candidate.PodPort `json:"ports"`
@@ -29,7 +29,7 @@ type Hosted struct {
 func (a *agent) startHostedBackend(lease string, request serveRequest) (Hosted, error) {
 	var hosted Hosted
 	countV4, countV6 := 0, 0
-	for _, address := range a.outside[request.Gateway] {
+	for _, address := range a.clientAddressesByGateway[request.Gateway] {
 		count := &countV6
 		if address.Is4() {
 			count = &countV4
@@ -49,32 +49,32 @@ func (a *agent) startHostedBackend(lease string, request serveRequest) (Hosted, 
 	hosted.Ports = server.Ports()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.hosted[lease] == nil {
-		a.hosted[lease] = map[candidate.PodName]*traffic.Server{}
+	if a.hostedBackends[lease] == nil {
+		a.hostedBackends[lease] = map[candidate.PodName]*traffic.Server{}
 	}
-	if earlier := a.hosted[lease][request.Pod]; earlier != nil {
+	if earlier := a.hostedBackends[lease][request.Pod]; earlier != nil {
 		earlier.Close()
 	}
-	a.hosted[lease][request.Pod] = server
+	a.hostedBackends[lease][request.Pod] = server
 	return hosted, nil
 }
 
-// killHosted closes a backend of a lease. It may be called more than once.
-func (a *agent) killHosted(lease string, pod candidate.PodName) {
+// killHostedBackend closes a backend of a lease. It may be called more than once.
+func (a *agent) killHostedBackend(lease string, pod candidate.PodName) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if server := a.hosted[lease][pod]; server != nil {
+	if server := a.hostedBackends[lease][pod]; server != nil {
 		server.Close()
-		delete(a.hosted[lease], pod)
+		delete(a.hostedBackends[lease], pod)
 	}
 }
 
 // closeHostedBackends closes the backends of a lease. The caller must hold a.mu.
 func (a *agent) closeHostedBackends(lease string) {
-	for _, server := range a.hosted[lease] {
+	for _, server := range a.hostedBackends[lease] {
 		server.Close()
 	}
-	delete(a.hosted, lease)
+	delete(a.hostedBackends, lease)
 }
 
 // Serve starts a backend outside the cluster that identifies itself as pod, until KillHosted or End is called. The

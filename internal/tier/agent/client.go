@@ -13,7 +13,7 @@ import (
 )
 
 // Client controls an agent. Its methods are safe for concurrent use if Do is. An error means that the agent was
-// unreachable or that the command failed; it is no evidence about the implementation under test. A lost request is repeated.
+// unreachable or that the command failed; it says nothing about the implementation under test. A lost request is repeated.
 type Client struct {
 	// Do sends a request to the agent's control server, with the token in TokenHeader, and returns the response body. Any
 	// status but 200 is an error, and the body, if there is one, then gives the reason.
@@ -82,7 +82,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	}
 	identified := url.Values{requestParameter: {newRequestID()}}
 	maps.Copy(identified, query)
-	answer, err := Repeat(ctx, func(again bool) ([]byte, error) {
+	responseBody, err := Repeat(ctx, func(again bool) ([]byte, error) {
 		if again {
 			return c.Do(ctx, http.MethodPost, PathAgain+path, identified, body)
 		}
@@ -90,7 +90,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	})
 	name := strings.TrimPrefix(path, "/")
 	if err != nil {
-		if why := rejectionReason(answer); why != "" {
+		if why := rejectionReason(responseBody); why != "" {
 			return fmt.Errorf("the agent rejected the %s request: %s (%w)", name, why, err)
 		}
 		return fmt.Errorf("send the %s request to the agent: %w", name, err)
@@ -98,7 +98,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 	if out == nil {
 		return nil
 	}
-	if err := json.Unmarshal(answer, out); err != nil {
+	if err := json.Unmarshal(responseBody, out); err != nil {
 		return fmt.Errorf("decode the agent's response to the %s request: %w", name, err)
 	}
 	return nil

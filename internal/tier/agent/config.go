@@ -26,7 +26,7 @@ type Config struct {
 	TokenDigest string `json:"tokenDigest"`
 	// Pod is the identity that the backends report in their responses.
 	Pod candidate.PodName `json:"pod"`
-	// Ports are the ports that the backends listen on. Without any, the pod is only a client.
+	// Ports are the ports that the backends listen on. If there are none, the pod is only a client.
 	Ports []candidate.PodPort `json:"ports,omitempty"`
 	// Control is the TCP port of the control server, on all addresses of the pod.
 	Control int `json:"control"`
@@ -91,7 +91,7 @@ func (c *Config) validate() error {
 
 func isValidPort(number int) bool { return number >= 1 && number <= 65535 }
 
-// decodeStrict parses exactly one JSON value. An unknown field is an error, because it means that the sender is another version.
+// decodeStrict parses exactly one JSON value. An unknown field is an error, because it means that the sender is a different version of this program.
 func decodeStrict(data []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()

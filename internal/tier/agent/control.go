@@ -100,7 +100,7 @@ var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.V
 		if err != nil {
 			return nil, err
 		}
-		a.killHosted(lease, in)
+		a.killHostedBackend(lease, in)
 		return struct{}{}, nil
 	},
 	PathProbe: func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error) {
@@ -170,7 +170,7 @@ func statusErrorf(code int, format string, args ...any) error {
 
 // ServeHTTP handles one request to the control server.
 func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer, err := a.handleRequest(w, r)
+	responseBody, err := a.handleRequest(w, r)
 	if err == nil && r.URL.Path == PathConnect {
 		w.Header().Set("Connection", "Upgrade")
 		w.Header().Set("Upgrade", Protocol)
@@ -179,14 +179,14 @@ func (a *agent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	code := http.StatusOK
 	if err != nil {
-		answer, code = errorResponse{err.Error()}, http.StatusInternalServerError
+		responseBody, code = errorResponse{err.Error()}, http.StatusInternalServerError
 		if r := (*statusError)(nil); errors.As(err, &r) {
 			code = r.code
 		}
 	}
-	body, encoded := answer.(json.RawMessage)
+	body, encoded := responseBody.(json.RawMessage)
 	if !encoded {
-		if body, err = json.Marshal(answer); err != nil {
+		if body, err = json.Marshal(responseBody); err != nil {
 			panic(err) // responses hold only strings, numbers and addresses, which always marshal
 		}
 	}

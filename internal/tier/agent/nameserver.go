@@ -11,9 +11,9 @@ func readPodResolvConf() (resolvConf, error) { return readResolvConf("/etc/resol
 
 // resolvConf holds the parts of a resolv.conf(5) file that the agent uses.
 type resolvConf struct {
-	server string // the first name server, with port 53
-	domain string // the cluster domain, taken from the search list; empty if the list lacks it
-	search []string
+	server     string // the first name server, with port 53
+	domain     string // the cluster domain, taken from the search list; empty if the list lacks it
+	searchList []string
 }
 
 func readResolvConf(file string) (d resolvConf, err error) {
@@ -27,7 +27,7 @@ func readResolvConf(file string) (d resolvConf, err error) {
 		case len(f) >= 2 && f[0] == "nameserver" && d.server == "":
 			d.server = net.JoinHostPort(f[1], "53")
 		case len(f) >= 2 && f[0] == "search":
-			d.search = f[1:]
+			d.searchList = f[1:]
 			for _, name := range f[1:] {
 				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // the cluster's entries come first in the list
 					d.domain = domain

@@ -34,7 +34,7 @@ func TestOutsideClientsHaveTheirOwnAddresses(t *testing.T) {
 	}
 }
 
-// Hosted backends must coexist with separate identities at their gateway's address, and stop when killed or when the
+// Several backends outside the cluster must share one address, each with its own identity. Each must stop when it is killed or when its
 // lease ends.
 func TestOutsideBackendsAnswerUntilTheirLeaseEnds(t *testing.T) {
 	addresses := []netip.Addr{netip.MustParseAddr("2001:db8::1")}

@@ -15,7 +15,7 @@ import (
 
 // A tunnel between the API server and the pods can lose a request or its response. Running a command twice could change a
 // result: a probe creates affinity, and its first outcomes would be discarded. So each command has an ID, the agent runs it at
-// most once, and a repeated request gets the reply to the first.
+// most once, and a repeated request gets the response to the first request.
 
 // PathAgain is the prefix of the path of a repeated request. An agent that is too old to recognize repeats returns 404.
 const PathAgain = "/again"
@@ -34,12 +34,12 @@ func newRequestID() string { return fmt.Sprintf("%s.%d", senderName(), lastSeria
 var retryDelays = []time.Duration{50 * time.Millisecond, 200 * time.Millisecond}
 
 // Repeat calls send until it returns no error, up to three times. It stops if the agent itself has rejected the request. If every try
-// fails, it returns the results of the first.
+// fails, it returns the results of the first try.
 func Repeat(ctx context.Context, send func(again bool) ([]byte, error)) ([]byte, error) {
 	first, firstErr := send(false)
-	answer, err := first, firstErr
+	responseBody, err := first, firstErr
 	for _, pause := range retryDelays {
-		if err == nil || rejectionReason(answer) != "" {
+		if err == nil || rejectionReason(responseBody) != "" {
 			break
 		}
 		select {
@@ -47,12 +47,12 @@ func Repeat(ctx context.Context, send func(again bool) ([]byte, error)) ([]byte,
 			return first, firstErr
 		case <-time.After(pause):
 		}
-		answer, err = send(true)
+		responseBody, err = send(true)
 	}
 	if err != nil {
 		return first, firstErr
 	}
-	return answer, nil
+	return responseBody, nil
 }
 
 // rejectionReason returns the reason in an agent's error response, or "" if the body is something else.
@@ -62,16 +62,16 @@ func rejectionReason(body []byte) string {
 	return why.Error
 }
 
-// maxReplyCacheBytes is how many bytes of recent replies an agent keeps, counting replyOverhead for each.
-const maxReplyCacheBytes, replyOverhead = 4 << 20, 256
+// maxReplyCacheBytes is how many bytes of recent replies an agent keeps, counting replyOverheadBytes extra bytes for each reply.
+const maxReplyCacheBytes, replyOverheadBytes = 4 << 20, 256
 
 // replyCache remembers the results of recent commands. The zero value is ready for use.
 type replyCache struct {
-	mu             sync.Mutex
-	byID           map[requestID]*reply
-	finished       []requestID // oldest first
-	size           int
-	highestEvicted map[string]uint64 // the highest serial number of each sender whose reply has been dropped
+	mu                    sync.Mutex
+	byID                  map[requestID]*cachedReply
+	finishedIDs           []requestID // oldest first
+	sizeBytes             int
+	highestEvictedSerials map[string]uint64 // maps each sender to the highest serial number among its evicted replies
 }
 
 type requestID struct {
@@ -79,18 +79,18 @@ type requestID struct {
 	serial uint64
 }
 
-type reply struct {
+type cachedReply struct {
 	done chan struct{}
 	body json.RawMessage
 	err  error
 }
 
-// runOnce runs a command unless one with this ID has arrived before, and returns its encoded result. A command without an ID always runs.
-func (r *replyCache) runOnce(ctx context.Context, text string, again bool, run func() (any, error)) (any, error) {
-	sender, number, _ := strings.Cut(text, ".")
+// runOnce runs a command unless a command with the same ID has arrived before, and returns its encoded result. A command without an ID always runs.
+func (r *replyCache) runOnce(ctx context.Context, idText string, again bool, run func() (any, error)) (any, error) {
+	sender, number, _ := strings.Cut(idText, ".")
 	serial, err := strconv.ParseUint(number, 10, 64)
 	switch {
-	case text == "" && !again:
+	case idText == "" && !again:
 		return run()
 	case err != nil:
 		return nil, statusErrorf(http.StatusBadRequest, "identify the request in the query: ?%s=SENDER.NUMBER", requestParameter)
@@ -106,7 +106,7 @@ func (r *replyCache) runOnce(ctx context.Context, text string, again bool, run f
 			e.body, e.err = json.Marshal(result)
 		}
 		result, err = e.body, e.err
-		if ctx.Err() != nil { // probes that were cut short prove nothing
+		if ctx.Err() != nil { // do not cache the result, because the outcomes of canceled probes are meaningless
 			e.body, e.err = nil, statusErrorf(http.StatusGone, "the command was interrupted")
 		}
 		r.finish(id, e)
@@ -120,29 +120,29 @@ func (r *replyCache) runOnce(ctx context.Context, text string, again bool, run f
 	}
 }
 
-// find returns the reply for an ID, which the caller must finish if it is new. It returns nil if the reply may have been dropped.
-func (r *replyCache) find(id requestID, again bool) (_ *reply, isNew bool) {
+// find returns the reply for an ID. For a new ID, the caller must run the command and call finish. It returns nil if the reply may have been evicted.
+func (r *replyCache) find(id requestID, again bool) (_ *cachedReply, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e := r.byID[id]; e != nil || again && id.serial <= r.highestEvicted[id.sender] {
+	if e := r.byID[id]; e != nil || again && id.serial <= r.highestEvictedSerials[id.sender] {
 		return e, false
 	}
 	if r.byID == nil {
-		r.byID, r.highestEvicted = map[requestID]*reply{}, map[string]uint64{}
+		r.byID, r.highestEvictedSerials = map[requestID]*cachedReply{}, map[string]uint64{}
 	}
-	r.byID[id] = &reply{done: make(chan struct{})}
+	r.byID[id] = &cachedReply{done: make(chan struct{})}
 	return r.byID[id], true
 }
 
-func (r *replyCache) finish(id requestID, e *reply) {
+func (r *replyCache) finish(id requestID, e *cachedReply) {
 	close(e.done)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.finished, r.size = append(r.finished, id), r.size+len(e.body)+replyOverhead
-	for r.size > maxReplyCacheBytes {
-		oldest := r.finished[0]
-		r.finished, r.size = r.finished[1:], r.size-len(r.byID[oldest].body)-replyOverhead
-		r.highestEvicted[oldest.sender] = max(r.highestEvicted[oldest.sender], oldest.serial)
+	r.finishedIDs, r.sizeBytes = append(r.finishedIDs, id), r.sizeBytes+len(e.body)+replyOverheadBytes
+	for r.sizeBytes > maxReplyCacheBytes {
+		oldest := r.finishedIDs[0]
+		r.finishedIDs, r.sizeBytes = r.finishedIDs[1:], r.sizeBytes-len(r.byID[oldest].body)-replyOverheadBytes
+		r.highestEvictedSerials[oldest.sender] = max(r.highestEvictedSerials[oldest.sender], oldest.serial)
 		delete(r.byID, oldest)
 	}
 }

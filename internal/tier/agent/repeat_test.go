@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-var errLost = errors.New("the tunnel lost it")
+var errRequestLost = errors.New("the tunnel lost it")
 
 func TestALostCommandIsRepeatedAndRunsOnce(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -31,24 +31,24 @@ func TestALostCommandIsRepeatedAndRunsOnce(t *testing.T) {
 			lossy := &Client{Do: func(ctx context.Context, method, path string, query url.Values, body []byte) ([]byte, error) {
 				if c.lostRequests > 0 {
 					c.lostRequests--
-					return nil, errLost
+					return nil, errRequestLost
 				}
 				if c.oldAgent {
 					path = strings.Replace(path, PathAgain, "/unknown", 1)
 				}
-				answer, err := r.client.Do(ctx, method, path, query, body)
+				responseBody, err := r.client.Do(ctx, method, path, query, body)
 				if err == nil {
-					answers[string(answer)] = true // each run of a probe has its own start time
+					answers[string(responseBody)] = true // each run of a probe has its own start time
 				}
 				if c.lostResponses > 0 {
 					c.lostResponses--
-					return nil, errLost
+					return nil, errRequestLost
 				}
-				return answer, err
+				return responseBody, err
 			}}
 			to := netip.MustParseAddrPort(strings.TrimPrefix(r.url, "http://"))
 			_, err := lossy.Probe(t.Context(), "lease", []candidate.Probe{{To: to, Protocol: corev1.ProtocolTCP, Path: PathLivez}})
-			if c.fails != errors.Is(err, errLost) || c.fails != (err != nil) || len(answers) > 1 {
+			if c.fails != errors.Is(err, errRequestLost) || c.fails != (err != nil) || len(answers) > 1 {
 				t.Errorf("the probe ran %d times; error %v", len(answers), err)
 			}
 		})
@@ -57,7 +57,7 @@ func TestALostCommandIsRepeatedAndRunsOnce(t *testing.T) {
 
 func TestARejectedCommandIsNotRepeated(t *testing.T) {
 	tries := 0
-	_, err := Repeat(t.Context(), func(bool) ([]byte, error) { tries++; return []byte(`{"error":"no"}`), errLost })
+	_, err := Repeat(t.Context(), func(bool) ([]byte, error) { tries++; return []byte(`{"error":"no"}`), errRequestLost })
 	if err == nil || tries != 1 {
 		t.Errorf("%d tries, error %v", tries, err)
 	}
@@ -80,7 +80,7 @@ func TestACommandWhoseReplyIsUnknownDoesNotRunAgain(t *testing.T) {
 	if large, cut := send(t.Context(), 1, true, 1), send(t.Context(), 2, true, 1); large != http.StatusGone || cut != http.StatusGone || runs != 2 {
 		t.Errorf("statuses %d and %d after %d runs", large, cut, runs)
 	}
-	if code := send(t.Context(), 3, true, 1); code != http.StatusOK || runs != 3 || r.size > maxReplyCacheBytes {
-		t.Errorf("a later command that never arrived: status %d after %d runs, with %d bytes kept", code, runs, r.size)
+	if code := send(t.Context(), 3, true, 1); code != http.StatusOK || runs != 3 || r.sizeBytes > maxReplyCacheBytes {
+		t.Errorf("a later command that never arrived: status %d after %d runs, with %d bytes kept", code, runs, r.sizeBytes)
 	}
 }

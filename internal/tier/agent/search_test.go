@@ -20,7 +20,7 @@ func TestShortNamesGoThroughTheSearchListOfThePod(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := startTestAgent(t, Config{})
-	pod.server, _ = fakeDNS(t) // the fake server has an A record for every name, and no other records
+	pod.server, _ = startFakeDNS(t) // the fake server has an A record for every name, and no other records
 	r.resolvConf = func() (resolvConf, error) { return pod, nil }
 	from := candidate.PodName{Namespace: "ns", Name: "client"}
 	got, err := r.client.Resolve(t.Context(), "", []candidate.Question{{Name: "app", Type: candidate.A, From: from}, {Name: "app", Type: candidate.AAAA, From: from}})
