@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// Get returns the path of an agent for linux/arch: the embedded one, this program if it is a static binary for that platform, or one compiled
+// Get returns the path of an agent for linux/arch: the embedded agent, this program if it is a static binary for that platform, or an agent compiled
 // from the embedded source. It may write to dir, and reports a compilation to out.
 func Get(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
@@ -90,7 +90,7 @@ func compile(ctx context.Context, source fs.FS, dir, arch string, out io.Writer)
 	return path, image.Fits(path)
 }
 
-// cachePath is where the agent of exactly this source is cached.
+// cachePath returns the path at which the agent that is built from the given source is cached.
 func cachePath(source fs.FS, arch string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
