@@ -1,7 +1,7 @@
 // Package delivery gets the agent into pods whose image has only BusyBox, so that a run needs no registry of its own.
 //
 // The run uploads the agent to a source pod, which serves it over HTTP. Each test pod downloads it from there and then
-// becomes the agent. Both verify its SHA-256, which is part of their Pod spec, so neither trusts the network.
+// becomes the agent. Both kinds of pod verify the agent's SHA-256, which is in their Pod spec, so they need not trust the network.
 package delivery
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// UploadPath is where the source pod accepts a POST of Payload.Compressed. It responds with Stored if it has the agent,
-// from this request or an earlier one, and otherwise with the reason.
+// UploadPath is the URL path at which the source pod accepts a POST of Payload.Compressed. The pod responds with Stored if it has the agent,
+// from this request or an earlier request, and otherwise with an error message.
 const UploadPath = "/cgi-bin/upload"
 
 // Stored is the response of a pod that has received the agent binary.
@@ -85,10 +85,10 @@ exit %d
 `
 )
 
-// Serve returns the command of the pod that serves the agent. dir is an empty directory that allows execution, and listen is a port or an
+// Serve returns the command of the pod that serves the agent. dir is an empty directory that allows execution, and listenAddress is a port or an
 // address with a port. The pod serves agent.PathReadyz once it accepts uploads.
-func (p *Payload) Serve(dir, listen string) []string {
-	return []string{"sh", "-c", fmt.Sprintf(serveScript, p.size, p.digest), "sh", dir, listen}
+func (p *Payload) Serve(dir, listenAddress string) []string {
+	return []string{"sh", "-c", fmt.Sprintf(serveScript, p.size, p.digest), "sh", dir, listenAddress}
 }
 
 // Fetch returns the command of a test pod, which downloads the agent from a source into dir and runs it.

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// busyBoxCommand returns a command that finds only BusyBox applets in its PATH, and a proxy that it must not use.
+// busyBoxCommand returns a command whose PATH holds only BusyBox applets. Its environment sets an HTTP proxy, which it must not use.
 func busyBoxCommand(t *testing.T, command []string) *exec.Cmd {
 	t.Helper()
 	busybox, err := exec.LookPath("busybox")
@@ -36,7 +36,7 @@ func busyBoxCommand(t *testing.T, command []string) *exec.Cmd {
 	return cmd
 }
 
-func startSource(t *testing.T, p *Payload) netip.AddrPort {
+func startSourceServer(t *testing.T, p *Payload) netip.AddrPort {
 	t.Helper()
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -72,7 +72,7 @@ func upload(t *testing.T, to netip.AddrPort, body []byte) string {
 func TestOnlyTheRightAgentIsStoredAndRun(t *testing.T) {
 	right, _ := Pack([]byte("#!/bin/sh\necho right $1\ncat $" + agent.EnvironmentFileVariable + "\n"))
 	wrong, _ := Pack([]byte("#!/bin/sh\necho wrong $1\n"))
-	source := startSource(t, right)
+	source := startSourceServer(t, right)
 	for i, step := range []struct {
 		body   []byte
 		stored bool
