@@ -21,8 +21,8 @@ var programs embed.FS
 var ErrNone = errors.New("this binary has no embedded agent")
 
 const (
-	prefix = "agent-linux-"
-	suffix = ".gz"
+	agentFilePrefix = "agent-linux-"
+	agentFileSuffix = ".gz"
 )
 
 // Architectures returns the sorted GOARCH values for which an agent is embedded.
@@ -33,8 +33,8 @@ func Architectures() []string {
 		return nil
 	}
 	for _, e := range entries {
-		if rest, ok := strings.CutPrefix(e.Name(), prefix); ok && strings.HasSuffix(rest, suffix) {
-			found = append(found, strings.TrimSuffix(rest, suffix))
+		if rest, ok := strings.CutPrefix(e.Name(), agentFilePrefix); ok && strings.HasSuffix(rest, agentFileSuffix) {
+			found = append(found, strings.TrimSuffix(rest, agentFileSuffix))
 		}
 	}
 	return found
@@ -42,7 +42,7 @@ func Architectures() []string {
 
 // Write puts the agent for an architecture into dir and returns its path. The error is ErrNone if no such agent is embedded.
 func Write(dir, architecture string) (path string, err error) {
-	packed, err := programs.Open("programs/" + prefix + architecture + suffix)
+	packed, err := programs.Open("programs/" + agentFilePrefix + architecture + agentFileSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", ErrNone
 	}
@@ -50,10 +50,10 @@ func Write(dir, architecture string) (path string, err error) {
 		return "", err
 	}
 	defer packed.Close()
-	return write(dir, architecture, packed)
+	return unpackAgent(dir, architecture, packed)
 }
 
-func write(dir, architecture string, packed io.Reader) (path string, err error) {
+func unpackAgent(dir, architecture string, packed io.Reader) (path string, err error) {
 	unpacked, err := gzip.NewReader(packed)
 	if err != nil {
 		return "", fmt.Errorf("read the agent for %s: %w", architecture, err)

@@ -34,7 +34,7 @@ func TestAnAgentIsWrittenWhole(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	path, err := write(t.TempDir(), "amd64", bytes.NewReader(packed.Bytes()))
+	path, err := unpackAgent(t.TempDir(), "amd64", bytes.NewReader(packed.Bytes()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestAnAgentIsWrittenWhole(t *testing.T) {
 	if err != nil || info.Mode()&0o100 == 0 {
 		t.Errorf("mode %v, error %v", info.Mode(), err)
 	}
-	if _, err := write(t.TempDir(), "amd64", bytes.NewReader(packed.Bytes()[:packed.Len()-6])); err == nil {
+	if _, err := unpackAgent(t.TempDir(), "amd64", bytes.NewReader(packed.Bytes()[:packed.Len()-6])); err == nil {
 		t.Error("a truncated agent was written without an error")
 	}
 }
