@@ -24,11 +24,11 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// repository is the default image name.
-const repository = "conformance-agent"
+// imageName is the default image name.
+const imageName = "conformance-agent"
 
-// externalClientAddress is the URL of the source repository, for the image's labels.
-const source = "https://github.com/service-conformance/conformance"
+// sourceURL is the URL of the source repository, for the image's labels.
+const sourceURL = "https://github.com/service-conformance/conformance"
 
 // agentUserID is the numeric non-root user and group ID that the agent runs as.
 const agentUserID = 65532
@@ -50,7 +50,7 @@ func Reference(version string) string {
 	if tag == "" {
 		tag = "devel"
 	}
-	return repository + ":" + tag[:min(len(tag), 128)]
+	return imageName + ":" + tag[:min(len(tag), 128)]
 }
 
 // Fits returns an error if the binary at path could not run in the image.
@@ -60,14 +60,14 @@ func Fits(path string) error {
 }
 
 // FromExecutable builds an image from a static Linux binary, for the binary's platform. The file must not change, because it is
-// read again when the uncompressed layer is read. If it is dynamically linked, the error explains how to build a static one.
+// read again when the uncompressed layer is read. If it is dynamically linked, the error explains how to link it statically.
 func FromExecutable(path string) (v1.Image, error) {
 	e, err := inspectExecutable(path)
 	if err != nil {
 		return nil, err
 	}
 	// The layer is read twice, for its digest and to write it, so cache the compressed form.
-	layer, err := tarball.LayerFromOpener(e.layer, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	layer, err := tarball.LayerFromOpener(e.openLayer, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
 	if err != nil {
 		return nil, fmt.Errorf("create a layer from %s: %w", path, err)
 	}
@@ -80,9 +80,9 @@ func FromExecutable(path string) (v1.Image, error) {
 			User:       fmt.Sprintf("%d:%d", agentUserID, agentUserID),
 			WorkingDir: "/",
 			Labels: map[string]string{
-				"org.opencontainers.image.title":   repository,
+				"org.opencontainers.image.title":   imageName,
 				"org.opencontainers.image.version": e.version,
-				"org.opencontainers.image.source":  source,
+				"org.opencontainers.image.source":  sourceURL,
 			},
 		},
 	}
@@ -169,7 +169,7 @@ func buildPlatformIndex(images []v1.Image) (v1.ImageIndex, error) {
 	return mutate.AppendManifests(mutate.IndexMediaType(empty.Index, types.OCIImageIndex), adds...), nil
 }
 
-func (e *executable) layer() (io.ReadCloser, error) {
+func (e *executable) openLayer() (io.ReadCloser, error) {
 	file, err := os.Open(e.path)
 	if err != nil {
 		return nil, err
@@ -193,16 +193,16 @@ func (e *executable) layer() (io.ReadCloser, error) {
 
 // exactSizeReader fails with errBinaryChanged unless its source has exactly the expected number of bytes.
 type exactSizeReader struct {
-	from io.Reader
-	left int64
+	reader         io.Reader
+	remainingBytes int64
 }
 
 var errBinaryChanged = errors.New("the binary changed while it was being read; build the image again")
 
 func (e *exactSizeReader) Read(p []byte) (int, error) {
-	n, err := e.from.Read(p)
-	e.left -= int64(n)
-	if e.left < 0 || errors.Is(err, io.EOF) && e.left > 0 {
+	n, err := e.reader.Read(p)
+	e.remainingBytes -= int64(n)
+	if e.remainingBytes < 0 || errors.Is(err, io.EOF) && e.remainingBytes > 0 {
 		return n, errBinaryChanged
 	}
 	return n, err

@@ -26,7 +26,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-const tag = "conformance-agent:v1"
+const testImageTag = "conformance-agent:v1"
 
 // writeELF writes a minimal ELF file with the given properties, and returns its path and content.
 func writeELF(t *testing.T, machine elf.Machine, abi elf.OSABI, segment elf.ProgType) (path string, content []byte) {
@@ -65,7 +65,7 @@ func buildArchive(t *testing.T, paths ...string) []byte {
 		t.Fatal(err)
 	}
 	var b bytes.Buffer
-	if err := WriteArchive(&b, tag, images); err != nil {
+	if err := WriteArchive(&b, testImageTag, images); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
@@ -84,7 +84,7 @@ func expectImage(t *testing.T, img v1.Image, arch string, content []byte) {
 	if config.OS != "linux" || config.Architecture != arch || !slices.Equal(c.Entrypoint, []string{"/conformance", "agent"}) || c.User != "65532:65532" {
 		t.Errorf("configured as %+v", config)
 	}
-	for label, want := range map[string]string{"title": "conformance-agent", "version": "devel", "source": source} {
+	for label, want := range map[string]string{"title": "conformance-agent", "version": "devel", "source": sourceURL} {
 		if got := c.Labels["org.opencontainers.image."+label]; got != want {
 			t.Errorf("label %s is %q, want %q", label, got, want)
 		}
@@ -118,7 +118,7 @@ func expectImage(t *testing.T, img v1.Image, arch string, content []byte) {
 func TestArchiveOfOnePlatform(t *testing.T) {
 	path, content := writeAMD64Binary(t)
 	file := buildArchive(t, path)
-	want, err := name.NewTag(tag)
+	want, err := name.NewTag(testImageTag)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +262,7 @@ func TestProgramThatChangesIsNoticed(t *testing.T) {
 		if err := os.WriteFile(path, change(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		layer, err := e.layer()
+		layer, err := e.openLayer()
 		if err != nil {
 			t.Fatal(err)
 		}
