@@ -18,10 +18,10 @@ var lastMinorWithUnlockedGate = map[string]int{"StrictIPCIDRValidation": 37}
 const maxEmulatedMinorsBack = 3
 
 // bitmapAllocatorGate, when off, selects the old bitmap allocator for cluster IPs. It is left out of lastMinorWithUnlockedGate: once it
-// is locked, a server with the bitmap allocator must not run beside a server without it.
+// is locked, emulation is unsafe, because a server with the bitmap allocator must not run beside a server without that allocator.
 const bitmapAllocatorGate = "MultiCIDRServiceAllocator"
 
-// GateFlags returns the flags that set gates on kube-apiserver 1.<minor>. otherFlags are the server's remaining flags.
+// GateFlags returns the flags that set the given feature gates on kube-apiserver 1.<minor>. otherFlags are the server's remaining flags.
 func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []string) {
 	emulated := minor
 	for _, gate := range slices.Sorted(maps.Keys(gates)) {
@@ -37,7 +37,7 @@ func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []s
 	return flags
 }
 
-// GatesRejected returns the error for a kube-apiserver that refused to start with gates. The check is reported as not
+// GatesRejected returns the error for a kube-apiserver that refused to start with the given feature gates. The check is reported as not
 // tested: it still applies, because objects stored under the old setting of a gate outlive the gate. Only a check that
 // needs the bitmap allocator is reported as not applicable.
 func GatesRejected(version string, gates map[string]bool) error {

@@ -39,11 +39,11 @@ func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 // for after a restart, since the other conditions of Usable are already in storage. Allocation starts to work some time
 // after the server reports ready (MetaAllocator.run in kube-apiserver).
 func (c *Client) Allocates(ctx context.Context) error {
-	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunService), nil)
+	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunServiceJSON), nil)
 }
 
-// dryRunService is the Service that Allocates creates in a dry run. The server accepts it even if the Service CIDR is full.
-const dryRunService = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"trial"},"spec":{"ipFamilyPolicy":"PreferDualStack","ports":[{"port":80}]}}`
+// dryRunServiceJSON is the Service that Allocates creates in a dry run. The server accepts it even if the Service CIDR is full.
+const dryRunServiceJSON = `{"apiVersion":"v1","kind":"Service","metadata":{"name":"trial"},"spec":{"ipFamilyPolicy":"PreferDualStack","ports":[{"port":80}]}}`
 
 func (c *Client) checkDefaultServiceCIDRReady(ctx context.Context) error {
 	var cidr object
