@@ -1,5 +1,5 @@
 // Package kindconfig reads kind's own configuration files, and works out what cluster they describe once kind has
-// applied its defaults and the kubeadm patches.
+// appliedPatches its defaults and the kubeadm patches.
 package kindconfig
 
 import (
@@ -112,7 +112,7 @@ func resolveAndValidate(c *v1alpha4.Cluster) error {
 			problems = append(problems, fmt.Errorf("nodes[%d]: %w", i, err))
 		}
 	}
-	patches, _ := PatchesOf(c, &c.Nodes[first]) // checkNode has reported the error
+	patches, _ := PatchesOf(c, &c.Nodes[first]) // checkNode has already reported any error
 	return errors.Join(append(problems, resolveSubnets(&c.Networking, patches), resolveProxyMode(&c.Networking, patches), checkPorts(c))...)
 }
 

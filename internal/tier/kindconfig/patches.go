@@ -31,7 +31,7 @@ type Patches struct {
 	// Ignored describes the patches that kind skips silently, because they name another version of kubeadm's API.
 	Ignored []string
 
-	applied []map[string]any // in the order of application
+	appliedPatches []map[string]any // in the order of application
 }
 
 // PatchesOf returns the patches of n, which points into c.Nodes.
@@ -57,11 +57,11 @@ func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 			if api, _ := patch["apiVersion"].(string); strings.HasPrefix(api, group) && api != current {
 				p.Ignored = append(p.Ignored, fmt.Sprintf("the %v patch for %s, because the node uses %s", patch["kind"], api, current))
 			} else if api == group+"v1beta4" {
-				p.applied = append(p.applied, dropMapStyleExtraArgs(patch, func(key string) {
+				p.appliedPatches = append(p.appliedPatches, dropMapStyleExtraArgs(patch, func(key string) {
 					p.Ignored = append(p.Ignored, fmt.Sprintf("%s in the %v patch, because %s takes a list of names and values", key, patch["kind"], api))
 				}))
 			} else {
-				p.applied = append(p.applied, patch)
+				p.appliedPatches = append(p.appliedPatches, patch)
 			}
 		}
 	}
@@ -75,7 +75,7 @@ func parsePatch(text string) (patch map[string]any, err error) {
 	if known, ok := parsedPatchCache.Load(text); ok {
 		return known.(map[string]any), nil
 	}
-	if _, err := yamlfile.Parse("patch", []byte(text)); errors.Is(err, yamlfile.ErrLimit) { // not other errors: kind accepts duplicate keys here
+	if _, err := yamlfile.Parse("patch", []byte(text)); errors.Is(err, yamlfile.ErrLimit) { // ignore other errors, because kind accepts duplicate keys in a patch
 		return nil, err
 	}
 	if err = yaml.Unmarshal([]byte(text), &patch); err == nil {
@@ -84,7 +84,7 @@ func parsePatch(text string) (patch map[string]any, err error) {
 	return patch, err
 }
 
-// dropMapStyleExtraArgs copies a v1beta4 patch without the extraArgs that are maps instead of lists. kind drops those too (mergeExtraArgs).
+// dropMapStyleExtraArgs copies a v1beta4 patch without the extraArgs that are maps instead of lists. kind also drops such maps (mergeExtraArgs).
 func dropMapStyleExtraArgs(patch map[string]any, dropped func(key string)) map[string]any {
 	patch = maps.Clone(patch)
 	for _, key := range slices.Sorted(maps.Keys(patch)) {
@@ -98,7 +98,7 @@ func dropMapStyleExtraArgs(patch map[string]any, dropped func(key string)) map[s
 	return patch
 }
 
-// Version returns the Kubernetes version in the tag of a node image. If the tag has none, it returns the version of kind's default image.
+// Version returns the Kubernetes version in the tag of a node image. If the tag contains no version, it returns the version of kind's default image.
 func Version(image string) *version.Version {
 	name, _, _ := strings.Cut(image, "@")
 	if v, err := version.ParseGeneric(name[strings.LastIndex(name, ":")+1:]); err == nil && v.Major() == 1 {
@@ -110,7 +110,7 @@ func Version(image string) *version.Version {
 // Value returns the value at path in the last patch of the given kind that sets it, or nil. The path may lead through
 // extraArgs in either form: a map, or a list of names and values.
 func (p Patches) Value(kind string, path ...string) any {
-	for _, patch := range slices.Backward(p.applied) {
+	for _, patch := range slices.Backward(p.appliedPatches) {
 		if patch["kind"] != kind {
 			continue
 		}
