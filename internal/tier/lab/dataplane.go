@@ -21,7 +21,7 @@ func (l *Lab) DataPlane(ctx context.Context, q candidate.DataPlaneRequest) (cand
 	return w.Lease(q)
 }
 
-// ensureCluster starts the cluster unless it is running. A failed start is not retried, or every check would wait for it.
+// ensureCluster starts the cluster unless it is running. A failed start is not retried, because every check would then wait for it to fail again.
 func (l *Lab) ensureCluster(ctx context.Context) (*dataplane.World, error) {
 	l.clusterMu.Lock()
 	defer l.clusterMu.Unlock()
@@ -30,7 +30,7 @@ func (l *Lab) ensureCluster(ctx context.Context) (*dataplane.World, error) {
 		if err == nil {
 			l.World, err = l.StartWorld(ctx, dataplane.Cluster{Ranges: r, Zones: dataplane.SharedZones, Controllers: dataplane.EndpointControllers})
 		}
-		if err != nil && ctx.Err() != nil { // interrupted, so let the next check try again
+		if err != nil && ctx.Err() != nil { // the start was interrupted, so let the next check try again
 			return nil, err
 		}
 		l.clusterErr = err

@@ -36,7 +36,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
 		d.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
-	} else if !l.Binaries.Lacks(programs.ServiceController) { // if its build failed, declare nothing, so that its checks are reported as not tested
+	} else if !l.Binaries.Lacks(programs.ServiceController) { // if its build failed, declare nothing, so that the load balancer checks are reported as not tested
 		d.Declarations[spec.LoadBalancers] = "none"
 	}
 	if isolation.InGuest() {

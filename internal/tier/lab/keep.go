@@ -24,21 +24,21 @@ type Log struct {
 // Program returns the name of the process that wrote the log, such as proxy-node-1 or etcd-123.
 func (l *Log) Program() string { return strings.TrimSuffix(l.File, ".log") }
 
-// BearsAll reports whether every check depends on the process. That is true of etcd, which all API servers of a lab share.
+// BearsAll reports whether every check depends on the process that wrote the log. That is true of etcd, which all API servers of a lab share.
 func (l *Log) BearsAll() bool { return strings.HasPrefix(l.File, string(programs.Etcd)) }
 
 // OnEnd registers f to be called whenever a process exits unexpectedly. Passing nil removes the callback.
 func (l *Lab) OnEnd(f func(Log)) {
-	l.endMu.Lock()
-	defer l.endMu.Unlock()
-	l.onEnd = f
+	l.onExitMu.Lock()
+	defer l.onExitMu.Unlock()
+	l.onUnexpectedExit = f
 }
 
 func (l *Lab) notifyUnexpectedExit(p *process.Process) {
-	l.endMu.Lock()
-	defer l.endMu.Unlock()
-	if l.onEnd != nil {
-		l.onEnd(Log{File: filepath.Base(p.Log), Died: p.DiedError()})
+	l.onExitMu.Lock()
+	defer l.onExitMu.Unlock()
+	if l.onUnexpectedExit != nil {
+		l.onUnexpectedExit(Log{File: filepath.Base(p.Log), Died: p.DiedError()})
 	}
 }
 

@@ -47,10 +47,10 @@ type Options struct {
 	Surroundings string
 	// Progress receives the progress of a build. It may be nil.
 	Progress programs.Progress
-	// Compiling and Say are passed on to programs.BuildOptions.
+	// Compiling is called when a long build starts, and Say receives status messages. Both are passed on to programs.BuildOptions.
 	Compiling func()
 	Say       func(line string)
-	// Download configures where missing binaries are downloaded from. With the zero value they are built.
+	// Download configures where missing binaries are downloaded from. With the zero value, missing binaries are built instead.
 	Download programs.Download
 }
 
@@ -64,7 +64,7 @@ func (o *Options) Components() []programs.Component {
 		c = append(c, programs.ControllerManager)
 	}
 	if o.DataPlane {
-		if o.BinDir == "" { // in a user's BinDir these two are optional; without them there is no cluster DNS and no load balancer
+		if o.BinDir == "" { // in a user's BinDir CoreDNS and the service controller are optional; without them there is no cluster DNS and no load balancer
 			c = append(c, programs.CoreDNS, programs.ServiceController)
 		}
 		if o.Proxy.Command == "" {
@@ -77,13 +77,13 @@ func (o *Options) Components() []programs.Component {
 // Lab is a candidate that runs real control planes. All methods are safe for concurrent use.
 type Lab struct {
 	// Version, Binaries and Proxy are resolved from the options.
-	Version        programs.Version
-	Binaries       *programs.Binaries
-	pool           *apiservers.Pool
-	Proxy          dataplane.ProxyOptions
-	surroundings   network.Surroundings
-	controllers    string
-	coreDNSVersion string
+	Version         programs.Version
+	Binaries        *programs.Binaries
+	serverPool      *apiservers.Pool
+	Proxy           dataplane.ProxyOptions
+	surroundings    network.Surroundings
+	controllerNames string
+	coreDNSVersion  string
 	// noDataPlaneReason is the reason why the lab has no data plane, or nil if it has one.
 	noDataPlaneReason error
 
@@ -92,8 +92,8 @@ type Lab struct {
 	World      *dataplane.World
 	clusterErr error
 
-	endMu sync.Mutex // guards onEnd
-	onEnd func(Log)
+	onExitMu         sync.Mutex // guards onUnexpectedExit
+	onUnexpectedExit func(Log)
 
 	mu     sync.Mutex // guards the fields below
 	closed bool
@@ -120,7 +120,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNSVersion: programs.CoreDNSIn(b), surroundings: surroundings, controllers: o.Controllers}
+	l := &Lab{Version: v, Binaries: b, Proxy: o.Proxy, coreDNSVersion: programs.CoreDNSIn(b), surroundings: surroundings, controllerNames: o.Controllers}
 	switch {
 	case !o.DataPlane:
 		l.noDataPlaneReason = errors.New("the lab was started without nodes")
@@ -133,7 +133,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if servers <= 0 {
 		servers = controlplane.ServersThatFit()
 	}
-	l.pool = apiservers.NewPool(servers, l.start)
+	l.serverPool = apiservers.NewPool(servers, l.start)
 	return l, nil
 }
 
@@ -214,14 +214,14 @@ func (l *Lab) Describe() candidate.Description {
 }
 
 // ControlPlane implements candidate.Candidate. Requests for the same ranges share an API server. An exclusive request
-// gets a server to itself, cleared of earlier objects. A caller that holds a lease and asks for another may block
+// gets a dedicated server, cleared of earlier objects. A caller that holds a lease and asks for another may block
 // forever if the maximum number of servers is already leased.
 func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.ControlPlane, error) {
 	r, err := apiservers.ParseRanges(q, l.Version)
 	if err != nil {
 		return nil, err
 	}
-	le, err := l.pool.Acquire(ctx, r, q.Exclusive)
+	le, err := l.serverPool.Acquire(ctx, r, q.Exclusive)
 	if err != nil {
 		return nil, err
 	}
@@ -229,8 +229,8 @@ func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.
 	switch {
 	case q.ServiceCIDRController:
 		c.Controller, err = c.Server.StartServiceCIDRController(ctx)
-	case q.Exclusive && l.controllers != "":
-		c.Controller, err = c.Server.StartControllers(l.controllers)
+	case q.Exclusive && l.controllerNames != "":
+		c.Controller, err = c.Server.StartControllers(l.controllerNames)
 	}
 	if err != nil {
 		le.Release()
@@ -284,7 +284,7 @@ func (l *Lab) Close(context.Context) error {
 	}
 	l.World, l.clusterErr = nil, apiservers.ErrClosed
 	l.clusterMu.Unlock()
-	l.pool.Close()
+	l.serverPool.Close()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true

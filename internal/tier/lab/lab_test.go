@@ -119,7 +119,7 @@ func TestLabPassesTheRangesToTheServer(t *testing.T) {
 	}
 }
 
-// An API server with nodes must serve the APIs of an ordinary cluster. One that only API checks use must serve fewer.
+// An API server with nodes must serve the APIs of an ordinary cluster. A server that only API checks use must serve fewer APIs.
 func TestServersForChecksServeServicesOnly(t *testing.T) {
 	l := newFakeLab(t)
 	cp, err := l.ControlPlane(t.Context(), candidate.Request{})
