@@ -31,13 +31,13 @@ type APIServer struct {
 	// Reach is the address at which nodes reach the server. Without nodes it is the zero value, and the server listens only on loopback.
 	Reach netip.Addr
 
-	home       string // the subdirectory of dir that holds this server's files
-	etcdPrefix string
-	gates      map[string]bool
-	Port       int
-	token      string
-	ca         *certificates.Authority
-	Client     *apiservers.Client
+	serverDir    string // the subdirectory of dir that holds this server's files
+	etcdPrefix   string
+	featureGates map[string]bool
+	Port         int
+	token        string
+	ca           *certificates.Authority
+	Client       *apiservers.Client
 
 	mu         sync.Mutex
 	Process    *process.Process
@@ -53,10 +53,10 @@ func advertiseAddress(primary netip.Prefix) string {
 	return "192.0.2.1"
 }
 
-// StartAPIServer starts kube-apiserver and waits until it is ready and can allocate cluster IPs. If serving is not nil, it is called
-// as soon as the server accepts writes, which is about a second earlier. StartAPIServer also waits for serving to return.
+// StartAPIServer starts kube-apiserver and waits until it is ready and can allocate cluster IPs. If onWritable is not nil, it is called
+// as soon as the server accepts writes, which is about a second earlier. StartAPIServer also waits for onWritable to return.
 func StartAPIServer(
-	ctx context.Context, v programs.Version, b *programs.Binaries, d *process.RunDir, ca *certificates.Authority, e *Etcd, r apiservers.Ranges, reach netip.Addr, detached bool, serving func(*APIServer) error,
+	ctx context.Context, v programs.Version, b *programs.Binaries, d *process.RunDir, ca *certificates.Authority, e *Etcd, r apiservers.Ranges, reach netip.Addr, detached bool, onWritable func(*APIServer) error,
 ) (*APIServer, error) {
 	home, err := os.MkdirTemp(d.Path, "apiserver-")
 	if err != nil {
@@ -64,9 +64,9 @@ func StartAPIServer(
 	}
 	s := &APIServer{
 		Version: v, Binaries: b, dir: d, Etcd: e, Ranges: r, Reach: reach, Detached: detached,
-		home: home, etcdPrefix: "/" + filepath.Base(home), token: rand.Text(), ca: ca,
+		serverDir: home, etcdPrefix: "/" + filepath.Base(home), token: rand.Text(), ca: ca,
 	}
-	return s, s.start(ctx, serving)
+	return s, s.start(ctx, onWritable)
 }
 
 // startPeerServer starts a further kube-apiserver that shares the etcd data of s, but has the given feature gates.
@@ -77,7 +77,7 @@ func (s *APIServer) startPeerServer(ctx context.Context, gates map[string]bool) 
 	}
 	a := &APIServer{
 		Version: s.Version, Binaries: s.Binaries, dir: s.dir, Etcd: s.Etcd, Ranges: s.Ranges, Reach: s.Reach, Detached: s.Detached,
-		home: home, etcdPrefix: s.etcdPrefix, gates: gates, token: rand.Text(), ca: s.ca,
+		serverDir: home, etcdPrefix: s.etcdPrefix, featureGates: gates, token: rand.Text(), ca: s.ca,
 	}
 	if err := a.start(ctx, nil); errors.Is(err, process.ErrGate) {
 		os.RemoveAll(home) // if this fails, the files are removed later with the lab's directory
@@ -89,7 +89,7 @@ func (s *APIServer) startPeerServer(ctx context.Context, gates map[string]bool) 
 }
 
 // start writes the server's credentials and starts it on a free port.
-func (s *APIServer) start(ctx context.Context, serving func(*APIServer) error) error {
+func (s *APIServer) start(ctx context.Context, onWritable func(*APIServer) error) error {
 	if err := s.writeCredentials(); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (s *APIServer) start(ctx context.Context, serving func(*APIServer) error) e
 			return err
 		}
 		if err = s.startProcess(ctx); err == nil {
-			err = s.waitUntilUsable(ctx, serving)
+			err = s.waitUntilUsable(ctx, onWritable)
 		}
 		if err == nil {
 			return nil
@@ -137,7 +137,7 @@ func (s *APIServer) writeCredentials() error {
 		"tls.crt": cert, "tls.key": key, "sa.key": signing, "sa.pub": public,
 		"tokens.csv": []byte(s.token + ",admin,admin,system:masters\n"),
 	} {
-		if err := os.WriteFile(filepath.Join(s.home, name), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(s.serverDir, name), content, 0o600); err != nil {
 			return err
 		}
 	}
@@ -146,7 +146,7 @@ func (s *APIServer) writeCredentials() error {
 
 // Args returns the server's command-line flags.
 func (s *APIServer) Args() []string {
-	file := func(name string) string { return filepath.Join(s.home, name) }
+	file := func(name string) string { return filepath.Join(s.serverDir, name) }
 	bind, advertise := "127.0.0.1", advertiseAddress(s.Ranges.Primary)
 	if s.Reach.IsValid() {
 		bind, advertise = "0.0.0.0", s.Reach.String() // safe, because only the lab's nodes can reach this network namespace
@@ -154,11 +154,11 @@ func (s *APIServer) Args() []string {
 			bind = "::" // also accepts IPv4 connections
 		}
 	}
-	serves := fullAPIFlags()
+	flags := fullAPIFlags()
 	if !s.Reach.IsValid() && !s.Detached && !s.Binaries.Servers.Replaced() { // only API checks use this server
-		serves = apiservers.ServicesOnly(s.Version.Minor)
+		flags = apiservers.ServicesOnly(s.Version.Minor)
 	}
-	serves = append(serves,
+	flags = append(flags,
 		"--etcd-servers="+s.Etcd.endpoint,
 		"--etcd-prefix="+s.etcdPrefix,
 		"--service-cluster-ip-range="+s.Ranges.String(),
@@ -166,7 +166,7 @@ func (s *APIServer) Args() []string {
 		"--bind-address="+bind,
 		fmt.Sprintf("--secure-port=%d", s.Port),
 		"--advertise-address="+advertise,
-		"--cert-dir="+s.home,
+		"--cert-dir="+s.serverDir,
 		"--tls-cert-file="+file("tls.crt"),
 		"--tls-private-key-file="+file("tls.key"),
 		"--token-auth-file="+file("tokens.csv"),
@@ -181,21 +181,21 @@ func (s *APIServer) Args() []string {
 		"--v=1",
 	)
 	if s.Reach.IsValid() { // node names do not resolve in DNS
-		serves = append(serves, "--kubelet-preferred-address-types=InternalIP")
+		flags = append(flags, "--kubelet-preferred-address-types=InternalIP")
 	}
 	userFlags := s.Binaries.Servers.APIServerFlags
-	return slices.Concat(serves, apiservers.GateFlags(s.Version.Minor, s.gates, userFlags), userFlags)
+	return slices.Concat(flags, apiservers.GateFlags(s.Version.Minor, s.featureGates, userFlags), userFlags)
 }
 
-// waitUntilUsable waits until the server is usable, and runs serving concurrently. It kills the server if either fails.
-func (s *APIServer) waitUntilUsable(ctx context.Context, serving func(*APIServer) error) error {
+// waitUntilUsable waits until the server is usable, and runs onWritable concurrently. It kills the server if either fails.
+func (s *APIServer) waitUntilUsable(ctx context.Context, onWritable func(*APIServer) error) error {
 	served := make(chan error, 1)
 	go func() {
-		if serving == nil {
+		if onWritable == nil {
 			served <- nil
 			return
 		}
-		served <- serving(s)
+		served <- onWritable(s)
 	}()
 	err := errors.Join(s.pollUntil(ctx, s.checkUsable), <-served)
 	if err != nil {
@@ -208,7 +208,7 @@ func (s *APIServer) waitUntilUsable(ctx context.Context, serving func(*APIServer
 func (s *APIServer) startProcess(ctx context.Context) error {
 	path, args := s.Binaries.APIServer()
 	p, err := process.Start(process.Command{
-		Name: string(programs.APIServer), Path: path, Args: append(args, s.Args()...), Log: s.home + ".log", Detached: s.Detached, Foreign: s.Binaries.Servers.Replaced(),
+		Name: string(programs.APIServer), Path: path, Args: append(args, s.Args()...), Log: s.serverDir + ".log", Detached: s.Detached, Foreign: s.Binaries.Servers.Replaced(),
 		Environment: s.dir.Mark(),
 	})
 	if err != nil {
@@ -227,8 +227,8 @@ func (s *APIServer) startProcess(ctx context.Context) error {
 	return err
 }
 
-// pollUntil polls reached until it returns nil. It fails if the process exits or StartTimeout passes.
-func (s *APIServer) pollUntil(ctx context.Context, reached func(context.Context) error) error {
+// pollUntil polls condition until it returns nil. It fails if the process exits or StartTimeout passes.
+func (s *APIServer) pollUntil(ctx context.Context, condition func(context.Context) error) error {
 	s.mu.Lock()
 	p := s.Process
 	s.mu.Unlock()
@@ -246,7 +246,7 @@ func (s *APIServer) pollUntil(ctx context.Context, reached func(context.Context)
 	}()
 	var last error
 	for {
-		if last = reached(ctx); last == nil {
+		if last = condition(ctx); last == nil {
 			return nil
 		}
 		select {
@@ -319,5 +319,5 @@ func (s *APIServer) killProcess() {
 func (s *APIServer) Stop() {
 	s.killProcess()
 	s.Client.Close()
-	os.RemoveAll(s.home) // if this fails, the files are removed later with the lab's directory
+	os.RemoveAll(s.serverDir) // if this fails, the files are removed later with the lab's directory
 }

@@ -19,7 +19,7 @@ type ControlPlane struct {
 	Server    *APIServer
 	// Controller is the kube-controller-manager process, or nil if none was requested.
 	Controller *process.Process
-	// Changed is set once the server must not be reused. A restart may change its ranges, and the requests that it
+	// Changed is set once the server must not be reused. A restart may change the server's ranges, and the requests that a restart
 	// interrupts leak entries in the allocation bitmaps, which cannot be removed through the API.
 	Changed bool
 
@@ -42,7 +42,7 @@ func (c *ControlPlane) NodePorts() (first, last int) {
 	return c.Ranges.NodePorts.First, c.Ranges.NodePorts.Last
 }
 
-// Restart implements candidate.ServerOwner. It needs an exclusive lease, because the requests of other checks would fail.
+// Restart implements candidate.ServerOwner. It needs an exclusive lease, because a restart would make the requests of other checks fail.
 func (c *ControlPlane) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !c.Exclusive {
 		return errors.New("cannot restart a control plane that is not leased exclusively")
@@ -87,7 +87,7 @@ func (c *ControlPlane) Alive(context.Context) error {
 	return err
 }
 
-// Release implements candidate.ControlPlane. The pool starts another server if this one was restarted.
+// Release implements candidate.ControlPlane. If the check restarted the server, Release kills it, and the pool starts a replacement.
 func (c *ControlPlane) Release() {
 	if c.Controller != nil {
 		c.Controller.Kill()

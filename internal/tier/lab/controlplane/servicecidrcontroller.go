@@ -21,7 +21,7 @@ func (s *APIServer) StartServiceCIDRController(ctx context.Context) (*process.Pr
 	}
 	err = s.pollUntil(ctx, func(ctx context.Context) error {
 		if !p.Alive() {
-			return nil // reported below
+			return nil // stop polling; the exit is reported below
 		}
 		return s.Client.DefaultRangeHeld(ctx)
 	})
@@ -42,11 +42,11 @@ func (s *APIServer) StartControllers(controllers string) (*process.Process, erro
 	if err != nil {
 		return nil, err
 	}
-	kubeconfig := filepath.Join(s.home, "controller.kubeconfig")
+	kubeconfig := filepath.Join(s.serverDir, "controller.kubeconfig")
 	if err := wholefile.Write(kubeconfig, content, 0o600); err != nil {
 		return nil, err
 	}
-	p, err := process.Start(ControllerManager(s.Binaries, kubeconfig, controllers, s.home+"-controller.log"))
+	p, err := process.Start(ControllerManager(s.Binaries, kubeconfig, controllers, s.serverDir+"-controller.log"))
 	if err != nil {
 		return nil, err
 	}
