@@ -63,8 +63,8 @@ func (w *World) readBalancers() (all []loadBalancer, err error) {
 
 // balancerTarget is one backend of a load balancer: the node that it sends connections through, and their destination address.
 type balancerTarget struct {
-	via *Node
-	to  netip.AddrPort
+	viaNode *Node
+	to      netip.AddrPort
 }
 
 // healthCheckNodePort returns spec.healthCheckNodePort of the Service whose load balancer has address, or 0 if there is none.
@@ -89,14 +89,14 @@ func (n *Node) addressInFamilyOf(a netip.Addr) netip.Addr {
 	return own[slices.IndexFunc(own, func(o netip.Addr) bool { return o.Is4() == a.Is4() })]
 }
 
-// healthyTargets returns the targets whose node responds with 200 on the health check node port, and so has local endpoints.
+// healthyTargets returns the targets whose node responds with 200 on the health check node port, which means that the node has local endpoints.
 func (d *dataPlane) healthyTargets(ctx context.Context, targets []balancerTarget, port int) (passed []balancerTarget, err error) {
 	for _, w := range targets {
-		namespace, source, err := d.clientNamespaceAndAddress(candidate.Client{Gateway: w.via.Name}, w.to.Addr())
+		namespace, source, err := d.clientNamespaceAndAddress(candidate.Client{Gateway: w.viaNode.Name}, w.to.Addr())
 		if err != nil {
 			return nil, err
 		}
-		check := candidate.Probe{To: netip.AddrPortFrom(w.via.addressInFamilyOf(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
+		check := candidate.Probe{To: netip.AddrPortFrom(w.viaNode.addressInFamilyOf(w.to.Addr()), uint16(port)), Protocol: corev1.ProtocolTCP, Path: candidate.HealthCheckPath}
 		outcome := d.prober.Send(ctx, namespace.Do, check, source)[0]
 		if outcome.HTTP != nil && outcome.HTTP.Code == http.StatusOK {
 			passed = append(passed, w)
@@ -106,7 +106,7 @@ func (d *dataPlane) healthyTargets(ctx context.Context, targets []balancerTarget
 }
 
 // balancerTargets returns the targets of the load balancer that listens on p.To, or nil if there is no such load balancer. Each of
-// its nodes is a target, at the Service's node port if it has one. With externalTrafficPolicy: Local, only nodes that pass the
+// the load balancer's nodes is a target, at the Service's node port if it has one. With externalTrafficPolicy: Local, only nodes that pass the
 // health check count. Nodes that other checks added are ignored. A destination outside loadBalancerCIDRs goes through the first node.
 func (d *dataPlane) balancerTargets(ctx context.Context, p *candidate.Probe) (targets []balancerTarget, err error) {
 	if !slices.ContainsFunc(loadBalancerCIDRs, func(r netip.Prefix) bool { return r.Contains(p.To.Addr()) }) {
@@ -156,7 +156,7 @@ func (d *dataPlane) sendViaLoadBalancer(ctx context.Context, p candidate.Probe) 
 		w := targets[k%len(targets)]
 		var namespace *network.Namespace
 		var source netip.Addr
-		if namespace, source, err = d.clientNamespaceAndAddress(candidate.Client{Gateway: w.via.Name}, w.to.Addr()); err != nil {
+		if namespace, source, err = d.clientNamespaceAndAddress(candidate.Client{Gateway: w.viaNode.Name}, w.to.Addr()); err != nil {
 			return nil, err
 		}
 		attempt := p

@@ -11,27 +11,27 @@ import (
 
 // Controllers manages the cluster's kube-controller-manager, which a check may stop for a while. It is safe for concurrent use.
 type Controllers struct {
-	mu      sync.Mutex
-	names   string // the comma-separated controller names
-	process *process.Process
-	starts  int
-	down    bool // a check has stopped the process
+	mu              sync.Mutex
+	controllerNames string // the comma-separated controller names
+	process         *process.Process
+	startCount      int
+	stoppedByCheck  bool // a check has stopped the process
 }
 
 func (c *Controllers) start(w *World, names string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.names = names
+	c.controllerNames = names
 	return c.startProcess(w)
 }
 
 func (c *Controllers) startProcess(w *World) error {
 	log := "controllers.log"
-	c.starts++
-	if c.starts > 1 { // use a new file, to keep the log of the previous process
-		log = fmt.Sprintf("controllers-%d.log", c.starts)
+	c.startCount++
+	if c.startCount > 1 { // use a new file, to keep the log of the previous process
+		log = fmt.Sprintf("controllers-%d.log", c.startCount)
 	}
-	p, err := process.Start(controlplane.ControllerManager(w.parts.Binaries, w.Kubeconfig, c.names, w.parts.Dir.File(log)))
+	p, err := process.Start(controlplane.ControllerManager(w.parts.Binaries, w.Kubeconfig, c.controllerNames, w.parts.Dir.File(log)))
 	if err != nil {
 		return err
 	}
@@ -44,13 +44,13 @@ func (c *Controllers) setRunning(w *World, run bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case run != c.down:
+	case run != c.stoppedByCheck:
 		return nil
 	case run:
-		c.down = false
+		c.stoppedByCheck = false
 		return c.startProcess(w)
 	}
-	c.down = true
+	c.stoppedByCheck = true
 	c.process.Kill()
 	w.parts.Dir.Forget(c.process)
 	return nil
@@ -60,7 +60,7 @@ func (c *Controllers) setRunning(w *World, run bool) error {
 func (c *Controllers) Alive() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.down || c.process.Alive() {
+	if c.stoppedByCheck || c.process.Alive() {
 		return nil
 	}
 	return c.process.DiedError()

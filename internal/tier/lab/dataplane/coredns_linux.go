@@ -20,7 +20,7 @@ import (
 type dnsServer struct {
 	mu      sync.Mutex
 	process *process.Process
-	err     error // a failed start is not retried, or every check would wait for it
+	err     error // why the start failed; it is not retried, because every check would wait for it to fail again
 	stopped bool
 }
 

@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wholefile"
 )
 
-// World is the lab's cluster, which all checks of traffic share. It has a dedicated API server, the endpoint controllers,
+// World is the lab's cluster, which all traffic checks share. It has a dedicated API server, the endpoint controllers,
 // a network of Linux namespaces, and a proxy on every node.
 type World struct {
 	parts              Parts
@@ -36,20 +36,20 @@ type World struct {
 	Kubeconfig         string
 	Path               string // the PATH environment variable of the proxies
 	Shared             []*Node
-	startupDone        bool   // once true, any node that is added belongs to one check
+	startupDone        bool   // true once the shared nodes run; any node that is added later belongs to one check
 	clientPodNamespace string // the Kubernetes namespace of the shared client pods
 	dns                dnsServer
 
-	mu             sync.Mutex
-	outside        map[*Node]*network.Outside
-	external       candidate.ExternalAddresses
-	idleClientPods candidate.IdlePods[*pod]
-	ports          traffic.Ports
+	mu                  sync.Mutex
+	externalClients     map[*Node]*network.Outside
+	externalAddressPool candidate.ExternalAddresses
+	idleClientPods      candidate.IdlePods[*pod]
+	sourcePorts         traffic.Ports
 }
 
 // StartWorld starts a cluster, and returns once its proxies are ready. On error it leaves nothing running.
 func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
-	w := &World{parts: p, clientPodNamespace: metav1.NamespaceDefault, outside: map[*Node]*network.Outside{}}
+	w := &World{parts: p, clientPodNamespace: metav1.NamespaceDefault, externalClients: map[*Node]*network.Outside{}}
 	defer func() {
 		if err != nil {
 			w.Stop()
@@ -58,7 +58,7 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if err := checkNAT(p.Proxy, iptablesWorks, legacyIPTablesWorks); err != nil {
 		return nil, err
 	}
-	if w.Path, err = proxySearchPath(p.Dir); err != nil {
+	if w.Path, err = prepareProxySearchPath(p.Dir); err != nil {
 		return nil, err
 	}
 	if w.fabric, err = network.NewFabric(); err != nil {
@@ -82,7 +82,7 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Unlike proxies, the controllers exit at once if the API server is not ready, so they start after it.
+	// Unlike proxies, the controllers exit at once if the API server is not ready, so they start after the API server is ready.
 	if err := w.Controllers.start(w, c.Controllers); err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (w *World) Alive() error {
 		return w.Balancers.DiedError()
 	}
 	for _, n := range w.Shared {
-		if err := n.proxyDied(); err != nil {
+		if err := n.unexpectedProxyExitError(); err != nil {
 			return err
 		}
 	}
@@ -149,11 +149,11 @@ func (w *World) Stop() {
 	for _, n := range w.Shared {
 		if n != nil {
 			n.StopProxy()
-			n.tearDown()
+			n.runTeardownCommand()
 		}
 	}
 	for _, p := range w.idleClientPods.TakeAll() {
-		p.kill()
+		p.closeBackend()
 		p.network.Close() // the kernel removes the veth pair with the namespace, asynchronously
 	}
 	w.dns.stop(w.parts.Dir)
@@ -166,7 +166,7 @@ func (w *World) Stop() {
 	if w.Server != nil {
 		w.Server.Stop()
 	}
-	for _, o := range w.outside {
+	for _, o := range w.externalClients {
 		o.Remove()
 	}
 	for _, n := range w.Shared {
@@ -183,7 +183,7 @@ func (w *World) Stop() {
 func (w *World) externalClientVia(n *Node) (*network.Outside, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if o := w.outside[n]; o != nil {
+	if o := w.externalClients[n]; o != nil {
 		return o, nil
 	}
 	o, err := w.fabric.AddOutside(n.network, candidate.ClientAddresses)
@@ -194,16 +194,16 @@ func (w *World) externalClientVia(n *Node) (*network.Outside, error) {
 		o.Remove()
 		return nil, err
 	}
-	w.outside[n] = o
+	w.externalClients[n] = o
 	return o, nil
 }
 
 func (w *World) removeExternalClient(n *Node) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if o := w.outside[n]; o != nil {
+	if o := w.externalClients[n]; o != nil {
 		o.Remove()
-		delete(w.outside, n)
+		delete(w.externalClients, n)
 	}
 }
 
@@ -214,22 +214,22 @@ func (w *World) Lease(q candidate.DataPlaneRequest) (candidate.DataPlane, error)
 	}
 	return &dataPlane{
 		ControlPlane: controlplane.ControlPlane{Ranges: w.Server.Ranges, Server: w.Server}, cluster: w,
-		addedNodes: map[string]*Node{},
-		addresses:  w.external.Take(), prober: traffic.Prober{Ports: &w.ports},
+		addedNodes:        map[string]*Node{},
+		externalAddresses: w.externalAddressPool.Take(), prober: traffic.Prober{Ports: &w.sourcePorts},
 	}, nil
 }
 
 type dataPlane struct {
 	controlplane.ControlPlane
-	cluster   *World
-	addresses []netip.Addr
+	cluster           *World
+	externalAddresses []netip.Addr
 
 	prober traffic.Prober
 
 	pods candidate.LeasedPods[*pod]
 
 	mu         sync.Mutex
-	addedNodes map[string]*Node // nil once released
+	addedNodes map[string]*Node // keyed by name; nil once the lease is released
 
 	stoppedControllers atomic.Bool
 }
@@ -254,7 +254,7 @@ func (d *dataPlane) Alive(context.Context) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, n := range d.addedNodes {
-		if err := n.proxyDied(); err != nil {
+		if err := n.unexpectedProxyExitError(); err != nil {
 			return err
 		}
 	}
@@ -262,7 +262,7 @@ func (d *dataPlane) Alive(context.Context) error {
 }
 
 // ExternalAddresses implements candidate.DataPlane.
-func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
+func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.externalAddresses }
 
 // Pass implements candidate.DataPlane.
 func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error {
@@ -364,7 +364,7 @@ func (s *Parts) checkProxyConfigurable(p candidate.ProxyConfiguration) error {
 		if err := CheckPrograms(ProxyOptions{Mode: p.Mode}); err != nil && p.Mode != candidate.IPVS {
 			return candidate.Unavailable("%v", err)
 		}
-		if p.Mode == candidate.NFTables && !nftablesWork() {
+		if p.Mode == candidate.NFTables && !nftablesWorks() {
 			return candidate.Unavailable("the nodes' kernel does not support nftables for IPv4")
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // World is a stub for the lab's cluster of nodes, which needs Linux.
 type World struct{}
 
-// StartWorld is never called here, because NodesWork fails first.
+// StartWorld is never called on this system, because NodesWork fails first.
 func StartWorld(context.Context, Parts, Cluster) (*World, error) { return nil, errors.ErrUnsupported }
 
 func (*World) Alive() error { return errors.ErrUnsupported }

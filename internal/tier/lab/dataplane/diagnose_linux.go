@@ -19,7 +19,7 @@ import (
 const maxDiagnosisLines = 12
 
 // Diagnose implements candidate.DataPlane. It describes the Service at the given address, its EndpointSlices, and the related proxy
-// rules and conntrack entries. Those come from the nodes that the check added or, if it added none, from the shared nodes.
+// rules and conntrack entries. The rules and entries come from the nodes that the check added or, if it added none, from the shared nodes.
 func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, error) {
 	var b strings.Builder
 	all, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
@@ -39,7 +39,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 		nodes = d.cluster.Shared
 	}
 	for _, n := range nodes {
-		rules, err := n.run(ctx, rulesScript(to, svc))
+		rules, err := n.run(ctx, printRulesScript(to, svc))
 		if err != nil {
 			rules += fmt.Sprintf("(%v)\n", err)
 		}
@@ -80,9 +80,9 @@ func formatCondition(b *bool) string {
 	return fmt.Sprint(*b)
 }
 
-// rulesScript returns a script that prints the proxy rules, of any mode, that mention the address, the Service or its
+// printRulesScript returns a script that prints the proxy rules, of any mode, that mention the address, the Service or its
 // node port. The script also prints the conntrack entries for the destination.
-func rulesScript(to netip.AddrPort, service *corev1.Service) string {
+func printRulesScript(to netip.AddrPort, service *corev1.Service) string {
 	iptables, family := "iptables-save", "ip"
 	address := to.Addr().Unmap()
 	if address.Is6() {

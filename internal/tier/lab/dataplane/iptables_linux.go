@@ -15,11 +15,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// proxySearchPath returns the PATH for proxies. In three cases the PATH makes iptables run iptables-legacy, if that works.
+// prepareProxySearchPath returns the PATH for proxies. In three cases the PATH makes iptables run iptables-legacy, if that works.
 // First, in a user namespace iptables-nft sends all changes in one message, which cannot exceed net.core.wmem_default and
 // overflows at about fifty Services. Second, some kernels, such as Debian's user-mode-linux, lack the nftables tables that
 // iptables-nft needs. Third, in any User-mode Linux guest, iptables-nft takes twice as long.
-func proxySearchPath(d *process.RunDir) (string, error) {
+func prepareProxySearchPath(d *process.RunDir) (string, error) {
 	if !inUserNamespace() && !isolation.InGuest() && iptablesWorks() || !legacyIPTablesWorks() {
 		return process.SystemPath, nil
 	}
@@ -57,9 +57,9 @@ var iptablesWorks = sync.OnceValue(func() bool {
 	return scriptSucceeds("iptables -t nat -N CONFORMANCE-PROBE && iptables -t nat -X CONFORMANCE-PROBE")
 })
 
-// nftablesWork reports whether the kernel supports what kube-proxy's nftables mode needs: an ip table with a nat chain.
+// nftablesWorks reports whether the kernel supports what kube-proxy's nftables mode needs: an ip table with a nat chain.
 // Like iptablesWorks it runs only once, because concurrent attempts would delete each other's table.
-var nftablesWork = sync.OnceValue(func() bool {
+var nftablesWorks = sync.OnceValue(func() bool {
 	return scriptSucceeds("nft 'add table ip conformance-probe; add chain ip conformance-probe nat { type nat hook output priority -100; }' && nft delete table ip conformance-probe")
 })
 

@@ -29,12 +29,12 @@ type ProxyOptions struct {
 	// CIDRs. {cgroup} expands to the cgroup v2 directory that holds the processes and sockets of the node and its pods,
 	// or to nothing if nodes cannot have cgroups.
 	Command string
-	// Ready, if set, is run repeatedly in a node's network namespace until it succeeds, which means that Command's proxy
+	// Ready, if set, is run repeatedly in a node's network namespace until it succeeds, which means that the custom proxy
 	// is ready. This command and the following ones have the same placeholders as Command.
 	Ready string
-	// UsesIPVS is whether Command needs IPVS in the kernel, as mode ipvs of kube-proxy does.
+	// UsesIPVS is set if the custom proxy needs IPVS in the kernel, as kube-proxy does in ipvs mode.
 	UsesIPVS bool
-	// Setup, if set, runs in each node's network namespace before the proxy starts. Teardown runs there after the proxy has stopped.
+	// Setup, if set, runs in each node's network namespace before the proxy starts. Teardown runs in the same namespace after the proxy stops.
 	Setup, Teardown string
 	// PodSetup, if set, runs in the node's network namespace for each pod, like a CNI plugin: after the pod's network is
 	// up and before any traffic. PodTeardown runs before the network is removed. {pod-interface} expands to the node's
@@ -60,9 +60,9 @@ func (o ProxyOptions) NeedsGuest() bool {
 	return isolation.NeedsGuest(o.UsesIPVS || o.Mode == candidate.IPVS)
 }
 
-// proxyPrograms lists the programs that kube-proxy calls in each of candidate.ProxyModes, with their Debian packages.
+// programsByProxyMode maps each of candidate.ProxyModes to the programs that kube-proxy calls in that mode, and each program to its Debian package.
 // Programs that every mode needs are omitted.
-var proxyPrograms = map[string]map[string]string{
+var programsByProxyMode = map[string]map[string]string{
 	candidate.IPTables: {"iptables": "iptables", "iptables-restore": "iptables", "ip6tables": "iptables"},
 	candidate.NFTables: {"nft": "nftables"},
 	candidate.IPVS:     {"iptables": "iptables", "iptables-restore": "iptables", "ipset": "ipset", "ipvsadm": "ipvsadm"},
@@ -73,7 +73,7 @@ func CheckPrograms(o ProxyOptions) error {
 	if o.Command != "" {
 		return nil
 	}
-	needed := proxyPrograms[o.Mode]
+	needed := programsByProxyMode[o.Mode]
 	for _, program := range slices.Sorted(maps.Keys(needed)) {
 		if !process.OnSystemPath(program) {
 			return fmt.Errorf("kube-proxy in %s mode requires %s, which was not found; install it (Debian: apt-get install %s)", o.Mode, program, needed[program])
@@ -131,15 +131,15 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 	return yaml.Marshal(config)
 }
 
-// mergeMaps copies the entries of changes to the map into. It merges nested maps recursively.
-func mergeMaps(into, changes map[string]any) {
-	for name, value := range changes {
+// mergeMaps copies the entries of src to dst. It merges nested maps recursively.
+func mergeMaps(dst, src map[string]any) {
+	for name, value := range src {
 		section, deep := value.(map[string]any)
-		if own, has := into[name].(map[string]any); deep && has {
+		if own, has := dst[name].(map[string]any); deep && has {
 			mergeMaps(own, section)
 			continue
 		}
-		into[name] = value
+		dst[name] = value
 	}
 }
 

@@ -70,8 +70,8 @@ func TestProxyCommandFillsItsPlaceholders(t *testing.T) {
 }
 
 func TestAModeWhoseProgramsAreMissingSaysWhatToInstall(t *testing.T) {
-	proxyPrograms["fantasy"] = map[string]string{"no-such-program": "no-such-package"}
-	defer delete(proxyPrograms, "fantasy")
+	programsByProxyMode["fantasy"] = map[string]string{"no-such-program": "no-such-package"}
+	defer delete(programsByProxyMode, "fantasy")
 	if err := CheckPrograms(ProxyOptions{Mode: "fantasy"}); err == nil || !strings.Contains(err.Error(), "apt-get install no-such-package") {
 		t.Errorf("got %v", err)
 	}

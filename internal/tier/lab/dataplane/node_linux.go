@@ -55,7 +55,7 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 	if err := n.createObject(ctx); err != nil {
 		return nil, err
 	}
-	if err := n.setUp(ctx); err != nil {
+	if err := n.runSetupCommand(ctx); err != nil {
 		return nil, err
 	}
 	if proxy.Absent {
@@ -119,7 +119,7 @@ func (n *Node) createObject(ctx context.Context) error {
 	return nil
 }
 
-// Described returns the description of the node that checks get.
+// Described returns the node as a candidate.Node, which is the form that checks use.
 func (n *Node) Described() candidate.Node {
 	return candidate.Node{Name: n.Name, Zone: n.zone, Addresses: n.network.Addresses, SecondaryAddresses: n.network.Secondary}
 }
@@ -138,7 +138,7 @@ func (n *Node) writeProxyConfig(p candidate.ProxyConfiguration) error {
 }
 
 // environment returns the extra variables for programs on the node. Each node has its own iptables lock file. Nodes
-// that shared one would block each other, and kube-proxy waits at most five seconds for the lock.
+// that shared a lock file would block each other, and kube-proxy waits at most five seconds for the lock.
 func (n *Node) environment() []string {
 	return []string{"PATH=" + process.BeforeOwnPath(n.cluster.Path), "XTABLES_LOCKFILE=" + n.File(".lock")}
 }
@@ -184,8 +184,8 @@ func (n *Node) StopProxy() {
 	}
 }
 
-// proxyDied returns an error that describes the proxy's exit, if it exited unexpectedly.
-func (n *Node) proxyDied() error {
+// unexpectedProxyExitError returns an error that describes the proxy's exit, if it exited unexpectedly.
+func (n *Node) unexpectedProxyExitError() error {
 	n.mu.Lock()
 	proxy := n.proxy
 	n.mu.Unlock()
@@ -208,13 +208,13 @@ func (n *Node) proxyState() candidate.ProxyState {
 // WaitUntilItServes waits until kube-proxy is healthy or, for a custom proxy, until the proxy-ready command succeeds.
 func (n *Node) WaitUntilItServes(ctx context.Context) error {
 	if n.cluster.parts.Proxy.Command == "" {
-		return n.waitHealthy(ctx)
+		return n.waitForHealthEndpoint(ctx)
 	}
-	return n.waitReady(ctx)
+	return n.waitForReadyCommand(ctx)
 }
 
-// waitHealthy waits until kube-proxy's health endpoint returns 200.
-func (n *Node) waitHealthy(ctx context.Context) error {
+// waitForHealthEndpoint waits until kube-proxy's health endpoint returns 200.
+func (n *Node) waitForHealthEndpoint(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", controlplane.StartTimeout))
 	defer cancel()
 	url := fmt.Sprintf("http://%s/healthz", netip.AddrPortFrom(n.network.Addresses[0], candidate.ProxyHealthPort))
@@ -240,10 +240,10 @@ func (n *Node) waitHealthy(ctx context.Context) error {
 	}
 }
 
-// lastSyncMetric names kube-proxy's metric for the time of its last sync, per IP family. It is absent or zero before the first sync.
-const lastSyncMetric = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
+// lastSyncMetricName names kube-proxy's metric for the time of its last sync, per IP family. It is absent or zero before the first sync.
+const lastSyncMetricName = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
 
-// WaitFirstSync waits until kube-proxy has written its rules. Its health endpoint returns 200 even before that.
+// WaitFirstSync waits until kube-proxy has written its rules. It reads the metrics, because the health endpoint returns 200 earlier.
 func (n *Node) WaitFirstSync(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its metrics show no sync after %s", controlplane.StartTimeout))
 	defer cancel()
@@ -280,7 +280,7 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 func hasSynced(metrics string) bool {
 	synced := false
 	for line := range strings.Lines(metrics) {
-		if !strings.HasPrefix(line, lastSyncMetric) {
+		if !strings.HasPrefix(line, lastSyncMetricName) {
 			continue
 		}
 		fields := strings.Fields(line)
@@ -295,7 +295,7 @@ func hasSynced(metrics string) bool {
 // remove removes the node's proxy, Node object and network, even if ctx is canceled.
 func (n *Node) remove(ctx context.Context) error {
 	n.StopProxy()
-	n.tearDown()
+	n.runTeardownCommand()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
 	err := candidate.Delete(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, metav1.DeleteOptions{})

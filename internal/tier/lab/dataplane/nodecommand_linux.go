@@ -39,7 +39,7 @@ func (n *Node) runCustomCommand(ctx context.Context, command string) error {
 	return cmd.Wait()
 }
 
-func (n *Node) setUp(ctx context.Context) error {
+func (n *Node) runSetupCommand(ctx context.Context) error {
 	if n.cluster.parts.Proxy.Setup == "" {
 		return nil
 	}
@@ -52,8 +52,8 @@ func (n *Node) setUp(ctx context.Context) error {
 	return nil
 }
 
-// tearDown undoes setUp, even after an interrupt. A failure is only logged, because the node is being removed anyway.
-func (n *Node) tearDown() {
+// runTeardownCommand undoes runSetupCommand, even after an interrupt. A failure is only logged, because the node is being removed anyway.
+func (n *Node) runTeardownCommand() {
 	if !n.setupDone || n.cluster.parts.Proxy.Teardown == "" {
 		return
 	}
@@ -65,8 +65,8 @@ func (n *Node) tearDown() {
 	}
 }
 
-// waitReady waits until the proxy-ready command succeeds. Without such a command it returns at once, and checks rely on their retries.
-func (n *Node) waitReady(ctx context.Context) error {
+// waitForReadyCommand waits until the proxy-ready command succeeds. Without such a command it returns at once, and checks rely on their retries.
+func (n *Node) waitForReadyCommand(ctx context.Context) error {
 	if n.cluster.parts.Proxy.Ready == "" {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 // Cluster describes the cluster that StartWorld starts.
 type Cluster struct {
 	Ranges apiservers.Ranges
-	// Zones has the zone of each node, at least one.
+	// Zones lists the zone of each node. It must not be empty.
 	Zones []string
 	// Controllers is the value of kube-controller-manager's --controllers flag.
 	Controllers string

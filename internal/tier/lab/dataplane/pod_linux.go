@@ -20,9 +20,9 @@ import (
 // lab updates as a kubelet would.
 type pod struct {
 	candidate.Pod
-	node    *Node
-	network *network.Pod // nil for a host-network pod or a backend outside the cluster
-	outside *network.Outside
+	node           *Node
+	network        *network.Pod // nil for a host-network pod or a backend outside the cluster
+	externalClient *network.Outside
 	// setupDone is true between a successful pod-setup command and the teardown.
 	setupDone bool
 
@@ -35,8 +35,8 @@ func (p *pod) namespace() *network.Namespace {
 	switch {
 	case p.network != nil:
 		return p.network.Namespace
-	case p.outside != nil:
-		return p.outside.Namespace
+	case p.externalClient != nil:
+		return p.externalClient.Namespace
 	}
 	return p.node.network.Namespace
 }
@@ -103,11 +103,11 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 	p.Addresses = n.network.Addresses
 	switch {
 	case wanted.Outside:
-		if p.outside, err = n.cluster.externalClientVia(n); err != nil {
+		if p.externalClient, err = n.cluster.externalClientVia(n); err != nil {
 			return nil, err
 		}
 		p.Addresses = nil
-		for _, own := range p.outside.Addresses {
+		for _, own := range p.externalClient.Addresses {
 			p.Addresses = append(p.Addresses, own[candidate.OutsideBackend])
 		}
 	case !wanted.HostNetwork:
@@ -243,11 +243,11 @@ func (d *dataPlane) Kill(_ context.Context, name candidate.PodName) error {
 	if err != nil {
 		return err
 	}
-	p.kill()
+	p.closeBackend()
 	return nil
 }
 
-func (p *pod) kill() {
+func (p *pod) closeBackend() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.backend != nil {
@@ -267,7 +267,7 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 }
 
 func (p *pod) stop() {
-	p.kill()
+	p.closeBackend()
 	if p.network != nil {
 		if p.setupDone {
 			p.setupDone = false

@@ -27,12 +27,12 @@ import (
 // node, creates its network, starts a backend on its ports, and marks it Running. It ignores images and commands. A
 // single goroutine does all the work.
 type podAgent struct {
-	cluster       *World
-	objects       cache.Store
-	queue         workqueue.TypedRateLimitingInterface[string]
-	pods          map[string]*agentPod // keyed by NAMESPACE/NAME
-	outside       *network.Outside
-	boundPodCount int // the number of pods bound so far, for round-robin scheduling
+	cluster        *World
+	podStore       cache.Store
+	queue          workqueue.TypedRateLimitingInterface[string]
+	pods           map[string]*agentPod // keyed by NAMESPACE/NAME
+	externalClient *network.Outside
+	boundPodCount  int // the number of pods bound so far, for round-robin scheduling
 }
 
 // agentPod is a running pod, with the UID of the object that it was started for.
@@ -47,7 +47,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 		cluster: w, pods: map[string]*agentPod{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
 	}
-	if a.outside, err = w.externalClientVia(w.Shared[0]); err != nil {
+	if a.externalClient, err = w.externalClientVia(w.Shared[0]); err != nil {
 		return err
 	}
 	add := func(object any) {
@@ -56,7 +56,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 		}
 	}
 	var controller cache.Controller
-	a.objects, controller = cache.NewInformerWithOptions(cache.InformerOptions{
+	a.podStore, controller = cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: cache.NewListWatchFromClient(w.Api.CoreV1().RESTClient(), "pods", metav1.NamespaceAll, fields.Everything()),
 		ObjectType:    &corev1.Pod{},
 		Handler:       cache.ResourceEventHandlerFuncs{AddFunc: add, UpdateFunc: func(_, object any) { add(object) }, DeleteFunc: add},
@@ -88,7 +88,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 }
 
 func (a *podAgent) reconcile(ctx context.Context, key string) error {
-	item, exists, err := a.objects.GetByKey(key)
+	item, exists, err := a.podStore.GetByKey(key)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	}
 	switch {
 	case object.Spec.NodeName == "" && object.DeletionTimestamp == nil:
-		return a.bind(ctx, object)
+		return a.bindToNode(ctx, object)
 	case a.node(object.Spec.NodeName) == nil:
 		return nil // not a node of this lab
 	case object.DeletionTimestamp != nil:
@@ -133,8 +133,8 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	return a.markRunning(ctx, p, object)
 }
 
-// bind assigns a pod to a node, round-robin. The only scheduling constraint that it honors is the nodeSelector.
-func (a *podAgent) bind(ctx context.Context, object *corev1.Pod) error {
+// bindToNode assigns a pod to a node, round-robin. The only scheduling constraint that it honors is the nodeSelector.
+func (a *podAgent) bindToNode(ctx context.Context, object *corev1.Pod) error {
 	nodes, err := a.cluster.Api.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: labels.SelectorFromSet(object.Spec.NodeSelector).String()})
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (a *podAgent) markRunning(ctx context.Context, p *agentPod, object *corev1.
 // reportError logs why a pod could not be reconciled, and puts the reason in its status while it is Pending.
 func (a *podAgent) reportError(ctx context.Context, key string, reason error) {
 	fmt.Fprintf(os.Stderr, "%s pod %s: %v\n", time.Now().Format(time.DateTime), key, reason)
-	item, exists, err := a.objects.GetByKey(key)
+	item, exists, err := a.podStore.GetByKey(key)
 	if err != nil || !exists {
 		return
 	}
@@ -225,7 +225,7 @@ func (a *podAgent) reportError(ctx context.Context, key string, reason error) {
 	}
 	object.Status.Reason, object.Status.Message = "NotStarted", reason.Error()
 	if _, err := a.cluster.Api.CoreV1().Pods(object.Namespace).UpdateStatus(ctx, object, metav1.UpdateOptions{}); err != nil {
-		fmt.Fprintf(os.Stderr, "%s pod %s: update status: %v\n", time.Now().Format(time.DateTime), key, err) // the next failure retries the update
+		fmt.Fprintf(os.Stderr, "%s pod %s: update status: %v\n", time.Now().Format(time.DateTime), key, err) // the status update is retried after the next reconcile error
 	}
 }
 
@@ -253,7 +253,7 @@ func (a *podAgent) writePlaces() error {
 			return err
 		}
 	}
-	if err := add(externalClientPlaceName, a.outside.Namespace, a.outside.Addresses[0][0], a.outside.Addresses[1][0]); err != nil {
+	if err := add(externalClientPlaceName, a.externalClient.Namespace, a.externalClient.Addresses[0][0], a.externalClient.Addresses[1][0]); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.pods)) {

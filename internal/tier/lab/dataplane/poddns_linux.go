@@ -28,7 +28,7 @@ const (
 	dnsClusterIPOffset = 10
 )
 
-// GiveDNS sets up cluster DNS in a persistent lab. Nodes and pods reach it at the cluster IP of its Service, and so
+// GiveDNS sets up cluster DNS in a persistent lab. Nodes and pods reach CoreDNS at the cluster IP of the kube-dns Service, and so
 // through their proxies. It does nothing if there is no CoreDNS binary.
 func (w *World) GiveDNS(ctx context.Context) error {
 	if w.parts.CoreDNS == "" {
@@ -83,8 +83,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	return created.Spec.ClusterIP, err
 }
 
-// resolvConfPath is the resolver's configuration file; see resolv.conf(5).
-const resolvConfPath = "/etc/resolv.conf"
+const resolvConfPath = "/etc/resolv.conf" // see resolv.conf(5)
 
 // resolvConfContent returns the resolv.conf that a kubelet writes for pods in the "default" namespace. For pods in
 // other namespaces, `lab shell` overrides the search list with LOCALDOMAIN.
@@ -92,32 +91,32 @@ func resolvConfContent(address string) string {
 	return fmt.Sprintf("nameserver %s\nsearch %s\noptions ndots:5\n", address, programs.SearchList(metav1.NamespaceDefault))
 }
 
-// mountResolvConf writes content to source and bind-mounts source over file, in this process's mount namespace. It skips a missing file.
-func mountResolvConf(file, source, content string) error {
-	if err := os.WriteFile(source, []byte(content), 0o644); err != nil {
+// mountResolvConf writes content to sourcePath, and bind-mounts that file over resolvPath in this process's mount namespace, if resolvPath exists.
+func mountResolvConf(resolvPath, sourcePath, content string) error {
+	if err := os.WriteFile(sourcePath, []byte(content), 0o644); err != nil {
 		return err
 	}
-	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(resolvPath); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	target, err := os.Readlink(file)
+	target, err := os.Readlink(resolvPath)
 	if err == nil { // often a symlink into /run, which is empty in this mount namespace
 		if !filepath.IsAbs(target) {
-			target = filepath.Join(filepath.Dir(file), target)
+			target = filepath.Join(filepath.Dir(resolvPath), target)
 		}
 		if _, err := os.Stat(target); errors.Is(err, fs.ErrNotExist) {
 			if !strings.HasPrefix(target, "/run/") {
 				return nil // creating the target would change the host
 			}
 			if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-				return fmt.Errorf("create the target of symlink %s: %w", file, err)
+				return fmt.Errorf("create the target of symlink %s: %w", resolvPath, err)
 			}
 			return os.WriteFile(target, []byte(content), 0o644)
 		}
-		file = target
+		resolvPath = target
 	}
-	if err := unix.Mount(source, file, "", unix.MS_BIND, ""); err != nil {
-		return fmt.Errorf("use the cluster DNS (mount over %s): %w", file, err)
+	if err := unix.Mount(sourcePath, resolvPath, "", unix.MS_BIND, ""); err != nil {
+		return fmt.Errorf("use the cluster DNS (mount over %s): %w", resolvPath, err)
 	}
 	return nil
 }

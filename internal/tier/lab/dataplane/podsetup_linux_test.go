@@ -40,7 +40,7 @@ func init() {
 	}
 }
 
-// runPodHooks runs the fake program "plugger" in new namespaces. It returns its output, and what the two commands wrote to FILE.
+// runPodHooks runs the fake program "plugger" in new namespaces. It returns the program's output, and what the two commands wrote to FILE.
 func runPodHooks(t *testing.T, setup, teardown string) (output, written string) {
 	t.Helper()
 	prerequisite.Require(t, isolation.Works())

@@ -27,7 +27,7 @@ func (w *World) Recover(ctx context.Context, runID string) error {
 		return err
 	}
 	for _, n := range w.Shared {
-		// Restart every proxy, because one that is still running may be about to crash on an object that it has already read.
+		// Restart every proxy, because a proxy that is still running may be about to crash on an object that it has already read.
 		n.StopProxy()
 		if err := n.StartProxy(SharedProxy()); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (w *World) Recover(ctx context.Context, runID string) error {
 	w.dns.mu.Unlock()
 	var errs []error
 	if w.Controllers.Alive() != nil {
-		errs = append(errs, w.Controllers.start(w, w.Controllers.names))
+		errs = append(errs, w.Controllers.start(w, w.Controllers.controllerNames))
 	}
 	if w.Balancers != nil && !w.Balancers.Alive() {
 		errs = append(errs, w.startServiceController())
