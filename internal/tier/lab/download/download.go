@@ -26,9 +26,9 @@ type Client struct {
 	// Say receives one line for each retry, resume or restart, possibly concurrently. It may be nil.
 	Say func(line string)
 
-	http         *http.Client
-	pause        time.Duration // the delay before the first retry; it doubles each time
-	stallTimeout time.Duration // an attempt is canceled after this long without data
+	httpClient        *http.Client
+	initialRetryDelay time.Duration // the delay before the first retry; it doubles each time
+	stallTimeout      time.Duration // an attempt is canceled after this long without data
 }
 
 // The limits and timings of one download.
@@ -49,7 +49,7 @@ const (
 // New returns a client that honors HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 func New(say func(line string)) *Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone() // the default transport reads the proxy variables
-	return &Client{Say: say, http: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, pause: firstRetryDelay, stallTimeout: defaultStallTimeout}
+	return &Client{Say: say, httpClient: &http.Client{Transport: transport, CheckRedirect: checkRedirect}, initialRetryDelay: firstRetryDelay, stallTimeout: defaultStallTimeout}
 }
 
 // checkRedirect rejects long redirect chains and redirects from HTTPS to plain HTTP.
@@ -95,14 +95,14 @@ type localError struct{ error }
 func (e *localError) Unwrap() error { return e.error }
 
 // Transfer is the progress of a download. It may be read while Get runs.
-type Transfer struct{ done, total atomic.Int64 }
+type Transfer struct{ doneBytes, totalBytes atomic.Int64 }
 
 // Bytes returns the bytes downloaded so far and the total size, which is 0 while unknown.
-func (t *Transfer) Bytes() (done, total int64) { return t.done.Load(), t.total.Load() }
+func (t *Transfer) Bytes() (done, total int64) { return t.doneBytes.Load(), t.totalBytes.Load() }
 
-// Get downloads a URL to path, and succeeds only if its hexadecimal SHA-256 is want. Existing content at path is treated as the
+// Get downloads a URL to path, and succeeds only if its hexadecimal SHA-256 is wantSum. Existing content at path is treated as the
 // start of the file. On failure the partial file stays for a later call, except after a *MismatchError. t may be nil.
-func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *Transfer) (err error) {
+func (c *Client) Get(ctx context.Context, from *url.URL, wantSum, path string, t *Transfer) (err error) {
 	if t == nil {
 		t = new(Transfer)
 	}
@@ -114,8 +114,8 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 	if err := p.hashExistingBytes(); err != nil {
 		return err
 	}
-	if p.sum() == want {
-		t.total.Store(p.size)
+	if p.hexChecksum() == wantSum {
+		t.totalBytes.Store(p.size)
 		return nil
 	}
 	continued, restarted := p.size > 0, false
@@ -128,9 +128,9 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 		if p.size >= reached+minProgressBytes {
 			failed, reached = 0, p.size
 		}
-		got := p.sum()
+		got := p.hexChecksum()
 		switch {
-		case err == nil && got == want:
+		case err == nil && got == wantSum:
 			return nil
 		case err == nil && continued && !restarted: // the earlier bytes may belong to a different file
 			c.logf("%s: the resumed download is corrupt; restarting", baseName(from))
@@ -140,7 +140,7 @@ func (c *Client) Get(ctx context.Context, from *url.URL, want, path string, t *T
 			continued, restarted, reached = false, true, 0
 			continue
 		case err == nil:
-			return errors.Join(&MismatchError{redactedURL(from), want, got}, os.Remove(path))
+			return errors.Join(&MismatchError{redactedURL(from), wantSum, got}, os.Remove(path))
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		}
@@ -176,7 +176,7 @@ func (c *Client) Text(ctx context.Context, from *url.URL) (string, error) {
 
 // retryDelayAfter returns the delay before the next attempt: exponential backoff, or the server's Retry-After if that is longer.
 func (c *Client) retryDelayAfter(failed int, why error) time.Duration {
-	pause := c.pause << (failed - 1)
+	pause := c.initialRetryDelay << (failed - 1)
 	if status := (*StatusError)(nil); errors.As(why, &status) {
 		pause = max(pause, min(status.retryAfter, maxRetryDelay))
 	}
@@ -218,8 +218,8 @@ func isTransient(err error) bool {
 // errStalled cancels an attempt that has stopped receiving data.
 var errStalled = errors.New("the download stalled")
 
-// request sends a GET for the bytes from offset first onward, and passes the response to use. use calls touch to reset the stall timer.
-func (c *Client) request(ctx context.Context, from *url.URL, first int64, use func(r *http.Response, touch func()) error) error {
+// sendGet sends a GET for the bytes from the given offset onward. It passes the response to handle, which calls onProgress to reset the stall timer.
+func (c *Client) sendGet(ctx context.Context, from *url.URL, offset int64, handle func(r *http.Response, onProgress func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watch := time.AfterFunc(c.stallTimeout, func() { cancel(errStalled) })
@@ -229,14 +229,14 @@ func (c *Client) request(ctx context.Context, from *url.URL, first int64, use fu
 		return &localError{err}
 	}
 	req.Header.Set("User-Agent", "conformance")
-	req.Header.Set("Accept-Encoding", "identity") // the checksum covers the file's exact bytes
-	if first > 0 {
-		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", first))
+	req.Header.Set("Accept-Encoding", "identity") // forbid compression, because the checksum covers the file's exact bytes
+	if offset > 0 {
+		req.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
 	}
-	r, err := c.http.Do(req)
+	r, err := c.httpClient.Do(req)
 	if err == nil {
 		defer r.Body.Close()
-		err = use(r, func() { watch.Reset(c.stallTimeout) })
+		err = handle(r, func() { watch.Reset(c.stallTimeout) })
 	} else if failed := (*url.Error)(nil); errors.As(err, &failed) {
 		err = fmt.Errorf("%s: %w", redactedURL(from), failed.Err) // leave out failed.URL, because the URL of a redirect may contain a secret
 	}
@@ -256,7 +256,7 @@ func newStatusError(from *url.URL, r *http.Response) error {
 
 // downloadOnce downloads the rest of p, or the whole file if the server cannot resume. It reports whether it resumed an earlier download.
 func (c *Client) downloadOnce(ctx context.Context, from *url.URL, p *partialFile) (resumed bool, err error) {
-	err = c.request(ctx, from, p.size, func(r *http.Response, touch func()) error {
+	err = c.sendGet(ctx, from, p.size, func(r *http.Response, onProgress func()) error {
 		switch {
 		case r.StatusCode == http.StatusPartialContent && strings.HasPrefix(r.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", p.size)):
 			resumed = p.size > 0
@@ -276,9 +276,9 @@ func (c *Client) downloadOnce(ctx context.Context, from *url.URL, p *partialFile
 			return newStatusError(from, r)
 		}
 		if r.ContentLength >= 0 {
-			p.transfer.total.Store(p.size + r.ContentLength)
+			p.transfer.totalBytes.Store(p.size + r.ContentLength)
 		}
-		_, err := io.Copy(p, &progressReader{r.Body, touch})
+		_, err := io.Copy(p, &progressReader{r.Body, onProgress})
 		if err != nil && ctx.Err() == nil {
 			return fmt.Errorf("%s: connection lost after %s: %w", redactedURL(from), Size(p.size), err)
 		}
@@ -288,11 +288,11 @@ func (c *Client) downloadOnce(ctx context.Context, from *url.URL, p *partialFile
 }
 
 func (c *Client) downloadTextOnce(ctx context.Context, from *url.URL) (text string, err error) {
-	err = c.request(ctx, from, 0, func(r *http.Response, touch func()) error {
+	err = c.sendGet(ctx, from, 0, func(r *http.Response, onProgress func()) error {
 		if r.StatusCode != http.StatusOK {
 			return newStatusError(from, r)
 		}
-		all, err := io.ReadAll(io.LimitReader(&progressReader{r.Body, touch}, maxTextBytes+1))
+		all, err := io.ReadAll(io.LimitReader(&progressReader{r.Body, onProgress}, maxTextBytes+1))
 		if err != nil {
 			return fmt.Errorf("%s: %w", redactedURL(from), err)
 		}
@@ -305,16 +305,16 @@ func (c *Client) downloadTextOnce(ctx context.Context, from *url.URL) (text stri
 	return text, err
 }
 
-// progressReader calls touch after each read that returns data.
+// progressReader calls onProgress after each read that returns data.
 type progressReader struct {
 	io.Reader
-	touch func()
+	onProgress func()
 }
 
 func (t *progressReader) Read(b []byte) (int, error) {
 	n, err := t.Reader.Read(b)
 	if n > 0 {
-		t.touch()
+		t.onProgress()
 	}
 	return n, err
 }
@@ -332,7 +332,7 @@ func (p *partialFile) hashExistingBytes() (err error) {
 	if p.size, err = io.Copy(p.hash, p.file); err != nil {
 		return err
 	}
-	p.transfer.done.Store(p.size)
+	p.transfer.doneBytes.Store(p.size)
 	return nil
 }
 
@@ -343,7 +343,7 @@ func (p *partialFile) Write(b []byte) (int, error) {
 	n, err := p.file.Write(b)
 	p.hash.Write(b[:n])
 	p.size += int64(n)
-	p.transfer.done.Store(p.size)
+	p.transfer.doneBytes.Store(p.size)
 	if err != nil {
 		err = &localError{err}
 	}
@@ -353,7 +353,7 @@ func (p *partialFile) Write(b []byte) (int, error) {
 func (p *partialFile) restart() error {
 	p.hash.Reset()
 	p.size = 0
-	p.transfer.done.Store(0)
+	p.transfer.doneBytes.Store(0)
 	_, err := p.file.Seek(0, io.SeekStart)
 	if err = errors.Join(err, p.file.Truncate(0)); err != nil {
 		return &localError{err}
@@ -361,7 +361,7 @@ func (p *partialFile) restart() error {
 	return nil
 }
 
-func (p *partialFile) sum() string { return hex.EncodeToString(p.hash.Sum(nil)) }
+func (p *partialFile) hexChecksum() string { return hex.EncodeToString(p.hash.Sum(nil)) }
 
 func baseName(u *url.URL) string { return path.Base(u.Path) }
 

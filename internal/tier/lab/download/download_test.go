@@ -35,21 +35,21 @@ func sha256Hex(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// fileServer is an HTTP server that serves the test file, unless startFileServer's misbehave function has handled the request.
+// fileServer is an HTTP server that serves the test file, unless the intercept function given to startFileServer has handled the request.
 type fileServer struct {
 	*httptest.Server
-	mu     sync.Mutex
-	ranges []string // the Range header of each request
+	mu           sync.Mutex
+	rangeHeaders []string // the Range header of each request
 }
 
-func startFileServer(t *testing.T, misbehave func(n int, w http.ResponseWriter, r *http.Request) bool) *fileServer {
+func startFileServer(t *testing.T, intercept func(n int, w http.ResponseWriter, r *http.Request) bool) *fileServer {
 	s := &fileServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
-		s.ranges = append(s.ranges, r.Header.Get("Range"))
-		n := len(s.ranges)
+		s.rangeHeaders = append(s.rangeHeaders, r.Header.Get("Range"))
+		n := len(s.rangeHeaders)
 		s.mu.Unlock()
-		if misbehave == nil || !misbehave(n, w, r) {
+		if intercept == nil || !intercept(n, w, r) {
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(testFile))
 		}
 	}))
@@ -71,7 +71,7 @@ func newTestClient(messages *[]string) *Client {
 			*messages = append(*messages, line)
 		}
 	})
-	c.pause = time.Microsecond
+	c.initialRetryDelay = time.Microsecond
 	return c
 }
 
@@ -84,12 +84,12 @@ func mustParseURL(t *testing.T, s string) *url.URL {
 	return u
 }
 
-// downloadTestFile downloads the test file to a new file, whose initial content is before, and returns the file's path.
-func downloadTestFile(t *testing.T, c *Client, s *fileServer, before []byte) (string, *Transfer, error) {
+// downloadTestFile downloads the test file to a new file, that starts out with initialContent, and returns the file's path.
+func downloadTestFile(t *testing.T, c *Client, s *fileServer, initialContent []byte) (string, *Transfer, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
-	if before != nil {
-		if err := os.WriteFile(path, before, 0o600); err != nil {
+	if initialContent != nil {
+		if err := os.WriteFile(path, initialContent, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -117,21 +117,21 @@ func TestGet(t *testing.T) {
 }
 
 func TestGetContinuesWhatBreaksOff(t *testing.T) {
-	for name, before := range map[string][]byte{"in this process": nil, "in another one": testFile[:1000]} {
+	for name, initialContent := range map[string][]byte{"in this process": nil, "in another one": testFile[:1000]} {
 		t.Run(name, func(t *testing.T) {
 			s := startFileServer(t, func(n int, w http.ResponseWriter, r *http.Request) bool {
-				if n == 1 && before == nil {
+				if n == 1 && initialContent == nil {
 					sendPrefixAndAbort(1000, w)
 				}
 				return false
 			})
-			path, _, err := downloadTestFile(t, newTestClient(nil), s, before)
+			path, _, err := downloadTestFile(t, newTestClient(nil), s, initialContent)
 			if err != nil {
 				t.Fatal(err)
 			}
 			expectContent(t, path)
-			if last := s.ranges[len(s.ranges)-1]; last != "bytes=1000-" {
-				t.Errorf("%q was asked for, want what comes after 1000 bytes", s.ranges)
+			if last := s.rangeHeaders[len(s.rangeHeaders)-1]; last != "bytes=1000-" {
+				t.Errorf("%q was asked for, want what comes after 1000 bytes", s.rangeHeaders)
 			}
 		})
 	}
@@ -140,8 +140,8 @@ func TestGetContinuesWhatBreaksOff(t *testing.T) {
 func TestGetAsksForNothingThatIsThere(t *testing.T) {
 	s := startFileServer(t, nil)
 	path, _, err := downloadTestFile(t, newTestClient(nil), s, testFile)
-	if err != nil || len(s.ranges) > 0 {
-		t.Errorf("error %v, requests %q", err, s.ranges)
+	if err != nil || len(s.rangeHeaders) > 0 {
+		t.Errorf("error %v, requests %q", err, s.rangeHeaders)
 	}
 	expectContent(t, path)
 }
@@ -183,8 +183,8 @@ func TestGetForgetsAPartThatIsDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectContent(t, path)
-	if !slices.Equal(s.ranges, []string{"bytes=1000-", ""}) {
-		t.Errorf("requests %q", s.ranges)
+	if !slices.Equal(s.rangeHeaders, []string{"bytes=1000-", ""}) {
+		t.Errorf("requests %q", s.rangeHeaders)
 	}
 }
 
@@ -192,13 +192,13 @@ func TestGetRefusesAnotherFileAndKeepsNothing(t *testing.T) {
 	tampered := bytes.Clone(testFile)
 	tampered[len(tampered)/2] ^= 1
 	for name, file := range map[string][]byte{"tampered": tampered, "truncated": testFile[:5000], "longer": append(bytes.Clone(testFile), 0), "empty": {}} {
-		for _, before := range [][]byte{nil, testFile[:1000]} {
-			t.Run(fmt.Sprintf("%s, %d bytes before", name, len(before)), func(t *testing.T) {
+		for _, initialContent := range [][]byte{nil, testFile[:1000]} {
+			t.Run(fmt.Sprintf("%s, %d bytes before", name, len(initialContent)), func(t *testing.T) {
 				s := startFileServer(t, func(_ int, w http.ResponseWriter, r *http.Request) bool {
 					http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(file))
 					return true
 				})
-				path, _, err := downloadTestFile(t, newTestClient(nil), s, before)
+				path, _, err := downloadTestFile(t, newTestClient(nil), s, initialContent)
 				var mismatch *MismatchError
 				if !errors.As(err, &mismatch) || mismatch.Got != sha256Hex(file) || mismatch.Want != sha256Hex(testFile) || strings.Contains(err.Error(), "\n") {
 					t.Errorf("error %v", err)
@@ -245,8 +245,8 @@ func TestGetGivesUp(t *testing.T) {
 			s := startFileServer(t, func(_ int, w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(c.code); return true })
 			_, _, err := downloadTestFile(t, newTestClient(nil), s, nil)
 			var status *StatusError
-			if !errors.As(err, &status) || status.Code != c.code || !strings.Contains(err.Error(), s.URL+"/file") || len(s.ranges) != c.requests {
-				t.Errorf("error %v after %d requests", err, len(s.ranges))
+			if !errors.As(err, &status) || status.Code != c.code || !strings.Contains(err.Error(), s.URL+"/file") || len(s.rangeHeaders) != c.requests {
+				t.Errorf("error %v after %d requests", err, len(s.rangeHeaders))
 			}
 			if IsMissing(err) != (c.code == 404 || c.code == 410) {
 				t.Errorf("%v: missing is %t", err, IsMissing(err))
@@ -274,8 +274,8 @@ func TestGetGoesOnAsLongAsItGetsFurther(t *testing.T) {
 		}
 		return true
 	})
-	if err := newTestClient(nil).Get(t.Context(), mustParseURL(t, s.URL+"/big"), sha256Hex(big), filepath.Join(t.TempDir(), "big"), nil); err != nil || len(s.ranges) <= maxAttempts {
-		t.Errorf("error %v after %d requests", err, len(s.ranges))
+	if err := newTestClient(nil).Get(t.Context(), mustParseURL(t, s.URL+"/big"), sha256Hex(big), filepath.Join(t.TempDir(), "big"), nil); err != nil || len(s.rangeHeaders) <= maxAttempts {
+		t.Errorf("error %v after %d requests", err, len(s.rangeHeaders))
 	}
 }
 
@@ -334,8 +334,8 @@ func TestGetThatIsCancelledKeepsThePart(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectContent(t, path)
-	if s.ranges[1] != "bytes=1000-" {
-		t.Errorf("requests %q", s.ranges)
+	if s.rangeHeaders[1] != "bytes=1000-" {
+		t.Errorf("requests %q", s.rangeHeaders)
 	}
 }
 
@@ -344,10 +344,10 @@ func TestGetGivesUpTLSForNobody(t *testing.T) {
 	secure := httptest.NewTLSServer(http.RedirectHandler(plain.URL+"/file?token=secret", http.StatusFound))
 	t.Cleanup(secure.Close)
 	c := newTestClient(nil)
-	c.http.Transport = secure.Client().Transport
+	c.httpClient.Transport = secure.Client().Transport
 	err := c.Get(t.Context(), mustParseURL(t, secure.URL+"/file"), sha256Hex(testFile), filepath.Join(t.TempDir(), "file"), nil)
-	if err == nil || !strings.Contains(err.Error(), "a redirect from https to http") || strings.Contains(err.Error(), "secret") || len(plain.ranges) > 0 {
-		t.Errorf("error %v, %d requests to the other server", err, len(plain.ranges))
+	if err == nil || !strings.Contains(err.Error(), "a redirect from https to http") || strings.Contains(err.Error(), "secret") || len(plain.rangeHeaders) > 0 {
+		t.Errorf("error %v, %d requests to the other server", err, len(plain.rangeHeaders))
 	}
 }
 
@@ -393,10 +393,10 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		breaks := rapid.SliceOfN(rapid.IntRange(0, 5000), 0, maxAttempts-1).Draw(r, "breaks")
 		ranges := rapid.Bool().Draw(r, "ranges")
-		before := rapid.IntRange(0, 2*len(testFile)).Draw(r, "before")
-		part := append(bytes.Clone(testFile), testFile...)[:before]
-		if before > 0 && rapid.Bool().Draw(r, "damaged") {
-			part[before/2] ^= 1
+		initialContent := rapid.IntRange(0, 2*len(testFile)).Draw(r, "before")
+		part := append(bytes.Clone(testFile), testFile...)[:initialContent]
+		if initialContent > 0 && rapid.Bool().Draw(r, "damaged") {
+			part[initialContent/2] ^= 1
 		}
 		n := 0
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -435,15 +435,15 @@ func TestGetEndsWithTheFileWhereverItBreaks(t *testing.T) {
 // truncatingWriter aborts the response after a given number of bytes.
 type truncatingWriter struct {
 	http.ResponseWriter
-	left int
+	remainingBytes int
 }
 
 func (b *truncatingWriter) Write(data []byte) (int, error) {
-	if len(data) < b.left {
-		b.left -= len(data)
+	if len(data) < b.remainingBytes {
+		b.remainingBytes -= len(data)
 		return b.ResponseWriter.Write(data)
 	}
-	_, _ = b.ResponseWriter.Write(data[:b.left])
+	_, _ = b.ResponseWriter.Write(data[:b.remainingBytes])
 	b.ResponseWriter.(http.Flusher).Flush()
 	panic(http.ErrAbortHandler)
 }
