@@ -23,22 +23,22 @@ import (
 // runs as a process and has IPVS and SCTP. The lab boots a guest if the host's kernel lacks what a run needs. This program
 // is the guest's init process (GuestMain), and re-executes itself there with its original arguments.
 
-// guestKernel is the User-mode Linux executable, looked up in PATH. guestModulesDir is where Debian's package installs its
+// guestKernelBinary is the User-mode Linux executable, looked up in PATH. guestModulesDir is where Debian's package installs its
 // kernel modules, which modprobe loads in the guest.
 const (
-	guestKernel     = "linux.uml"
-	guestModulesDir = "/usr/lib/uml/modules"
-	modprobe        = "/sbin/modprobe"
+	guestKernelBinary = "linux.uml"
+	guestModulesDir   = "/usr/lib/uml/modules"
+	modprobePath      = "/sbin/modprobe"
 )
 
 // guestInitArg is the command-line argument that makes this program act as the init process of a User-mode Linux guest.
 const guestInitArg = "lab-guest-init"
 
-// guestMark is the value of CONFORMANCE_LAB_ISOLATED in a User-mode Linux guest.
-const guestMark = "guest"
+// guestMode is the value of CONFORMANCE_LAB_ISOLATED in a User-mode Linux guest.
+const guestMode = "guest"
 
 // InGuest reports whether this process runs in a User-mode Linux guest.
-func InGuest() bool { return os.Getenv(Variable) == guestMark }
+func InGuest() bool { return os.Getenv(Variable) == guestMode }
 
 // guestMemoryMiB is the guest's memory limit in MiB. Only the pages that it touches use host memory.
 const guestMemoryMiB = 6144
@@ -62,20 +62,20 @@ func NeedsGuest(usesIPVS bool) bool { return usesIPVS && !KernelHasIPVS() }
 // RunInGuest re-executes this program with the same arguments in a guest, and returns its exit code. It forwards
 // interrupts. The guest dies with this process.
 func RunInGuest(signals <-chan os.Signal) (code int, err error) {
-	kernel, err := exec.LookPath(guestKernel)
+	kernel, err := exec.LookPath(guestKernelBinary)
 	if err != nil {
 		return 0, fmt.Errorf("this kernel has no IPVS: load the ip_vs module or install user-mode-linux (Debian: apt-get install user-mode-linux kmod ipvsadm ipset)")
 	}
-	if _, err := os.Stat(guestModulesDir); err == nil && exec.Command(modprobe, "--version").Run() != nil { // a custom kernel may need no modules
-		return 0, fmt.Errorf("user-mode-linux needs %s to load IPVS: install it (Debian: apt-get install kmod)", modprobe)
+	if _, err := os.Stat(guestModulesDir); err == nil && exec.Command(modprobePath, "--version").Run() != nil { // a custom kernel may need no modules
+		return 0, fmt.Errorf("user-mode-linux needs %s to load IPVS: install it (Debian: apt-get install kmod)", modprobePath)
 	}
 	dir, err := scratch.New("guest")
 	if err != nil {
 		return 0, err
 	}
 	defer dir.Remove()
-	home := dir.Path
-	if err := prepareGuest(home); err != nil {
+	scratchDir := dir.Path
+	if err := prepareGuest(scratchDir); err != nil {
 		return 0, err
 	}
 	self, err := os.Executable()
@@ -85,8 +85,8 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	// Since Linux 6.16, seccomp can intercept the guest's system calls, about twice as fast as ptrace. Older kernels do
 	// not recognize the option.
 	cmd := exec.Command(kernel, fmt.Sprintf("mem=%dM", guestMemoryMiB), "seccomp=auto", "root=/dev/root", "rootfstype=hostfs", "rootflags=/", "rw", "quiet", "loglevel=1",
-		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestInitArg, filepath.Join(home, "job.json"))
-	cmd.Env = append(os.Environ(), "TMPDIR="+guestMemoryDir(home))
+		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestInitArg, filepath.Join(scratchDir, "job.json"))
+	cmd.Env = append(os.Environ(), "TMPDIR="+guestMemoryDir(scratchDir))
 	// The console also takes input: the guest treats any line as Ctrl-C.
 	input, err := cmd.StdinPipe()
 	if err != nil {
@@ -112,7 +112,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 		}
 	}()
 	ended := cmd.Wait()
-	b, err := os.ReadFile(filepath.Join(home, "exit"))
+	b, err := os.ReadFile(filepath.Join(scratchDir, "exit"))
 	if err != nil {
 		return 0, fmt.Errorf("user-mode-linux exited before the run finished (%w)%s: %s", ended, amxHint(), strings.TrimSpace(stderr.String()))
 	}
@@ -124,7 +124,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 
 // startPinnedToOneCPU starts a process that is pinned, with its children, to one host CPU. On every guest system call, one
 // host process hands over to another, so two never run at once. A handover across CPUs takes about three times as long
-// on an idle host, and thirty times as long on a busy one.
+// on an idle host, and thirty times as long on a busy host.
 func startPinnedToOneCPU(start func() error) error {
 	var all, one unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &all); err != nil {
@@ -148,22 +148,22 @@ func startPinnedToOneCPU(start func() error) error {
 
 // guestMemoryDir returns the directory for the unlinked file that backs the guest's memory. It prefers /dev/shm if there
 // is room, because writeback to a disk occasionally stalls the guest.
-func guestMemoryDir(home string) string {
+func guestMemoryDir(scratchDir string) string {
 	const shared = "/dev/shm"
 	var fs unix.Statfs_t
 	if err := unix.Statfs(shared, &fs); err != nil || fs.Flags&unix.ST_NOEXEC != 0 || fs.Bavail*uint64(fs.Bsize) < guestMemoryMiB<<20 {
-		return home
+		return scratchDir
 	}
 	return shared
 }
 
-// prepareGuest writes the guestJob file to home, and creates the directory layout in which modprobe finds the kernel modules.
-func prepareGuest(home string) error {
+// prepareGuest writes the guestJob file to scratchDir, and creates the directory layout in which modprobe finds the kernel modules.
+func prepareGuest(scratchDir string) error {
 	dir, err := os.Getwd()
 	if err != nil {
 		return err
 	}
-	env := append(os.Environ(), Variable+"="+guestMark, "TMPDIR="+filepath.Join(home, "tmp"))
+	env := append(os.Environ(), Variable+"="+guestMode, "TMPDIR="+filepath.Join(scratchDir, "tmp"))
 	for name, value := range guestGoEnv {
 		if os.Getenv(name) == "" {
 			env = append(env, name+"="+value)
@@ -172,17 +172,17 @@ func prepareGuest(home string) error {
 	if !isTerminal(os.Stdout) {
 		env = append(env, "TERM=dumb") // the guest's console always looks like a terminal
 	}
-	job, err := json.Marshal(guestJob{Args: os.Args[1:], Env: env, Dir: dir, Home: home})
+	job, err := json.Marshal(guestJob{Args: os.Args[1:], Env: env, Dir: dir, Home: scratchDir})
 	if err != nil {
 		return err
 	}
-	script := fmt.Sprintf("#!/bin/sh\nexec %s -d %s \"$@\"\n", modprobe, home)
+	script := fmt.Sprintf("#!/bin/sh\nexec %s -d %s \"$@\"\n", modprobePath, scratchDir)
 	return errors.Join(
-		os.WriteFile(filepath.Join(home, "job.json"), job, 0o600),
-		os.WriteFile(filepath.Join(home, "modprobe"), []byte(script), 0o700),
-		os.Mkdir(filepath.Join(home, "tmp"), 0o700),
-		os.MkdirAll(filepath.Join(home, "lib"), 0o700),
-		os.Symlink(guestModulesDir, filepath.Join(home, "lib", "modules")),
+		os.WriteFile(filepath.Join(scratchDir, "job.json"), job, 0o600),
+		os.WriteFile(filepath.Join(scratchDir, "modprobe"), []byte(script), 0o700),
+		os.Mkdir(filepath.Join(scratchDir, "tmp"), 0o700),
+		os.MkdirAll(filepath.Join(scratchDir, "lib"), 0o700),
+		os.Symlink(guestModulesDir, filepath.Join(scratchDir, "lib", "modules")),
 	)
 }
 
@@ -243,7 +243,7 @@ func runGuest(path string) (int, error) {
 	_ = unix.Sethostname([]byte("guest"))
 	setConsoleRaw()
 	for _, m := range guestKernelModules {
-		_ = exec.Command(modprobe, "-q", "-d", job.Home, m).Run() // a module may be built in, or missing from this kernel
+		_ = exec.Command(modprobePath, "-q", "-d", job.Home, m).Run() // a module may be built in, or missing from this kernel
 	}
 	if !KernelHasIPVS() {
 		return 0, fmt.Errorf("this kernel has no IPVS, and %s has no IPVS modules: use Debian's user-mode-linux package, or build a kernel with fixtures/user-mode-linux.config", guestModulesDir)

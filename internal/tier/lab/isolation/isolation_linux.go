@@ -18,14 +18,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// Variable is the environment variable that is set in a process that Isolate has started.
+// Variable is the name of the environment variable that marks a process as started by Isolate.
 const Variable = "CONFORMANCE_LAB_ISOLATED"
 
 // StayMark is the value of CONFORMANCE_LAB_ISOLATED in the daemon of a persistent lab.
 const StayMark = "stay"
 
-// isolationTestMark is the value of CONFORMANCE_LAB_ISOLATED in the process that Works starts to test isolation.
-const isolationTestMark = "test"
+// isolationTestMode is the value of CONFORMANCE_LAB_ISOLATED in the process that Works starts to test isolation.
+const isolationTestMode = "test"
 
 // Isolated reports whether this process runs in network and mount namespaces of its own, where a data plane can be built.
 func Isolated() bool { return os.Getenv(Variable) != "" }
@@ -43,9 +43,9 @@ func Isolate(signals <-chan os.Signal) (code int, err error) {
 	}
 	Started.Store(cmd.Process)
 	defer Started.Store(nil)
-	ended := make(chan struct{})
-	defer close(ended)
-	go PassSignals(signals, cmd.Process, ended)
+	done := make(chan struct{})
+	defer close(done)
+	go PassSignals(signals, cmd.Process, done)
 	err = cmd.Wait()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.Exited() {
 		return exit.ExitCode(), nil
@@ -73,23 +73,23 @@ func killIsolatedChild() {
 	_, _ = scratch.Sweep()
 }
 
-// PassSignals forwards signals to a process until the channel ended is closed.
-func PassSignals(signals <-chan os.Signal, to *os.Process, ended <-chan struct{}) {
+// PassSignals forwards signals to a process until the done channel is closed.
+func PassSignals(signals <-chan os.Signal, to *os.Process, done <-chan struct{}) {
 	for {
 		select {
 		case s := <-signals:
 			_ = to.Signal(s)
-		case <-ended:
+		case <-done:
 			return
 		}
 	}
 }
 
-// Command returns a command that runs this program in new namespaces, with CONFORMANCE_LAB_ISOLATED set to mark.
-func Command(args []string, mark string) *exec.Cmd {
+// Command returns a command that runs this program in new namespaces, with CONFORMANCE_LAB_ISOLATED set to the given mode.
+func Command(args []string, mode string) *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe", args...)
 	cmd.Args[0] = os.Args[0]
-	cmd.Env = append(os.Environ(), Variable+"="+mark)
+	cmd.Env = append(os.Environ(), Variable+"="+mode)
 	attr := &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET | unix.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {
 		attr.Cloneflags |= unix.CLONE_NEWUSER
@@ -107,7 +107,7 @@ const isolationTestTimeout = 5 * time.Minute
 func Works() error {
 	ctx, cancel := context.WithTimeout(context.Background(), isolationTestTimeout)
 	defer cancel()
-	cmd := Command(nil, isolationTestMark)
+	cmd := Command(nil, isolationTestMode)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := process.OnSpawner(cmd.Start); err != nil {
@@ -130,13 +130,13 @@ func namespaceAdvice(euid int) string {
 }
 
 // Prepare finishes setting up an isolated process; main calls it first. It does not return in the test process that Works starts. It
-// does not return in the daemon of a persistent lab either: there it calls stay, and exits with the code that stay returns.
-func Prepare(stay func(prepared error) (code int)) error {
+// does not return in the daemon of a persistent lab either, where it calls runDaemon, and exits with the code that runDaemon returns.
+func Prepare(runDaemon func(prepared error) (code int)) error {
 	if !Isolated() {
 		return dieWithParent()
 	}
 	err := errors.Join(prepareMounts(), network.SetLoopbackUp())
-	if os.Getenv(Variable) == isolationTestMark {
+	if os.Getenv(Variable) == isolationTestMode {
 		if err == nil {
 			err = buildTestNetwork()
 		}
@@ -147,7 +147,7 @@ func Prepare(stay func(prepared error) (code int)) error {
 		os.Exit(0)
 	}
 	if os.Getenv(Variable) == StayMark {
-		os.Exit(stay(err))
+		os.Exit(runDaemon(err))
 	}
 	return err
 }
