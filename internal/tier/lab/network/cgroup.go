@@ -122,7 +122,7 @@ func moveThreadToCgroup(path string) error {
 
 // processCgroupDir returns the directory of the cgroup v2 that this process started in.
 var processCgroupDir = sync.OnceValues(func() (string, error) {
-	mounted, err := cgroupMount("/proc/self/mountinfo")
+	mounted, err := cgroupMountPoint("/proc/self/mountinfo")
 	if err != nil {
 		return "", err
 	}
@@ -138,8 +138,8 @@ var processCgroupDir = sync.OnceValues(func() (string, error) {
 	return "", errors.New("this process is not in a cgroup v2 hierarchy")
 })
 
-// cgroupMount returns the mount point of the root of the cgroup v2 hierarchy (proc_pid_mountinfo(5)).
-func cgroupMount(mountinfo string) (string, error) {
+// cgroupMountPoint returns the mount point of the root of the cgroup v2 hierarchy (proc_pid_mountinfo(5)).
+func cgroupMountPoint(mountinfo string) (string, error) {
 	f, err := os.Open(mountinfo)
 	if err != nil {
 		return "", err

@@ -22,7 +22,7 @@ func cgroupOf(t *testing.T, procFile string) string {
 	return ""
 }
 
-// Threads and processes in a node and its pods must be in the node's cgroup, and threads must return afterward. The
+// Threads and processes in a node and its pods must be in the node's cgroup, and threads must leave that cgroup afterward. The
 // cgroup must be removed with the node, as must cgroups that a killed lab left behind.
 func TestEveryNodeHasACgroup(t *testing.T) {
 	f := must(NewFabric())(t)
@@ -102,7 +102,7 @@ func TestTheMountOfCgroupsIsFound(t *testing.T) {
 		if err := os.WriteFile(file, []byte(table), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := cgroupMount(file); got != want || (err == nil) != (want != "") {
+		if got, err := cgroupMountPoint(file); got != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %q, %v; want %q", table, got, err, want)
 		}
 	}

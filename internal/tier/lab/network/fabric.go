@@ -21,10 +21,10 @@ import (
 // The lab's address ranges, which are visible only inside its namespaces.
 var (
 	// PodRanges are the cluster's IPv4 and IPv6 pod CIDRs. Each node gets a /24 and a /64 from them.
-	PodRanges     = []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("fd00:10:244::/48")}
-	bridgeCIDRs   = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
-	podGateways   = []netip.Addr{netip.MustParseAddr("169.254.1.1"), netip.MustParseAddr("fe80::1")}
-	defaultRoutes = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+	PodRanges            = []netip.Prefix{netip.MustParsePrefix("10.244.0.0/16"), netip.MustParsePrefix("fd00:10:244::/48")}
+	bridgeCIDRs          = []netip.Prefix{netip.MustParsePrefix("172.30.0.0/16"), netip.MustParsePrefix("fd00:172:30::/64")}
+	podGatewayAddresses  = []netip.Addr{netip.MustParseAddr("169.254.1.1"), netip.MustParseAddr("fe80::1")}
+	defaultRoutePrefixes = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
 
 // The kinds of interfaces, which are encoded in their MAC addresses.
@@ -46,9 +46,9 @@ const (
 
 // Fabric is the network of one lab. Its methods are safe for concurrent use.
 type Fabric struct {
-	root     *Namespace // this process's namespace, which has the bridge and the API server
-	bridge   *netlink.Bridge
-	catchAll net.Listener // accepts connections to unassigned addresses; nil unless the surroundings are Accepting
+	rootNamespace    *Namespace // this process's namespace, which has the bridge and the API server
+	bridge           *netlink.Bridge
+	catchAllListener net.Listener // accepts connections to unassigned addresses; nil unless the surroundings are Accepting
 	// NodeCgroups gives each node created from now on its own cgroup, if the machine allows it.
 	NodeCgroups bool
 	// PodInterfaces is the name prefix of the node-side veth interfaces of pods. Empty means "pod".
@@ -124,7 +124,7 @@ func NewFabric() (*Fabric, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Fabric{root: root, nodes: map[int]*Node{}, externalClients: map[int]*Outside{}}
+	f := &Fabric{rootNamespace: root, nodes: map[int]*Node{}, externalClients: map[int]*Outside{}}
 	if err := root.Do(func() error { return setSysctls(rootSysctls, commonSysctls) }); err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func Overlapping(p netip.Prefix) netip.Prefix {
 func (f *Fabric) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	defer f.root.Close()
+	defer f.rootNamespace.Close()
 	for _, o := range f.externalClients {
 		f.deleteBridgePort(o.bridgePortName())
 	}
@@ -176,16 +176,16 @@ func (f *Fabric) Close() error {
 		f.deleteBridgePort(n.bridgePortName())
 	}
 	f.deleteBridgePort(sinkInterface)
-	if f.catchAll != nil {
-		_ = f.catchAll.Close()
+	if f.catchAllListener != nil {
+		_ = f.catchAllListener.Close()
 	}
-	return f.root.deleteLink(f.bridge)
+	return f.rootNamespace.deleteLink(f.bridge)
 }
 
 // deleteBridgePort removes a veth pair from the bridge, if it still exists.
 func (f *Fabric) deleteBridgePort(name string) {
-	if l, err := f.root.linkByName(name); err == nil {
-		_ = f.root.deleteLink(l) // it may be disappearing with its peer's namespace
+	if l, err := f.rootNamespace.linkByName(name); err == nil {
+		_ = f.rootNamespace.deleteLink(l) // it may be disappearing with its peer's namespace
 	}
 }
 
@@ -193,11 +193,11 @@ func (f *Fabric) deleteBridgePort(name string) {
 func (n *Node) bridgePortName() string    { return fmt.Sprintf("node%d", n.index) }
 func (o *Outside) bridgePortName() string { return fmt.Sprintf("outside%d", o.gateway.index) }
 
-// bridgeAddress returns the address on the bridge that ends in the bytes third and last, with its prefix length. family is 0 for IPv4, 1 for IPv6.
-func bridgeAddress(family int, third, last byte) netip.Prefix {
+// bridgeAddress returns the address on the bridge whose last two bytes are kindByte and hostByte, as a prefix. family is 0 for IPv4, 1 for IPv6.
+func bridgeAddress(family int, kindByte, hostByte byte) netip.Prefix {
 	r := bridgeCIDRs[family]
 	b := r.Addr().AsSlice()
-	b[len(b)-2], b[len(b)-1] = third, last
+	b[len(b)-2], b[len(b)-1] = kindByte, hostByte
 	a, _ := netip.AddrFromSlice(b)
 	return netip.PrefixFrom(a, r.Bits())
 }
@@ -221,13 +221,13 @@ type Node struct {
 	Addresses, Secondary []netip.Addr
 	PodRanges            []netip.Prefix
 
-	fabric        *Fabric
-	index         int
-	uplink        netlink.Link
-	cutOff        bool // guarded by the fabric's mutex
-	mu            sync.Mutex
-	pods          map[byte]bool
-	nextPodOffset int // the round-robin position for the next pod address
+	fabric              *Fabric
+	index               int
+	uplink              netlink.Link
+	isCutOff            bool // packets from the API server are being dropped; guarded by the fabric's mutex
+	mu                  sync.Mutex
+	usedPodAddressBytes map[byte]bool
+	nextPodOffset       int // the round-robin position for the next pod address
 }
 
 // MaxNodes is how many nodes there can be at a time.
@@ -244,7 +244,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 	if index > MaxNodes {
 		return nil, fmt.Errorf("the limit of %d nodes has been reached", MaxNodes)
 	}
-	n := &Node{fabric: f, index: index, pods: map[byte]bool{}}
+	n := &Node{fabric: f, index: index, usedPodAddressBytes: map[byte]bool{}}
 	if n.Namespace, err = newNamespace(nodeSysctls, commonSysctls); err != nil {
 		return nil, err
 	}
@@ -270,20 +270,20 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		if err := errors.Join(n.addAddress(n.uplink, a), n.addAddress(n.uplink, netip.PrefixFrom(second.Addr(), second.Addr().BitLen()))); err != nil {
 			return nil, err
 		}
-		if err := n.addRoute(n.uplink, defaultRoutes[i], bridgeAddress(i, rootAddressByte, 1).Addr()); err != nil {
+		if err := n.addRoute(n.uplink, defaultRoutePrefixes[i], bridgeAddress(i, rootAddressByte, 1).Addr()); err != nil {
 			return nil, err
 		}
-		if err := f.root.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
+		if err := f.rootNamespace.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
 			return nil, err
 		}
 	}
 	for _, other := range f.nodes {
-		if err := errors.Join(n.routeToPods(other), other.routeToPods(n)); err != nil {
+		if err := errors.Join(n.addRoutesToPodsOf(other), other.addRoutesToPodsOf(n)); err != nil {
 			return nil, err
 		}
 	}
 	for _, o := range f.externalClients {
-		if err := n.routeToClient(o); err != nil {
+		if err := n.addRoutesToClient(o); err != nil {
 			return nil, err
 		}
 	}
@@ -293,17 +293,17 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 
 // attachToBridge connects ns to the bridge with a veth pair, and returns the end that is in ns.
 func (f *Fabric) attachToBridge(ns *Namespace, name string, kind byte, number uint32) (netlink.Link, error) {
-	here, there, err := f.root.addVethPair(name, macAddress(macKindBridgePort, number|uint32(kind)<<16), ns, macAddress(kind, number))
+	here, there, err := f.rootNamespace.addVethPair(name, macAddress(macKindBridgePort, number|uint32(kind)<<16), ns, macAddress(kind, number))
 	if err != nil {
 		return nil, err
 	}
-	if err := f.root.withNetlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
+	if err := f.rootNamespace.withNetlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
 		return nil, fmt.Errorf("attach %s to the bridge: %w", name, err)
 	}
 	return there, nil
 }
 
-func (n *Node) routeToPods(other *Node) error {
+func (n *Node) addRoutesToPodsOf(other *Node) error {
 	var errs []error
 	for i, r := range other.PodRanges {
 		errs = append(errs, n.addNeighbor(n.uplink, other.Addresses[i], macAddress(macKindNode, uint32(other.index))), n.addRoute(n.uplink, r, other.Addresses[i]))
@@ -311,11 +311,11 @@ func (n *Node) routeToPods(other *Node) error {
 	return errors.Join(errs...)
 }
 
-// routeToClient routes replies to an external client through its gateway, so that they take the same path as its
+// addRoutesToClient routes replies to an external client through its gateway, so that they take the same path as its
 // requests. A node that sees only one direction of a connection treats it as invalid.
-func (n *Node) routeToClient(o *Outside) error {
+func (n *Node) addRoutesToClient(o *Outside) error {
 	var errs []error
-	for i, r := range o.ranges {
+	for i, r := range o.clientCIDRs {
 		if n != o.gateway {
 			errs = append(errs, n.addRoute(n.uplink, r, o.gateway.Addresses[i]))
 		}
@@ -341,10 +341,10 @@ func (n *Node) SetSecondary(present bool) error {
 func (n *Node) CutOff() error {
 	n.fabric.mu.Lock()
 	defer n.fabric.mu.Unlock()
-	n.cutOff = true
+	n.isCutOff = true
 	var errs []error
 	for _, a := range n.Addresses {
-		errs = append(errs, n.fabric.root.addBlackholeRoute(netip.PrefixFrom(a, a.BitLen())))
+		errs = append(errs, n.fabric.rootNamespace.addBlackholeRoute(netip.PrefixFrom(a, a.BitLen())))
 	}
 	return errors.Join(errs...)
 }
@@ -383,12 +383,12 @@ func (n *Node) Reconnect() {
 }
 
 func (n *Node) reconnect() {
-	if !n.cutOff {
+	if !n.isCutOff {
 		return
 	}
-	n.cutOff = false
+	n.isCutOff = false
 	for _, a := range n.Addresses {
-		n.fabric.root.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
+		n.fabric.rootNamespace.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
 	}
 }
 
@@ -400,7 +400,7 @@ func (n *Node) Remove() {
 	delete(f.nodes, n.index)
 	n.reconnect()
 	for _, r := range n.PodRanges {
-		f.root.deleteRoute(r)
+		f.rootNamespace.deleteRoute(r)
 		for _, other := range f.nodes {
 			other.deleteRoute(r)
 		}
@@ -416,15 +416,15 @@ type Pod struct {
 	// Addresses are the pod's IPs, IPv4 first.
 	Addresses []netip.Addr
 
-	node   *Node
-	number byte
-	veth   netlink.Link
+	node        *Node
+	addressByte byte
+	veth        netlink.Link
 }
 
 // AddPod creates a pod's network namespace and connects it to the node.
 func (n *Node) AddPod() (_ *Pod, err error) {
 	p := &Pod{node: n}
-	if p.number, err = n.reservePodAddressByte(); err != nil {
+	if p.addressByte, err = n.reservePodAddressByte(); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -436,19 +436,19 @@ func (n *Node) AddPod() (_ *Pod, err error) {
 		return nil, err
 	}
 	p.cgroup = n.cgroup
-	id := uint32(n.index)<<8 | uint32(p.number)
+	id := uint32(n.index)<<8 | uint32(p.addressByte)
 	var eth netlink.Link
 	if p.veth, eth, err = n.addVethPair(p.Interface(), macAddress(macKindPodGateway, id), p.Namespace, macAddress(macKindPod, id)); err != nil {
 		return nil, err
 	}
 	for i, r := range n.PodRanges {
 		b := r.Addr().AsSlice()
-		b[len(b)-1] = p.number
+		b[len(b)-1] = p.addressByte
 		a, _ := netip.AddrFromSlice(b)
 		p.Addresses = append(p.Addresses, a)
 		hostPrefix := netip.PrefixFrom(a, a.BitLen())
 		err := errors.Join(
-			p.addAddress(eth, hostPrefix), p.addNeighbor(eth, podGateways[i], macAddress(macKindPodGateway, id)), p.addRoute(eth, defaultRoutes[i], podGateways[i]),
+			p.addAddress(eth, hostPrefix), p.addNeighbor(eth, podGatewayAddresses[i], macAddress(macKindPodGateway, id)), p.addRoute(eth, defaultRoutePrefixes[i], podGatewayAddresses[i]),
 			n.addNeighbor(p.veth, a, macAddress(macKindPod, id)), n.addRoute(p.veth, hostPrefix, netip.Addr{}),
 		)
 		if err != nil {
@@ -469,7 +469,7 @@ func (p *Pod) Narrow(mtu int) error {
 
 // Interface returns the name of the node's end of the pod's veth pair.
 func (p *Pod) Interface() string {
-	return fmt.Sprintf("%s%d", cmp.Or(p.node.fabric.PodInterfaces, "pod"), p.number)
+	return fmt.Sprintf("%s%d", cmp.Or(p.node.fabric.PodInterfaces, "pod"), p.addressByte)
 }
 
 // The range of values for the last byte of a pod's IP address.
@@ -486,8 +486,8 @@ func (n *Node) reservePodAddressByte() (byte, error) {
 	for range maxPodsPerNode {
 		i := byte(firstPodByte + n.nextPodOffset%maxPodsPerNode)
 		n.nextPodOffset++
-		if !n.pods[i] {
-			n.pods[i] = true
+		if !n.usedPodAddressBytes[i] {
+			n.usedPodAddressBytes[i] = true
 			return i, nil
 		}
 	}
@@ -505,7 +505,7 @@ func (p *Pod) Remove() {
 	}
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()
-	delete(p.node.pods, p.number)
+	delete(p.node.usedPodAddressBytes, p.addressByte)
 }
 
 // Outside is an external client on the bridge, whose default route goes through one node.
@@ -514,12 +514,12 @@ type Outside struct {
 	// Addresses holds two lists of the client's IPs: IPv4, then IPv6.
 	Addresses [][]netip.Addr
 
-	fabric  *Fabric
-	gateway *Node
-	ranges  []netip.Prefix // cover this client's addresses and no other client's
+	fabric      *Fabric
+	gateway     *Node
+	clientCIDRs []netip.Prefix // prefixes that contain only this client's addresses, one per IP family
 }
 
-// AddOutside creates an external client with count addresses per IP family, at most 254. A node can be the gateway of only one client.
+// AddOutside creates an external client with the given number of addresses per IP family, at most 254. A node can be the gateway of only one client.
 func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -546,14 +546,14 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 			own = append(own, a)
 		}
 		o.Addresses = append(o.Addresses, own)
-		o.ranges = append(o.ranges, netip.PrefixFrom(own[0], own[0].BitLen()-8).Masked())
-		err := errors.Join(o.addNeighbor(eth, gateway.Addresses[i], macAddress(macKindNode, uint32(gateway.index))), o.addRoute(eth, defaultRoutes[i], gateway.Addresses[i]))
+		o.clientCIDRs = append(o.clientCIDRs, netip.PrefixFrom(own[0], own[0].BitLen()-8).Masked())
+		err := errors.Join(o.addNeighbor(eth, gateway.Addresses[i], macAddress(macKindNode, uint32(gateway.index))), o.addRoute(eth, defaultRoutePrefixes[i], gateway.Addresses[i]))
 		if err != nil {
 			return nil, err
 		}
 	}
 	for _, n := range f.nodes {
-		if err := n.routeToClient(o); err != nil {
+		if err := n.addRoutesToClient(o); err != nil {
 			return nil, err
 		}
 	}
@@ -561,7 +561,7 @@ func (f *Fabric) AddOutside(gateway *Node, count int) (_ *Outside, err error) {
 	return o, nil
 }
 
-// Narrow lowers the MTU of the gateway's routes to the client address at index, in both IP families.
+// Narrow lowers the MTU of the gateway's routes to the client address with the given index, in both IP families.
 func (o *Outside) Narrow(index, mtu int) error {
 	var errs []error
 	for _, own := range o.Addresses {
@@ -582,7 +582,7 @@ func (o *Outside) Remove() {
 		}
 	}
 	for _, n := range f.nodes {
-		for _, r := range o.ranges {
+		for _, r := range o.clientCIDRs {
 			n.deleteRoute(r)
 		}
 	}
@@ -611,5 +611,5 @@ func currentNamespace() (*Namespace, error) {
 		h.Close()
 		return nil, fmt.Errorf("open netlink: %w", err)
 	}
-	return &Namespace{handle: h, links: links}, nil
+	return &Namespace{handle: h, netlinkHandle: links}, nil
 }

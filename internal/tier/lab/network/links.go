@@ -14,8 +14,8 @@ import (
 // uplinkName is the name of the uplink interface in every namespace.
 const uplinkName = "eth0"
 
-// addVethPair creates a veth pair, called name in n and eth0 in peer, and brings both ends up. The MAC addresses are fixed
-// to allow static neighbor entries: resolving them takes time and, with IPv6, duplicate address detection.
+// addVethPair creates a veth pair, whose end in n has the given name and whose end in peer is eth0. It brings both ends up. The MAC addresses are fixed
+// to allow static neighbor entries: neighbor discovery takes time and, with IPv6, duplicate address detection.
 func (n *Namespace) addVethPair(name string, mac net.HardwareAddr, peer *Namespace, peerMAC net.HardwareAddr) (here, there netlink.Link, err error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.HardwareAddr = name, mac
@@ -49,7 +49,7 @@ func (n *Namespace) addAddress(l netlink.Link, a netip.Prefix) error {
 	return nil
 }
 
-// addRoute adds a route for the prefix to on interface l, through gateway. If gateway is the zero value, the destination is directly on the link.
+// addRoute adds a route to the given prefix on interface l, through gateway. If gateway is the zero value, the destination is directly on the link.
 func (n *Namespace) addRoute(l netlink.Link, to netip.Prefix, gateway netip.Addr) error {
 	return n.addRouteWithMTU(0, l, to, gateway)
 }

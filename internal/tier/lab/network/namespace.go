@@ -19,10 +19,10 @@ import (
 
 // Namespace is a network namespace, held by a file descriptor. Its methods are safe for concurrent use.
 type Namespace struct {
-	handle  netns.NsHandle
-	links   *netlink.Handle // nil once closed
-	closeMu sync.RWMutex
-	cgroup  *cgroup // holds the namespace's threads and processes; nil means this process's cgroup
+	handle        netns.NsHandle
+	netlinkHandle *netlink.Handle // nil once the namespace is closed
+	closeMu       sync.RWMutex
+	cgroup        *cgroup // holds the namespace's threads and processes; nil means this process's cgroup
 }
 
 // newNamespace creates a network namespace, sets the given sysctls in it, and brings up its loopback interface.
@@ -45,7 +45,7 @@ func newNamespace(sysctls ...map[string]string) (_ *Namespace, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if n.links, err = netlink.NewHandleAt(n.handle, unix.NETLINK_ROUTE); err != nil {
+	if n.netlinkHandle, err = netlink.NewHandleAt(n.handle, unix.NETLINK_ROUTE); err != nil {
 		return nil, fmt.Errorf("open netlink in a network namespace: %w", err)
 	}
 	return n, n.setLinkUp("lo")
@@ -140,9 +140,9 @@ func (n *Namespace) Descriptor() int { return int(n.handle) }
 func (n *Namespace) Close() {
 	n.closeMu.Lock()
 	defer n.closeMu.Unlock()
-	if n.links != nil {
-		n.links.Close()
-		n.links = nil
+	if n.netlinkHandle != nil {
+		n.netlinkHandle.Close()
+		n.netlinkHandle = nil
 	}
 	if n.handle.IsOpen() {
 		n.handle.Close()

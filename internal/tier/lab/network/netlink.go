@@ -8,17 +8,17 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-var errClosed = errors.New("the network namespace has been removed")
+var errNamespaceClosed = errors.New("the network namespace has been removed")
 
 // withNetlink calls f with the namespace's netlink handle, and keeps the handle open meanwhile. Never use the handle directly:
 // once closed, it acts on the calling thread's namespace, where the same index refers to a different interface.
 func (n *Namespace) withNetlink(f func(*netlink.Handle) error) error {
 	n.closeMu.RLock()
 	defer n.closeMu.RUnlock()
-	if n.links == nil {
-		return errClosed
+	if n.netlinkHandle == nil {
+		return errNamespaceClosed
 	}
-	return f(n.links)
+	return f(n.netlinkHandle)
 }
 
 func (n *Namespace) linkByName(name string) (l netlink.Link, err error) {

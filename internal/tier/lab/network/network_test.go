@@ -170,13 +170,13 @@ func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	defer f.Close()
 	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
 	p := must(n.AddPod())(t)
-	p.veth.Attrs().Index = must(f.root.linkByName(other.bridgePortName()))(t).Attrs().Index // indexes are unique only within a namespace
+	p.veth.Attrs().Index = must(f.rootNamespace.linkByName(other.bridgePortName()))(t).Attrs().Index // indexes are unique only within a namespace
 	n.Remove()
 	p.Remove()
 	if _, err := other.linkByName(uplinkName); err != nil {
 		t.Errorf("the other node has lost its interface: %v", err)
 	}
-	if _, err := n.AddPod(); !errors.Is(err, errClosed) {
+	if _, err := n.AddPod(); !errors.Is(err, errNamespaceClosed) {
 		t.Errorf("adding a pod to the removed node: %v", err)
 	}
 }
@@ -196,7 +196,7 @@ func TestWhatIsRemovedIsGone(t *testing.T) {
 		}
 		p.Remove()
 	}
-	links := must(n.links.LinkList())(t)
+	links := must(n.netlinkHandle.LinkList())(t)
 	if len(links) != 2 { // lo and the uplink
 		t.Errorf("the node still has %d interfaces", len(links))
 	}

@@ -59,10 +59,10 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = sinkInterface
 	link := &netlink.Bridge{LinkAttrs: attrs}
-	if err := f.root.addLink(link); err != nil {
+	if err := f.rootNamespace.addLink(link); err != nil {
 		return false, fmt.Errorf("create interface %s: %w", sinkInterface, err)
 	}
-	if err := f.root.setLinkUp(sinkInterface); err != nil {
+	if err := f.rootNamespace.setLinkUp(sinkInterface); err != nil {
 		return false, err
 	}
 	script := rejectScript
@@ -77,7 +77,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	cmd.Env = append(os.Environ(), "PATH="+path)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
-	if err := f.root.Do(cmd.Start); err != nil {
+	if err := f.rootNamespace.Do(cmd.Start); err != nil {
 		return false, err
 	}
 	if err := cmd.Wait(); err != nil {
@@ -87,8 +87,8 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 		}
 		return false, nil
 	}
-	for _, all := range defaultRoutes {
-		if err := f.root.addRoute(link, all, netip.Addr{}); err != nil {
+	for _, all := range defaultRoutePrefixes {
+		if err := f.rootNamespace.addRoute(link, all, netip.Addr{}); err != nil {
 			return false, err
 		}
 	}
@@ -100,12 +100,12 @@ func (f *Fabric) startCatchAllListener(s Surroundings) (port int, err error) {
 	if s != Accepting {
 		return 0, nil
 	}
-	if err := f.root.Do(func() error { f.catchAll, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
+	if err := f.rootNamespace.Do(func() error { f.catchAllListener, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
 		return 0, fmt.Errorf("listen for traffic to unassigned addresses: %w", err)
 	}
 	go func() {
 		for {
-			c, err := f.catchAll.Accept()
+			c, err := f.catchAllListener.Accept()
 			if err != nil {
 				return
 			}
@@ -116,5 +116,5 @@ func (f *Fabric) startCatchAllListener(s Surroundings) (port int, err error) {
 			}()
 		}
 	}()
-	return f.catchAll.Addr().(*net.TCPAddr).Port, nil
+	return f.catchAllListener.Addr().(*net.TCPAddr).Port, nil
 }
