@@ -44,7 +44,7 @@ func Fill(command string, placeholders ...string) string {
 // SystemPath is a value for PATH that includes the sbin directories, which an ordinary user's PATH often lacks.
 const SystemPath = "/usr/local/sbin:/usr/sbin:/sbin:/usr/local/bin:/usr/bin:/bin"
 
-// BeforeOwnPath appends the user's PATH to path, so that the user's commands are still found.
+// BeforeOwnPath returns the given search path followed by the user's PATH, so that the user's commands are still found.
 func BeforeOwnPath(path string) string {
 	if own := os.Getenv("PATH"); own != "" {
 		path += ":" + own

@@ -29,7 +29,7 @@ type Command struct {
 	Detached bool
 	// Foreign is set for a command that the user supplied. The log of such a command is kept after the run.
 	Foreign bool
-	// Ends is set if the process may exit by itself. Only a crash then counts as unexpected.
+	// Ends is set if the process is allowed to exit on its own. Only a crash then counts as unexpected.
 	Ends bool
 	// Spawn, if set, replaces the default way to start the process, for example to enter a namespace.
 	Spawn func(*exec.Cmd) error
@@ -40,17 +40,17 @@ type Process struct {
 	Command
 	// PID is the process ID, which the system may reuse after the process exits.
 	PID int
-	// Started is the start time, which distinguishes this process from a later one with the same PID.
+	// Started is the start time, which distinguishes this process from a later process with the same PID.
 	Started string
 	// Done is closed when the process has exited.
-	Done chan struct{}
-	exit error // valid once Done is closed
+	Done    chan struct{}
+	exitErr error // the result of waiting for the process; valid once Done is closed
 	// cpuTime is the CPU time of the process and the children that it waited for. It is valid once Done is closed.
 	cpuTime time.Duration
 
-	mu        sync.Mutex
-	killed    bool
-	recovered atomic.Bool
+	mu           sync.Mutex
+	killed       bool
+	crashHandled atomic.Bool
 	// OS is the operating system's handle for the process.
 	OS *os.Process
 }
@@ -75,7 +75,7 @@ func Start(c Command) (*Process, error) {
 	p := &Process{Command: c, PID: cmd.Process.Pid, Done: make(chan struct{}), OS: cmd.Process}
 	p.Started, _ = StartTime(p.PID) // if the start time is unknown, Sweep will just not kill the process
 	go func() {
-		p.exit = cmd.Wait()
+		p.exitErr = cmd.Wait()
 		if s := cmd.ProcessState; s != nil {
 			p.cpuTime = s.UserTime() + s.SystemTime()
 		}
@@ -108,7 +108,7 @@ func (p *Process) Alive() bool {
 	}
 }
 
-// Processor returns the CPU time used so far. For a running process it is known only on Linux.
+// Processor returns the CPU time that the process has used so far. For a running process, that time is known only on Linux.
 func (p *Process) Processor() time.Duration {
 	if p.Alive() {
 		return cpuTimeOf(p.PID)
@@ -129,7 +129,7 @@ func (p *Process) Kill() {
 
 // Died reports whether the server exited unexpectedly.
 func (p *Process) Died() bool {
-	if p.Alive() || p.Ends && !p.crashed() {
+	if p.Alive() || p.Ends && !p.hasCrashed() {
 		return false
 	}
 	p.mu.Lock()
@@ -138,24 +138,24 @@ func (p *Process) Died() bool {
 }
 
 // MarkRecovered records that the run has dealt with the crash of this process, if it crashed.
-func (p *Process) MarkRecovered() { p.recovered.Store(p.Died()) }
+func (p *Process) MarkRecovered() { p.crashHandled.Store(p.Died()) }
 
 // Recovered reports whether the run has dealt with the crash of this process.
-func (p *Process) Recovered() bool { return p.recovered.Load() }
+func (p *Process) Recovered() bool { return p.crashHandled.Load() }
 
 // panicExitCode is the exit code of a Go program that panics.
 const panicExitCode = 2
 
-// crashed reports whether the process, which must have exited, was ended by a panic or a signal.
-func (p *Process) crashed() bool {
+// hasCrashed reports whether the process, which must have exited, was ended by a panic or a signal.
+func (p *Process) hasCrashed() bool {
 	exit := (*exec.ExitError)(nil)
-	return errors.As(p.exit, &exit) && (!exit.Exited() || exit.ExitCode() == panicExitCode)
+	return errors.As(p.exitErr, &exit) && (!exit.Exited() || exit.ExitCode() == panicExitCode)
 }
 
 // DiedError describes an unexpected exit, with the end of the log.
 func (p *Process) DiedError() error {
-	if !p.Alive() && p.exit != nil {
-		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exit, LogTail(p.Log, 3))
+	if !p.Alive() && p.exitErr != nil {
+		return fmt.Errorf("%s exited: %w; its log ends with: %s", p.Name, p.exitErr, LogTail(p.Log, 3))
 	}
 	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
 }

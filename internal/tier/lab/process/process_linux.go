@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// spawnerJobs returns a channel whose functions run on one OS thread that never exits. Processes are started there, because the kernel sends the
-// parent-death signal when the starting thread exits, not its process. Other threads do exit, such as those that entered a network namespace.
+// spawnerJobs returns a channel whose functions run on one OS thread that never exits. Processes are started on it, because the kernel sends the
+// parent-death signal when the starting thread exits. Other threads do exit, such as those that entered a network namespace.
 var spawnerJobs = sync.OnceValue(func() chan<- func() {
 	jobs := make(chan func())
 	go runSpawnerJobs(jobs)
@@ -37,7 +37,7 @@ func spawn(cmd *exec.Cmd, detached bool) error {
 	return OnSpawner(cmd.Start)
 }
 
-// OnSpawner runs start on an OS thread that never exits, so that a child gets its parent-death signal only when this process exits.
+// OnSpawner runs the given function on an OS thread that never exits, so that a child gets its parent-death signal only when this process exits.
 func OnSpawner(start func() error) error {
 	result := make(chan error)
 	spawnerJobs() <- func() { result <- start() }

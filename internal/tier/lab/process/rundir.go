@@ -80,7 +80,7 @@ type Record struct {
 }
 
 func pidNamespace() string {
-	name, _ := os.Readlink("/proc/self/ns/pid") // only Linux has one
+	name, _ := os.Readlink("/proc/self/ns/pid") // only Linux has PID namespaces
 	return name
 }
 
@@ -89,8 +89,8 @@ type RunDir struct {
 	Path   string
 	mu     sync.Mutex
 	Record Record
-	// all lists every process ever added, in order.
-	all []*Process
+	// everAddedProcesses lists every process ever added, in order.
+	everAddedProcesses []*Process
 	// Ended, if set, is called for each process that exits unexpectedly. Set it before adding a process.
 	Ended func(*Process)
 }
@@ -110,7 +110,6 @@ func NewRunDir(parent string) (*RunDir, error) {
 	return d, nil
 }
 
-// ownedRunDirs holds the run directories that this process owns.
 var ownedRunDirs sync.Map
 
 func (d *RunDir) killAllAndRemove() {
@@ -133,14 +132,14 @@ func (d *RunDir) Mark() []string { return []string{LabVariable + "=" + d.Path} }
 func (d *RunDir) Processes() []*Process {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.Clone(d.all)
+	return slices.Clone(d.everAddedProcesses)
 }
 
 // Add adds a process to the directory's record, and calls Ended if the process later exits unexpectedly.
 func (d *RunDir) Add(p *Process) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.all = append(d.all, p)
+	d.everAddedProcesses = append(d.everAddedProcesses, p)
 	if d.Ended != nil {
 		go func() {
 			<-p.Done
