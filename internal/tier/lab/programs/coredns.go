@@ -21,9 +21,9 @@ const coreDNSModule = "github.com/coredns/coredns"
 // coreDNSFor returns the version of CoreDNS that the lab runs with Kubernetes version v.
 func coreDNSFor(v Version) string { return releases.For(v.Minor).CoreDNS }
 
-// coreDNSMain is a main package for CoreDNS with only the plugins that CoreFile uses. The full CoreDNS includes the clients of three cloud
+// coreDNSMainSource is a main package for CoreDNS with only the plugins that CoreFile uses. The full CoreDNS includes the clients of three cloud
 // providers, which are slow to build.
-const coreDNSMain = `package main
+const coreDNSMainSource = `package main
 
 import (
 	"github.com/coredns/coredns/coremain"
@@ -34,13 +34,13 @@ import (
 func main() { coremain.Run() }
 `
 
-// coreDNSGoMod returns the go.mod for building CoreDNS. It is separate, because CoreDNS and Kubernetes need different client-go versions.
+// coreDNSGoMod returns the go.mod for building CoreDNS. CoreDNS has its own module, because CoreDNS and Kubernetes need different client-go versions.
 func coreDNSGoMod(version string) string {
 	return "module " + buildModule + "\n\ngo 1.26.0\n\nrequire " + coreDNSModule + " " + version + "\n"
 }
 
 // CoreFile returns the configuration of CoreDNS. It is kubeadm's Corefile (cmd/kubeadm/app/phases/addons/dns/manifests.go)
-// without the plugins that do not affect Service names. That includes the cache, which kubeadm disables for those names.
+// without the plugins that do not affect Service names. The cache plugin is also left out, because kubeadm disables it for those names.
 func CoreFile(kubeconfig string) string {
 	return fmt.Sprintf(`.:%d {
     errors
@@ -83,20 +83,20 @@ func CoreDNSIn(b *Binaries) string {
 	return "unknown"
 }
 
-// compileCoreDNS builds CoreDNS into out, from a temporary module in work.
-func compileCoreDNS(ctx context.Context, tool goTool, version, work, out string, progress Progress) error {
-	program := filepath.Join(work, string(CoreDNS))
+// compileCoreDNS builds CoreDNS into outDir, from a temporary module in workDir.
+func compileCoreDNS(ctx context.Context, tool goTool, version, workDir, outDir string, progress Progress) error {
+	program := filepath.Join(workDir, string(CoreDNS))
 	if err := os.MkdirAll(program, 0o755); err != nil {
 		return err
 	}
-	for path, content := range map[string]string{filepath.Join(work, "go.mod"): coreDNSGoMod(version), filepath.Join(program, "main.go"): coreDNSMain} {
+	for path, content := range map[string]string{filepath.Join(workDir, "go.mod"): coreDNSGoMod(version), filepath.Join(program, "main.go"): coreDNSMainSource} {
 		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
 			return err
 		}
 	}
-	tool.dir = work
+	tool.dir = workDir
 	progress("fetching the modules of CoreDNS "+version, 0, 0)
-	if err := tool.compilePackages(ctx, "compiling "+string(CoreDNS), out, "-s -w", []string{"./" + string(CoreDNS)}, progress); err != nil {
+	if err := tool.compilePackages(ctx, "compiling "+string(CoreDNS), outDir, "-s -w", []string{"./" + string(CoreDNS)}, progress); err != nil {
 		return fmt.Errorf("build CoreDNS %s: %w", version, err)
 	}
 	return nil

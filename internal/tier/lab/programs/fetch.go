@@ -26,7 +26,7 @@ import (
 type FetchOptions struct {
 	// Version is the Kubernetes version. Empty means DefaultVersion.
 	Version string
-	// EtcdVersion is the version of etcd. Empty means the cached one, or else the one for the Kubernetes version.
+	// EtcdVersion is the version of etcd. Empty means the cached version, or else the version that goes with the Kubernetes release.
 	EtcdVersion string
 	// CacheDir is where the programs are kept; empty means DefaultCacheDir.
 	CacheDir string
@@ -44,7 +44,7 @@ type FetchOptions struct {
 	Progress func(done, total int64)
 }
 
-// Fetched is what Fetch returns.
+// Fetched describes the binaries that are in the cache after Fetch.
 type Fetched struct {
 	*Binaries
 	// New are the programs that this call downloaded.
@@ -53,10 +53,10 @@ type Fetched struct {
 	Lacking map[Component]string
 }
 
-// partsFolder is the subdirectory of a version's cache that holds downloads until all are complete.
+// partsFolder is the subdirectory of a version's cache directory that holds the downloads until all of them are complete.
 const partsFolder = ".fetch"
 
-// Fetch downloads the release binaries of a Kubernetes version that are missing from the cache or damaged. It installs none until all match
+// Fetch downloads the release binaries of a Kubernetes version that are missing from the cache or damaged. It installs no binary until all match
 // their checksums. After a failure the next call resumes the downloads, except that a wrong checksum or version discards them. Processes
 // that fetch or build the same version wait for each other.
 func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
@@ -79,11 +79,11 @@ func Fetch(ctx context.Context, o FetchOptions) (_ *Fetched, err error) {
 		}
 	}
 	if o.Sources == (Sources{}) {
-		return nil, fmt.Errorf("downloads are disabled by %s=%s; unset it, or name a mirror with --from", SourcesVariable, downloadsOff)
+		return nil, fmt.Errorf("downloads are disabled by %s=%s; unset it, or name a mirror with --from", SourcesVariable, downloadsOffValue)
 	}
 	f := newFetcher(o, v, etcd)
 	l, err := scratch.LockFile(ctx, lockOf(o.CacheDir, v), func() {
-		f.say("waiting for another process to fetch or build Kubernetes " + v.String())
+		f.reportStatus("waiting for another process to fetch or build Kubernetes " + v.String())
 	})
 	if err != nil {
 		return nil, err
@@ -111,28 +111,28 @@ func lockOf(cacheDir string, v Version) string { return filepath.Join(cacheDir, 
 
 // fetcher holds the state of one call of Fetch.
 type fetcher struct {
-	o      FetchOptions
-	v      Version
-	etcd   string
-	dir    string // this version's directory in the cache
-	client *download.Client
+	options     FetchOptions
+	version     Version
+	etcdVersion string
+	dir         string // this version's directory in the cache
+	client      *download.Client
 
 	mu sync.Mutex // serializes calls of Say and Progress
 }
 
 func newFetcher(o FetchOptions, v Version, etcd string) *fetcher {
-	f := &fetcher{o: o, v: v, etcd: etcd, dir: cacheFolder(o.CacheDir, v)}
-	f.client = download.New(f.say)
+	f := &fetcher{options: o, version: v, etcdVersion: etcd, dir: cacheFolder(o.CacheDir, v)}
+	f.client = download.New(f.reportStatus)
 	return f
 }
 
 func (f *fetcher) partialDir() string { return filepath.Join(f.dir, partsFolder) }
 
-func (f *fetcher) say(line string) {
+func (f *fetcher) reportStatus(line string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.o.Say != nil {
-		f.o.Say(line)
+	if f.options.Say != nil {
+		f.options.Say(line)
 	}
 }
 
@@ -144,20 +144,20 @@ func (f *fetcher) removeEmptyDirs() {
 
 // run downloads the programs that are missing from the cache. The caller holds the lock on this version's cache.
 func (f *fetcher) run(ctx context.Context) (*Fetched, error) {
-	keep := cachedComponents(f.dir, f.v)
-	m := manifest{Kubernetes: f.v.String(), Platform: platform()}
-	if old, err := readManifest(f.dir, f.v); err == nil {
+	keep := cachedComponents(f.dir, f.version)
+	m := manifest{Kubernetes: f.version.String(), Platform: platform()}
+	if old, err := readManifest(f.dir, f.version); err == nil {
 		m = *old
 	}
-	if f.o.EtcdVersion != "" && m.Etcd != f.etcd {
+	if f.options.EtcdVersion != "" && m.Etcd != f.etcdVersion {
 		keep = slices.DeleteFunc(keep, func(c Component) bool { return c == Etcd })
 	}
-	missing := slices.DeleteFunc(releaseBinaries(f.o.Sources, f.v, f.etcd, runtime.GOARCH), func(p releaseBinary) bool {
-		return slices.Contains(keep, p.component) || len(f.o.Components) > 0 && !slices.Contains(f.o.Components, p.component)
+	missing := slices.DeleteFunc(releaseBinaries(f.options.Sources, f.version, f.etcdVersion, runtime.GOARCH), func(p releaseBinary) bool {
+		return slices.Contains(keep, p.component) || len(f.options.Components) > 0 && !slices.Contains(f.options.Components, p.component)
 	})
 	got := &Fetched{Lacking: map[Component]string{}}
 	if len(missing) > 0 {
-		f.say("downloading " + f.namesAndVersions(missing))
+		f.reportStatus("downloading " + f.namesAndVersions(missing))
 		missing, sums, err := f.resolveChecksums(ctx, missing, got.Lacking)
 		if err == nil {
 			err = f.download(ctx, missing, sums)
@@ -174,23 +174,23 @@ func (f *fetcher) run(ctx context.Context) (*Fetched, error) {
 		got.Lacking[ServiceController] = "Kubernetes publishes it only as a library"
 	}
 	var err error
-	got.Binaries, err = lookUpCache(f.o.CacheDir, f.v, keep)
+	got.Binaries, err = lookUpCache(f.options.CacheDir, f.version, keep)
 	return got, err
 }
 
-// resolveChecksums returns the binaries that are available, and their checksums. It records an optional binary without a checksum in lacking.
-func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, lacking map[Component]string) (available []releaseBinary, sums map[Component]string, err error) {
+// resolveChecksums returns the binaries that are available, and their checksums. It adds an optional binary without a checksum to skipReasons.
+func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, skipReasons map[Component]string) (available []releaseBinary, sums map[Component]string, err error) {
 	texts := make([]string, len(all))
 	errs := make([]error, len(all))
-	if f.o.AnswerWithin > 0 {
+	if f.options.AnswerWithin > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, f.o.AnswerWithin, fmt.Errorf("no response within %s", f.o.AnswerWithin))
+		ctx, cancel = context.WithTimeoutCause(ctx, f.options.AnswerWithin, fmt.Errorf("no response within %s", f.options.AnswerWithin))
 		defer cancel()
 	}
-	if f.o.Sums == nil {
+	if f.options.Sums == nil {
 		var requests sync.WaitGroup
 		for i, p := range all {
-			requests.Go(func() { texts[i], errs[i] = f.client.Text(ctx, p.source.JoinPath(p.sums)) })
+			requests.Go(func() { texts[i], errs[i] = f.client.Text(ctx, p.baseURL.JoinPath(p.checksumPath)) })
 		}
 		requests.Wait()
 	}
@@ -199,7 +199,7 @@ func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, lac
 		var sum string
 		switch {
 		case errs[i] != nil && p.optional && download.IsMissing(errs[i]):
-			lacking[p.component] = errs[i].Error()
+			skipReasons[p.component] = errs[i].Error()
 			continue
 		case errs[i] != nil && download.IsMissing(errs[i]):
 			known := ""
@@ -208,19 +208,19 @@ func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, lac
 			}
 			return nil, nil, fmt.Errorf("%s was not found on the server: %w%s", f.nameAndVersion(p.component), errs[i], known)
 		case errs[i] != nil:
-			return nil, nil, fmt.Errorf("fetch the checksum of %s from %s: %w", p.component, p.source.Host, errs[i])
-		case f.o.Sums != nil:
-			sum = f.o.Sums.Of(p.file)
+			return nil, nil, fmt.Errorf("fetch the checksum of %s from %s: %w", p.component, p.baseURL.Host, errs[i])
+		case f.options.Sums != nil:
+			sum = f.options.Sums.Of(p.file)
 		default:
 			listed, err := download.ParseSums(texts[i], path.Base(p.file))
 			if err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", p.source.JoinPath(p.sums).Redacted(), err)
+				return nil, nil, fmt.Errorf("%s: %w", p.baseURL.JoinPath(p.checksumPath).Redacted(), err)
 			}
 			sum = listed.Of(p.file)
 		}
 		switch {
 		case sum == "" && p.optional:
-			lacking[p.component] = "no checksum is listed for " + path.Base(p.file)
+			skipReasons[p.component] = "no checksum is listed for " + path.Base(p.file)
 			continue
 		case sum == "":
 			return nil, nil, fmt.Errorf("no checksum is listed for %s", p.file)
@@ -234,11 +234,11 @@ func (f *fetcher) resolveChecksums(ctx context.Context, all []releaseBinary, lac
 func (f *fetcher) nameAndVersion(c Component) string {
 	switch c {
 	case Etcd:
-		return "etcd " + f.etcd
+		return "etcd " + f.etcdVersion
 	case CoreDNS:
-		return "CoreDNS " + coreDNSFor(f.v)
+		return "CoreDNS " + coreDNSFor(f.version)
 	}
-	return string(c) + " " + f.v.String()
+	return string(c) + " " + f.version.String()
 }
 
 func (f *fetcher) namesAndVersions(all []releaseBinary) string {
@@ -299,7 +299,7 @@ func (f *fetcher) download(ctx context.Context, all []releaseBinary, sums map[Co
 }
 
 func (f *fetcher) reportProgress(transfers []download.Transfer) {
-	if f.o.Progress == nil {
+	if f.options.Progress == nil {
 		return
 	}
 	var done, total int64
@@ -313,7 +313,7 @@ func (f *fetcher) reportProgress(transfers []download.Transfer) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.o.Progress(done, total)
+	f.options.Progress(done, total)
 }
 
 // install extracts the downloaded programs, verifies their versions, and moves them into the cache.
@@ -321,17 +321,17 @@ func (f *fetcher) install(ctx context.Context, m *manifest, keep []Component, al
 	programs := map[Component]string{}
 	for _, p := range all {
 		program := f.partialFilePath(p, sums[p.component])
-		if p.member != "" {
+		if p.memberPath != "" {
 			archive := program
 			program = filepath.Join(f.partialDir(), binaryName(p.component))
-			if err := extractFromArchive(archive, p.member, program); err != nil {
+			if err := extractFromArchive(archive, p.memberPath, program); err != nil {
 				return nil, &wrongFileError{fmt.Errorf("%s: %w", p.downloadURL().Redacted(), err)}
 			}
 		}
 		if err := os.Chmod(program, 0o755); err != nil {
 			return nil, err
 		}
-		if err := f.checkProgram(ctx, p.component, program); err != nil {
+		if err := f.checkProgramVersion(ctx, p.component, program); err != nil {
 			if ctx.Err() != nil {
 				return nil, context.Cause(ctx)
 			}
@@ -348,12 +348,12 @@ func (f *fetcher) install(ctx context.Context, m *manifest, keep []Component, al
 			return nil, err
 		}
 		installed = append(installed, p.component)
-		m.Fetched[p.component] = (&url.URL{Scheme: p.source.Scheme, Host: p.source.Host, Path: p.downloadURL().Path}).String()
+		m.Fetched[p.component] = (&url.URL{Scheme: p.baseURL.Scheme, Host: p.baseURL.Host, Path: p.downloadURL().Path}).String()
 		switch p.component {
 		case Etcd:
-			m.Etcd = f.etcd
+			m.Etcd = f.etcdVersion
 		case CoreDNS:
-			m.CoreDNS = coreDNSFor(f.v)
+			m.CoreDNS = coreDNSFor(f.version)
 		case APIServer:
 			m.Go = ""
 			if info, err := buildinfo.ReadFile(filepath.Join(f.dir, binaryName(APIServer))); err == nil {
@@ -367,15 +367,15 @@ func (f *fetcher) install(ctx context.Context, m *manifest, keep []Component, al
 	return installed, os.RemoveAll(f.partialDir())
 }
 
-// checkProgram runs a program to verify its version.
-func (f *fetcher) checkProgram(ctx context.Context, c Component, program string) error {
-	want, got := f.v.String(), ""
+// checkProgramVersion runs a program to verify its version.
+func (f *fetcher) checkProgramVersion(ctx context.Context, c Component, program string) error {
+	want, got := f.version.String(), ""
 	var err error
 	switch c {
 	case CoreDNS:
 		return nil
 	case Etcd:
-		want = f.etcd
+		want = f.etcdVersion
 		got, err = reportedEtcdVersion(ctx, program)
 	default:
 		got, err = reportedVersion(ctx, program)
@@ -386,8 +386,8 @@ func (f *fetcher) checkProgram(ctx context.Context, c Component, program string)
 	return err
 }
 
-// extractFromArchive copies the file named member out of a .tar.gz archive.
-func extractFromArchive(archive, member, to string) error {
+// extractFromArchive copies the file at memberPath out of a .tar.gz archive.
+func extractFromArchive(archive, memberPath, to string) error {
 	in, err := os.Open(archive)
 	if err != nil {
 		return err
@@ -401,10 +401,10 @@ func extractFromArchive(archive, member, to string) error {
 		entry, err := entries.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return fmt.Errorf("the archive has no file %s", member)
+			return fmt.Errorf("the archive has no file %s", memberPath)
 		case err != nil:
 			return fmt.Errorf("read the archive: %w", err)
-		case path.Clean(entry.Name) != member || entry.Typeflag != tar.TypeReg:
+		case path.Clean(entry.Name) != memberPath || entry.Typeflag != tar.TypeReg:
 			continue
 		}
 		out, err := os.OpenFile(to, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o700)

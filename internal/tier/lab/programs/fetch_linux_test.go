@@ -35,10 +35,10 @@ type mirror struct {
 	mu       sync.Mutex
 	requests []string // the path and Range header of each request
 	// misbehave, if not nil, may handle a request instead of the mirror.
-	misbehave func(w http.ResponseWriter, r *http.Request) bool
+	intercept func(w http.ResponseWriter, r *http.Request) bool
 }
 
-// fakeBinary returns a script that prints output. It is padded so that its download takes several reads.
+// fakeBinary returns a script that prints the given text. It is padded so that its download takes several reads.
 func fakeBinary(output string) []byte {
 	return append([]byte("#!/bin/sh\necho '"+output+"'\nexit\n"), bytes.Repeat([]byte("#"), 1<<20)...)
 }
@@ -70,13 +70,13 @@ func startMirror(t *testing.T) *mirror {
 		content := fakeBinary("Kubernetes v1.37.1")
 		switch p.component {
 		case Etcd:
-			content = tarGzip(t, map[string][]byte{path.Dir(p.member) + "/README.md": []byte("read me"), p.member: fakeBinary("etcd Version: 3.7.0")})
-			m.files["/"+p.sums] = []byte(sha256Hex([]byte("other")) + "  etcd-v3.7.0-plan9-mips.tar.gz\n" + sha256Hex(content) + "  " + path.Base(p.file) + "\n")
+			content = tarGzip(t, map[string][]byte{path.Dir(p.memberPath) + "/README.md": []byte("read me"), p.memberPath: fakeBinary("etcd Version: 3.7.0")})
+			m.files["/"+p.checksumPath] = []byte(sha256Hex([]byte("other")) + "  etcd-v3.7.0-plan9-mips.tar.gz\n" + sha256Hex(content) + "  " + path.Base(p.file) + "\n")
 		case CoreDNS:
-			content = tarGzip(t, map[string][]byte{p.member: fakeBinary("CoreDNS-1.14.6")})
-			m.files["/"+p.sums] = []byte(sha256Hex(content) + "  " + path.Base(p.file) + "\n")
+			content = tarGzip(t, map[string][]byte{p.memberPath: fakeBinary("CoreDNS-1.14.6")})
+			m.files["/"+p.checksumPath] = []byte(sha256Hex(content) + "  " + path.Base(p.file) + "\n")
 		default:
-			m.files["/"+p.sums] = []byte(sha256Hex(content))
+			m.files["/"+p.checksumPath] = []byte(sha256Hex(content))
 		}
 		m.files["/"+p.file] = content
 	}
@@ -89,7 +89,7 @@ func (m *mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	m.requests = append(m.requests, strings.TrimSpace(r.URL.Path+" "+r.Header.Get("Range")))
 	m.mu.Unlock()
-	if m.misbehave != nil && m.misbehave(w, r) {
+	if m.intercept != nil && m.intercept(w, r) {
 		return
 	}
 	content, ok := m.files[r.URL.Path]
@@ -248,8 +248,8 @@ func TestFetchOfAnotherEtcd(t *testing.T) {
 	}
 	for _, p := range releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.6.5", runtime.GOARCH) {
 		if p.component == Etcd {
-			content := tarGzip(t, map[string][]byte{p.member: fakeBinary("etcd Version: 3.6.5")})
-			m.files["/"+p.file], m.files["/"+p.sums] = content, []byte(sha256Hex(content)+"  "+path.Base(p.file))
+			content := tarGzip(t, map[string][]byte{p.memberPath: fakeBinary("etcd Version: 3.6.5")})
+			m.files["/"+p.file], m.files["/"+p.checksumPath] = content, []byte(sha256Hex(content)+"  "+path.Base(p.file))
 		}
 	}
 	o := m.options(t, cache)
@@ -320,7 +320,7 @@ func TestFetchRefuses(t *testing.T) {
 		"a malformed version": {func(_ *testing.T, _ *mirror, o *FetchOptions) { o.Version = "latest" }, []string{`"latest"`, DefaultVersion}},
 		"a malformed etcd":    {func(_ *testing.T, _ *mirror, o *FetchOptions) { o.EtcdVersion = "latest" }, []string{`"latest"`, "v3.7.0"}},
 		"a server that forbids": {func(_ *testing.T, m *mirror, _ *FetchOptions) {
-			m.misbehave = func(w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(http.StatusForbidden); return true }
+			m.intercept = func(w http.ResponseWriter, _ *http.Request) bool { w.WriteHeader(http.StatusForbidden); return true }
 		}, []string{"403 Forbidden"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -353,7 +353,7 @@ func TestFetchKeepsWhatIsWhole(t *testing.T) {
 	content := m.files[proxy]
 	delete(m.files, proxy)
 	arrived := make(chan bool)
-	m.misbehave = func(w http.ResponseWriter, r *http.Request) bool {
+	m.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path == proxy {
 			<-arrived
 		}
@@ -415,7 +415,7 @@ func TestFetchWithoutCoreDNS(t *testing.T) {
 
 func TestFetchTriesAgain(t *testing.T) {
 	m := startMirror(t)
-	m.misbehave = func(w http.ResponseWriter, r *http.Request) bool {
+	m.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if m.requestCount(path.Base(r.URL.Path)) > 1 {
 			return false
 		}
@@ -438,7 +438,7 @@ func TestFetchThatIsCancelledContinues(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	const half = 1 << 19
 	ctx, cancel := context.WithCancel(t.Context())
-	m.misbehave = func(w http.ResponseWriter, r *http.Request) bool {
+	m.intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if path.Base(r.URL.Path) != "kube-apiserver" || m.requestCount("kube-apiserver") > 1 {
 			return false
 		}

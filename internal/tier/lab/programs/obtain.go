@@ -19,8 +19,8 @@ type Download struct {
 	Sources Sources
 	// Progress is passed on as FetchOptions.Progress.
 	Progress func(done, total int64)
-	// answerWithin, if not zero, overrides defaultChecksumTimeout. Tests set it.
-	answerWithin time.Duration
+	// checksumTimeout, if not zero, overrides defaultChecksumTimeout. Tests set it.
+	checksumTimeout time.Duration
 }
 
 // defaultChecksumTimeout is how long to wait for the checksums before building instead of downloading.
@@ -41,7 +41,7 @@ func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) 
 	}
 	_, err = Fetch(ctx, FetchOptions{
 		Version: o.Version, CacheDir: o.CacheDir, Components: o.Components, Sources: d.Sources,
-		AnswerWithin: cmp.Or(d.answerWithin, defaultChecksumTimeout), Say: o.Say, Progress: d.Progress,
+		AnswerWithin: cmp.Or(d.checksumTimeout, defaultChecksumTimeout), Say: o.Say, Progress: d.Progress,
 	})
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -52,8 +52,8 @@ func Obtain(ctx context.Context, o BuildOptions, d Download) (*Binaries, error) 
 	return CachedOrBuilt(ctx, o)
 }
 
-// checksThatNeed maps each optional component to a description of the checks that need it.
-var checksThatNeed = map[Component]string{
+// checksByOptionalComponent maps each optional component to a description of the checks that need it.
+var checksByOptionalComponent = map[Component]string{
 	CoreDNS:           "the cluster DNS checks (proxy-dns-*)",
 	ServiceController: "the checks of load balancer provisioning and cleanup",
 }
@@ -78,13 +78,13 @@ func CachedOrBuilt(ctx context.Context, o BuildOptions) (*Binaries, error) {
 		return nil, cause
 	}
 	for _, c := range b.lacking {
-		o.Say(fmt.Sprintf("warning: %s will not run, because %s could not be built: %v", checksThatNeed[c], c, cause))
+		o.Say(fmt.Sprintf("warning: %s will not run, because %s could not be built: %v", checksByOptionalComponent[c], c, cause))
 	}
 	return b, nil
 }
 
-// InFolder returns the binaries in the user's directory dir. It verifies that they run and, if want is set, that they have that version.
-func InFolder(ctx context.Context, dir, want string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
+// InFolder returns the binaries in the user's directory dir. It verifies that they run and that they have wantVersion, if that is set.
+func InFolder(ctx context.Context, dir, wantVersion string, components []Component, servers ServerOptions) (Version, *Binaries, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return Version{}, nil, err
@@ -99,7 +99,7 @@ func InFolder(ctx context.Context, dir, want string, components []Component, ser
 	if len(missing) > 0 {
 		return Version{}, nil, fmt.Errorf("directory %s does not contain %s: add it, or omit --kubernetes-bin-dir to build all binaries", dir, strings.Join(missing, ", nor "))
 	}
-	v, err := b.ServedVersion(ctx, want)
+	v, err := b.ServedVersion(ctx, wantVersion)
 	if err != nil {
 		return Version{}, nil, err
 	}

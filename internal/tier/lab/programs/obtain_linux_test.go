@@ -11,12 +11,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/isolation"
 )
 
-// obtain gets components from the mirror, and also returns the messages for the user.
+// obtain calls Obtain with the mirror as the download source, and also returns the messages for the user.
 func (m *mirror) obtain(t *testing.T, cache string, components []Component, within time.Duration) (*Binaries, string, error) {
 	t.Helper()
 	var said strings.Builder
 	o := BuildOptions{CacheDir: cache, Components: components, Say: func(line string) { said.WriteString(line + "\n") }}
-	b, err := Obtain(t.Context(), o, Download{Sources: m.options(t, cache).Sources, answerWithin: within})
+	b, err := Obtain(t.Context(), o, Download{Sources: m.options(t, cache).Sources, checksumTimeout: within})
 	return b, said.String(), err
 }
 
@@ -64,7 +64,7 @@ func TestObtainBuildsIfTheDownloadFails(t *testing.T) {
 		"wrong checksum": {func(m *mirror) { m.files[releasePathOf(APIServer)] = fakeBinary("other") }, 0, "checksum mismatch"},
 		"closed port":    {func(m *mirror) { m.Close() }, 50 * time.Millisecond, "no response within 50ms"},
 		"silent host": {func(m *mirror) {
-			m.misbehave = func(_ http.ResponseWriter, r *http.Request) bool { <-r.Context().Done(); return true }
+			m.intercept = func(_ http.ResponseWriter, r *http.Request) bool { <-r.Context().Done(); return true }
 		}, 50 * time.Millisecond, "no response within 50ms"},
 	} {
 		t.Run(name, func(t *testing.T) {

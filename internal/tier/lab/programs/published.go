@@ -32,22 +32,22 @@ func OfficialSources() Sources {
 // commas, or "off".
 const SourcesVariable = "CONFORMANCE_DOWNLOAD_FROM"
 
-const downloadsOff = "off"
+const downloadsOffValue = "off"
 
 // SourcesFromEnvironment parses the environment variable SourcesVariable. It returns the zero Sources if downloads are turned off.
 func SourcesFromEnvironment() (Sources, error) {
 	value := strings.TrimSpace(os.Getenv(SourcesVariable))
-	if value == downloadsOff {
+	if value == downloadsOffValue {
 		return Sources{}, nil
 	}
 	s, err := ParseSources(strings.Fields(strings.ReplaceAll(value, ",", " ")))
 	if err != nil {
-		return Sources{}, fmt.Errorf("%s: %w, or set it to %q", SourcesVariable, err, downloadsOff)
+		return Sources{}, fmt.Errorf("%s: %w, or set it to %q", SourcesVariable, err, downloadsOffValue)
 	}
 	return s, nil
 }
 
-// ParseSources parses mirrors: a URL for both hosts, or HOST=URL for one. A host without a mirror is used directly.
+// ParseSources parses mirrors: a URL for both download hosts, or HOST=URL for one host. A host without a mirror is used directly.
 func ParseSources(mirrors []string) (Sources, error) {
 	s := OfficialSources()
 	for _, m := range mirrors {
@@ -75,29 +75,29 @@ func ParseSources(mirrors []string) (Sources, error) {
 
 // releaseBinary is a downloadable release binary.
 type releaseBinary struct {
-	component Component
-	source    *url.URL
-	file      string // the file's path under source
-	sums      string // the path of the checksum file under source
-	member    string // the program's path in the archive; empty if file is not an archive
-	optional  bool   // a lab can run without this program
+	component    Component
+	baseURL      *url.URL
+	file         string // the file's path, relative to baseURL
+	checksumPath string // the path of the checksum file, relative to baseURL
+	memberPath   string // the program's path in the archive; empty if the download is not an archive
+	optional     bool   // a lab can run without this program
 }
 
-func (p *releaseBinary) downloadURL() *url.URL { return p.source.JoinPath(p.file) }
+func (p *releaseBinary) downloadURL() *url.URL { return p.baseURL.JoinPath(p.file) }
 
-// releaseBinaries lists the lab's Linux release binaries for an architecture. The service controller has none: it is only a library.
+// releaseBinaries lists the lab's Linux release binaries for an architecture. The service controller has no release binary.
 func releaseBinaries(s Sources, v Version, etcd, arch string) []releaseBinary {
 	var all []releaseBinary
 	for _, c := range []Component{APIServer, ControllerManager, KubeProxy} {
 		file := fmt.Sprintf("release/%s/bin/linux/%s/%s", v, arch, c)
-		all = append(all, releaseBinary{component: c, source: s.Kubernetes, file: file, sums: file + ".sha256"})
+		all = append(all, releaseBinary{component: c, baseURL: s.Kubernetes, file: file, checksumPath: file + ".sha256"})
 	}
 	folder := fmt.Sprintf("etcd-%s-linux-%s", etcd, arch)
 	release := "etcd-io/etcd/releases/download/" + etcd
 	dns := fmt.Sprintf("coredns/coredns/releases/download/%s/coredns_%s_linux_%s.tgz", coreDNSFor(v), strings.TrimPrefix(coreDNSFor(v), "v"), arch)
 	return append(all,
-		releaseBinary{component: Etcd, source: s.GitHub, file: release + "/" + folder + ".tar.gz", sums: release + "/SHA256SUMS", member: folder + "/etcd"},
-		releaseBinary{component: CoreDNS, source: s.GitHub, file: dns, sums: dns + ".sha256", member: "coredns", optional: true},
+		releaseBinary{component: Etcd, baseURL: s.GitHub, file: release + "/" + folder + ".tar.gz", checksumPath: release + "/SHA256SUMS", memberPath: folder + "/etcd"},
+		releaseBinary{component: CoreDNS, baseURL: s.GitHub, file: dns, checksumPath: dns + ".sha256", memberPath: "coredns", optional: true},
 	)
 }
 

@@ -12,7 +12,7 @@ func TestOfficialAddresses(t *testing.T) {
 	all := releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
 	var got []string
 	for _, p := range all {
-		got = append(got, p.downloadURL().String(), p.source.JoinPath(p.sums).String())
+		got = append(got, p.downloadURL().String(), p.baseURL.JoinPath(p.checksumPath).String())
 	}
 	want := []string{
 		"https://dl.k8s.io/release/v1.37.1/bin/linux/arm64/kube-apiserver", "https://dl.k8s.io/release/v1.37.1/bin/linux/arm64/kube-apiserver.sha256",

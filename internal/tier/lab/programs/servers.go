@@ -35,8 +35,8 @@ func (b *Binaries) reportedVersion(ctx context.Context) (string, error) {
 	return reportedVersion(ctx, path, args...)
 }
 
-// ServedVersion returns the version that the API server binary reports. If want is set, a different version is an error.
-func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, err error) {
+// ServedVersion returns the version that the API server binary reports. If wantVersion is set, a different version is an error.
+func (b *Binaries) ServedVersion(ctx context.Context, wantVersion string) (v Version, err error) {
 	if b.Version, err = b.reportedVersion(ctx); err != nil {
 		return Version{}, err
 	}
@@ -44,17 +44,17 @@ func (b *Binaries) ServedVersion(ctx context.Context, want string) (v Version, e
 	if path == process.Shell {
 		path = b.Servers.APIServerCommand
 	}
-	return checkReportedVersion(path, b.Version, want)
+	return checkReportedVersion(path, b.Version, wantVersion)
 }
 
-// checkReportedVersion parses the version that a kube-apiserver reported, and compares it with want.
-func checkReportedVersion(program, reported, want string) (Version, error) {
+// checkReportedVersion parses the version that a kube-apiserver reported, and compares it with wantVersion.
+func checkReportedVersion(program, reported, wantVersion string) (Version, error) {
 	v, err := parseVendorVersion(reported)
 	if err != nil {
 		return Version{}, fmt.Errorf("%s reports the invalid version %q: it was built without version stamps", program, reported)
 	}
-	if want != "" {
-		w, err := ParseVersion(want)
+	if wantVersion != "" {
+		w, err := ParseVersion(wantVersion)
 		if err != nil {
 			return Version{}, err
 		}

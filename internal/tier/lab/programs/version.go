@@ -12,10 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/util/releases"
 )
 
-// DefaultVersion is the Kubernetes version that the lab runs when none is asked for.
+// DefaultVersion is the Kubernetes version that the lab runs unless the user selects a version.
 var DefaultVersion = releases.Default().Version
 
-// SupportedVersions has one version of each supported minor release, oldest first. Other patch releases can be built
+// SupportedVersions lists one version of each supported minor release, oldest first. Other patch releases can be built
 // if all their modules are published.
 var SupportedVersions = func() (versions []string) {
 	for _, r := range releases.All() {
@@ -62,7 +62,7 @@ func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d%s", v.Minor, v.
 // ServiceCIDRAPI reports whether networking.k8s.io/v1 serves ServiceCIDR and IPAddress objects by default (KEP-1880).
 func (v Version) ServiceCIDRAPI() bool { return v.Minor >= 33 }
 
-// LargeRanges reports whether kube-apiserver may be given a range of more than 2^20 addresses. Until v1.34 it keeps a
+// LargeRanges reports whether kube-apiserver may be given a range of more than 2^20 addresses. Before v1.34 it keeps a
 // bitmap of the range in etcd beside the IPAddress objects (feature gate DisableAllocatorDualWrite).
 func (v Version) LargeRanges() bool { return v.Minor >= 34 }
 
