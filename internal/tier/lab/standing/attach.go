@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab"
 )
 
-// controlSocket is the Unix socket, in a persistent lab's directory, on which the lab accepts commands.
-const controlSocket = "control"
+// controlSocketFile is the Unix socket, in a persistent lab's directory, on which the lab accepts commands.
+const controlSocketFile = "control"
 
 // The HTTP paths that the lab serves on its control socket.
 const (
@@ -29,20 +29,20 @@ type sessionEvent struct {
 	// URL is where the lab serves its candidate API; see package remote.
 	URL   string `json:"url,omitempty"`
 	Error string `json:"error,omitempty"`
-	// Ended is the log file name of a process that exited unexpectedly, and How describes the exit.
+	// Ended is the name of the log file of a process that exited unexpectedly. The field How describes that exit.
 	Ended string `json:"ended,omitempty"`
 	How   string `json:"how,omitempty"`
 }
 
-// Attached is a persistent lab used as the candidate of a run. However the run ends, the lab removes what it left behind.
+// Attached is a persistent lab used as the candidate of a run. Even if the run is killed, the lab removes what the run left behind.
 type Attached struct {
 	*remote.Client
 	dir     string // the lab's run directory
 	session io.Closer
 
-	mu    sync.Mutex
-	onEnd func(lab.Log)
-	ended []lab.Log
+	mu                sync.Mutex
+	onUnexpectedExit  func(lab.Log)
+	exitedProcessLogs []lab.Log
 }
 
 func (a *Attached) readEvents(events *json.Decoder) {
@@ -56,8 +56,8 @@ func (a *Attached) readEvents(events *json.Decoder) {
 		}
 		l := lab.Log{File: e.Ended, Died: errors.New(e.How)}
 		a.mu.Lock()
-		a.ended = append(a.ended, l)
-		onEnd := a.onEnd
+		a.exitedProcessLogs = append(a.exitedProcessLogs, l)
+		onEnd := a.onUnexpectedExit
 		a.mu.Unlock()
 		if onEnd != nil {
 			onEnd(l)
@@ -69,13 +69,13 @@ func (a *Attached) readEvents(events *json.Decoder) {
 func (a *Attached) OnEnd(f func(lab.Log)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.onEnd = f
+	a.onUnexpectedExit = f
 }
 
 // KeepLogs copies the logs of processes that exited unexpectedly since the run attached. The lab itself keeps all other logs.
 func (a *Attached) KeepLogs(folder string) ([]lab.Log, error) {
 	a.mu.Lock()
-	ended := a.ended
+	ended := a.exitedProcessLogs
 	a.mu.Unlock()
 	var errs []error
 	for _, l := range ended {

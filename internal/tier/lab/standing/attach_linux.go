@@ -53,7 +53,7 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 		return 0, err
 	}
 	if status := state.Sys().(syscall.WaitStatus); status.Signaled() {
-		if !r.alive() {
+		if !r.isAlive() {
 			return 0, fmt.Errorf("the lab %q stopped during the run", r.Name)
 		}
 		return 0, fmt.Errorf("the process in the lab %q was terminated by signal: %s", r.Name, status.Signal())
@@ -61,10 +61,10 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	return state.ExitCode(), nil
 }
 
-// Attach connects to the persistent lab that this process was started in by Enter, and returns the lab as a candidate.
+// Attach connects to the persistent lab in which Enter started this process, and returns the lab as a candidate.
 func Attach(ctx context.Context) (*Attached, error) {
 	dir := os.Getenv(isolation.AttachedVariable)
-	body, err := callControl(context.WithoutCancel(ctx), dir, sessionsPath, nil) // the session lasts until Close
+	body, err := postToControlSocket(context.WithoutCancel(ctx), dir, sessionsPath, nil) // the session lasts until Close
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +89,7 @@ func Attach(ctx context.Context) (*Attached, error) {
 // Close implements candidate.Candidate. It ends the session and leaves the lab running.
 func (a *Attached) Close(context.Context) error { return a.session.Close() }
 
-// RestartProxy restarts the proxy on a node of the named lab with the same configuration, and waits until it is ready. Its
+// RestartProxy restarts the proxy on a node of the named lab with the same configuration, and waits until it is ready. The proxy's
 // rules stay in place meanwhile. dir is UpOptions.StateDir, and name is UpOptions.Name.
 func RestartProxy(ctx context.Context, dir, name, node string) error {
 	r, err := Status(dir, name)
@@ -113,7 +113,7 @@ func RestartProxy(ctx context.Context, dir, name, node string) error {
 
 // runControlCommand sends a command to a lab and waits until it finishes. A non-empty response is an error message.
 func runControlCommand(ctx context.Context, dir, path string, parameters url.Values) error {
-	body, err := callControl(ctx, dir, path, parameters)
+	body, err := postToControlSocket(ctx, dir, path, parameters)
 	if err != nil {
 		return err
 	}
@@ -125,10 +125,10 @@ func runControlCommand(ctx context.Context, dir, path string, parameters url.Val
 	return err
 }
 
-func callControl(ctx context.Context, dir, path string, parameters url.Values) (io.ReadCloser, error) {
+func postToControlSocket(ctx context.Context, dir, path string, parameters url.Values) (io.ReadCloser, error) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		var d net.Dialer
-		return d.DialContext(ctx, "unix", filepath.Join(dir, controlSocket))
+		return d.DialContext(ctx, "unix", filepath.Join(dir, controlSocketFile))
 	}}}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://lab"+path+"?"+parameters.Encode(), nil)
 	if err != nil {

@@ -32,15 +32,15 @@ type controlServer struct {
 	lab     *lab.Lab
 	cluster *dataplane.World
 
-	mu       sync.Mutex
-	died     map[string]string // how each process exited, keyed by its log file name
-	sessions map[chan sessionEvent]struct{}
+	mu           sync.Mutex
+	exitMessages map[string]string // how each process exited, keyed by its log file name
+	sessions     map[chan sessionEvent]struct{}
 }
 
-// startControl starts serving the lab's control socket, until the process exits.
-func startControl(l *lab.Lab) error {
-	c := &controlServer{lab: l, cluster: l.World, died: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
-	listener, err := net.Listen("unix", l.Dir.File(controlSocket))
+// startControlServer starts serving the lab's control socket, until the process exits.
+func startControlServer(l *lab.Lab) error {
+	c := &controlServer{lab: l, cluster: l.World, exitMessages: map[string]string{}, sessions: map[chan sessionEvent]struct{}{}}
+	listener, err := net.Listen("unix", l.Dir.File(controlSocketFile))
 	if err != nil {
 		return fmt.Errorf("create the lab's control socket: %w", err)
 	}
@@ -53,14 +53,14 @@ func startControl(l *lab.Lab) error {
 	return nil
 }
 
-// reportUnexpectedExit reports an unexpected exit to the lab's log, to diedFile for status queries, and to the attached runs.
+// reportUnexpectedExit reports an unexpected exit to the lab's log, to exitedProcessesFile for status queries, and to the attached runs.
 func (c *controlServer) reportUnexpectedExit(l lab.Log) {
 	text := fmt.Sprintf("%s: %v", l.File, l.Died)
 	fmt.Fprintln(os.Stderr, text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.died[l.File] = text
-	c.writeDiedFile()
+	c.exitMessages[l.File] = text
+	c.writeExitedProcessesFile()
 	for s := range c.sessions {
 		select {
 		case s <- sessionEvent{Ended: l.File, How: l.Died.Error()}:
@@ -69,21 +69,21 @@ func (c *controlServer) reportUnexpectedExit(l lab.Log) {
 	}
 }
 
-// writeDiedFile records the exited processes in diedFile. The caller holds c.mu.
-func (c *controlServer) writeDiedFile() {
-	path := c.lab.Dir.File(diedFile)
-	if len(c.died) == 0 {
+// writeExitedProcessesFile records the exited processes in exitedProcessesFile. The caller holds c.mu.
+func (c *controlServer) writeExitedProcessesFile() {
+	path := c.lab.Dir.File(exitedProcessesFile)
+	if len(c.exitMessages) == 0 {
 		_ = os.Remove(path) // the file may not exist
 		return
 	}
-	lines := slices.Sorted(maps.Values(c.died))
+	lines := slices.Sorted(maps.Values(c.exitMessages))
 	if err := wholefile.Write(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 		fmt.Fprintln(os.Stderr, "record exited components:", err)
 	}
 }
 
-// sessionEventBuffer is how many unread events a session holds before further ones are dropped.
-const sessionEventBuffer = 100
+// sessionEventBufferSize is how many unread events a session holds before further ones are dropped.
+const sessionEventBufferSize = 100
 
 // serveSession serves the lab's candidate API to one run, and streams events to the run until it disconnects.
 func (c *controlServer) serveSession(w http.ResponseWriter, r *http.Request) {
@@ -101,7 +101,7 @@ func (c *controlServer) serveSession(w http.ResponseWriter, r *http.Request) {
 		_ = encoder.Encode(sessionEvent{Error: err.Error()})
 		return
 	}
-	events := make(chan sessionEvent, sessionEventBuffer)
+	events := make(chan sessionEvent, sessionEventBufferSize)
 	c.mu.Lock()
 	c.sessions[events] = struct{}{}
 	c.mu.Unlock()
@@ -180,8 +180,8 @@ func (c *controlServer) restartNodeProxy(ctx context.Context, name string) error
 	n := c.cluster.Shared[i]
 	n.StopProxy()
 	c.mu.Lock()
-	delete(c.died, filepath.Base(n.File(".log")))
-	c.writeDiedFile()
+	delete(c.exitMessages, filepath.Base(n.File(".log")))
+	c.writeExitedProcessesFile()
 	c.mu.Unlock()
 	if err := n.StartProxy(dataplane.SharedProxy()); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 )
 
 // forwardConnections proxies connections to a TCP address until the listener is closed. A listener stays in the network namespace
-// where it was opened, so one opened on the host gives access to the lab's namespaces.
+// where it was opened, so a listener opened on the host gives access to the lab's namespaces.
 func forwardConnections(l *net.TCPListener, to string) {
 	for {
 		c, err := l.AcceptTCP()
@@ -25,7 +25,7 @@ func forwardConnections(l *net.TCPListener, to string) {
 	}
 }
 
-// forwardConn connects client to the TCP address to, and copies data in both directions. Each direction is closed separately.
+// forwardConn connects the client to the given TCP address, and copies data in both directions. Each direction is closed separately.
 func forwardConn(client *net.TCPConn, to string) {
 	defer client.Close()
 	var dialer net.Dialer

@@ -97,11 +97,11 @@ func lookPath(name, path string) (string, error) {
 // startInNamespaces starts a program in the given namespaces. A multithreaded process, as every Go program is, cannot enter a
 // user namespace, so the child does it between fork and exec, when it has one thread.
 func startInNamespaces(namespaces []*os.File, program string, argv, env []string) (*os.Process, error) {
-	f := childState{flags: uintptr(unix.SIGCHLD)}
+	f := childState{cloneFlags: uintptr(unix.SIGCHLD)}
 	for i, ns := range namespaces {
-		f.namespaces[i] = ns.Fd()
+		f.namespaceFDs[i] = ns.Fd()
 	}
-	f.count = len(namespaces)
+	f.namespaceCount = len(namespaces)
 	dir, err := os.Getwd()
 	if err != nil {
 		dir = "/"
@@ -114,11 +114,11 @@ func startInNamespaces(namespaces []*os.File, program string, argv, env []string
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
-	var report [2]int // carries an error from before exec; a successful exec closes it
+	var report [2]int // a pipe on which the child reports an error before exec; a successful exec closes the pipe
 	if err := unix.Pipe2(report[:], unix.O_CLOEXEC); err != nil {
 		return nil, err
 	}
-	f.report = uintptr(report[1])
+	f.errorPipeFD = uintptr(report[1])
 	defer unix.Close(report[0])
 
 	syscall.ForkLock.Lock()
@@ -143,14 +143,14 @@ func startInNamespaces(namespaces []*os.File, program string, argv, env []string
 
 // childState is everything that the child needs between fork and exec, where it may neither allocate nor block.
 type childState struct {
-	flags        uintptr
-	namespaces   [3]uintptr
-	count        int
-	report       uintptr
-	program, dir *byte
-	argv, env    []*byte
-	all, before  [1]uint64 // signal masks: all signals, and the mask to restore
-	failed       [2]byte
+	cloneFlags                      uintptr
+	namespaceFDs                    [3]uintptr
+	namespaceCount                  int
+	errorPipeFD                     uintptr
+	program, dir                    *byte
+	argv, env                       []*byte
+	allSignalsMask, savedSignalMask [1]uint64 // signal masks: all signals, and the mask to restore
+	failureReport                   [2]byte
 }
 
 // The steps between fork and exec that can fail in the child.
@@ -167,14 +167,14 @@ var childStepDescriptions = [...]string{stepEnterNamespaces: "enter the namespac
 func (f *childState) fork() (pid int, errno syscall.Errno) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	f.all[0] = ^uint64(0)
-	const size = unsafe.Sizeof(f.all)
-	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.all)), uintptr(unsafe.Pointer(&f.before)), size, 0, 0)
-	child, _, errno := syscall.RawSyscall6(unix.SYS_CLONE, f.flags, 0, 0, 0, 0, 0)
+	f.allSignalsMask[0] = ^uint64(0)
+	const size = unsafe.Sizeof(f.allSignalsMask)
+	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.allSignalsMask)), uintptr(unsafe.Pointer(&f.savedSignalMask)), size, 0, 0)
+	child, _, errno := syscall.RawSyscall6(unix.SYS_CLONE, f.cloneFlags, 0, 0, 0, 0, 0)
 	if errno == 0 && child == 0 {
 		f.enterAndExec()
 	}
-	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.before)), 0, size, 0, 0)
+	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.savedSignalMask)), 0, size, 0, 0)
 	return int(child), errno
 }
 
@@ -184,13 +184,13 @@ func (f *childState) fork() (pid int, errno syscall.Errno) {
 //go:nosplit
 func (f *childState) enterAndExec() {
 	var errno syscall.Errno
-	for i := 0; i < f.count; i++ {
-		if _, _, errno = syscall.RawSyscall(unix.SYS_SETNS, f.namespaces[i], 0, 0); errno != 0 {
+	for i := 0; i < f.namespaceCount; i++ {
+		if _, _, errno = syscall.RawSyscall(unix.SYS_SETNS, f.namespaceFDs[i], 0, 0); errno != 0 {
 			f.reportAndExit(stepEnterNamespaces, errno)
 		}
 	}
-	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the directory; if this fails it stays at /
-	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.before)), 0, unsafe.Sizeof(f.before), 0, 0)
+	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the directory to /, where it stays if chdir fails
+	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.savedSignalMask)), 0, unsafe.Sizeof(f.savedSignalMask), 0, 0)
 	_, _, errno = syscall.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(f.program)), uintptr(unsafe.Pointer(&f.argv[0])), uintptr(unsafe.Pointer(&f.env[0])))
 	f.reportAndExit(stepExec, errno)
 }
@@ -198,8 +198,8 @@ func (f *childState) enterAndExec() {
 //go:norace
 //go:nosplit
 func (f *childState) reportAndExit(step byte, errno syscall.Errno) {
-	f.failed[0], f.failed[1] = step, byte(errno)
-	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.report, uintptr(unsafe.Pointer(&f.failed)), unsafe.Sizeof(f.failed))
+	f.failureReport[0], f.failureReport[1] = step, byte(errno)
+	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.errorPipeFD, uintptr(unsafe.Pointer(&f.failureReport)), unsafe.Sizeof(f.failureReport))
 	for {
 		_, _, _ = syscall.RawSyscall(unix.SYS_EXIT_GROUP, 1, 0, 0)
 	}

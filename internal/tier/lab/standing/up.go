@@ -86,8 +86,8 @@ type Running struct {
 	Network *dataplane.Place `json:"network,omitempty"`
 }
 
-// alive reports whether all servers are running. In a lab with nodes it looks only at the daemon, because checks may restart the others.
-func (r *Running) alive() bool {
+// isAlive reports whether all servers are running. In a lab with nodes it looks only at the daemon, because checks may restart the other processes.
+func (r *Running) isAlive() bool {
 	if r.Network != nil && len(r.Servers) > 0 {
 		return r.Servers[0].Alive()
 	}
@@ -99,12 +99,12 @@ func (r *Running) alive() bool {
 	return len(r.Servers) > 0
 }
 
-// diedFile is the file in a persistent lab's directory that lists the processes that exited unexpectedly.
-const diedFile = "died"
+// exitedProcessesFile is the file in a persistent lab's directory that lists the processes that exited unexpectedly.
+const exitedProcessesFile = "died"
 
 // Died returns one line for each process that exited unexpectedly and was not restarted, with the end of its log. It returns "" if none did.
 func (r *Running) Died() string {
-	text, _ := os.ReadFile(filepath.Join(r.Dir, diedFile)) // the file exists only if a process has died
+	text, _ := os.ReadFile(filepath.Join(r.Dir, exitedProcessesFile)) // the file exists only if a process has died
 	return strings.TrimSpace(string(text))
 }
 
@@ -142,8 +142,8 @@ func stateFilesOf(dir, name string) (stateFiles, error) {
 	return stateFiles{filepath.Join(d, "conformance", "labs"), name}, nil
 }
 
-func (s stateFiles) file() string { return filepath.Join(s.dir, s.name+stateSuffix) }
-func (s stateFiles) lock() string { return filepath.Join(s.dir, s.name+".lock") }
+func (s stateFiles) statePath() string { return filepath.Join(s.dir, s.name+stateSuffix) }
+func (s stateFiles) lockPath() string  { return filepath.Join(s.dir, s.name+".lock") }
 
 // Up starts a lab that outlives this process, and returns once it is ready and its kubeconfig is written. If this
 // machine cannot run nodes, only the control plane starts; see Running.WithoutNodes. The error is an *AlreadyUpError if
@@ -153,7 +153,7 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := scratch.LockFile(ctx, labState.lock(), nil)
+	l, err := scratch.LockFile(ctx, labState.lockPath(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -166,10 +166,10 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 	}()
 	if old, err := labState.read(); err != nil {
 		return nil, err
-	} else if old != nil && old.alive() {
+	} else if old != nil && old.isAlive() {
 		return nil, &AlreadyUpError{old}
 	} else if old != nil { // the old lab was killed, or the machine was restarted
-		if err := labState.takeDown(old); err != nil {
+		if err := labState.stopAndRemoveLab(old); err != nil {
 			return nil, err
 		}
 	}
@@ -209,11 +209,11 @@ func Up(ctx context.Context, o UpOptions) (_ *Running, err error) {
 	if withoutNodes == nil {
 		return startDaemon(ctx, labState, o)
 	}
-	return startDetached(ctx, labState, o.Kubeconfig, v, b, r, withoutNodes)
+	return startDetachedControlPlane(ctx, labState, o.Kubeconfig, v, b, r, withoutNodes)
 }
 
-// startDetached starts a control plane without nodes, and writes its state file.
-func startDetached(ctx context.Context, labState stateFiles, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
+// startDetachedControlPlane starts a control plane without nodes, and writes its state file.
+func startDetachedControlPlane(ctx context.Context, labState stateFiles, kubeconfig string, v programs.Version, b *programs.Binaries, r apiservers.Ranges, withoutNodes error) (_ *Running, err error) {
 	ca, err := certificates.NewAuthority("conformance-lab")
 	if err != nil {
 		return nil, err
@@ -230,7 +230,7 @@ func startDetached(ctx context.Context, labState stateFiles, kubeconfig string, 
 				p.Kill()
 			}
 			_ = d.Remove()
-			os.Remove(labState.file())
+			os.Remove(labState.statePath())
 		}
 	}()
 	e, err := controlplane.StartEtcd(ctx, b, d, true)
@@ -278,7 +278,7 @@ func (s stateFiles) write(run *Running) error {
 	if err != nil {
 		return err
 	}
-	return wholefile.Write(s.file(), append(content, '\n'), 0o600)
+	return wholefile.Write(s.statePath(), append(content, '\n'), 0o600)
 }
 
 // Down stops the named lab and removes all its files. It returns the lab that it stopped, or nil if there was none. dir is
@@ -291,7 +291,7 @@ func Down(ctx context.Context, dir, name string) (*Running, error) {
 	if _, err := os.Stat(labState.dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	l, err := scratch.LockFile(ctx, labState.lock(), nil)
+	l, err := scratch.LockFile(ctx, labState.lockPath(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +300,7 @@ func Down(ctx context.Context, dir, name string) (*Running, error) {
 	if r == nil || err != nil {
 		return nil, err
 	}
-	return r, labState.takeDown(r)
+	return r, labState.stopAndRemoveLab(r)
 }
 
 // Status returns the named lab, or nil if it is not running. dir is UpOptions.StateDir, and name is UpOptions.Name.
@@ -310,7 +310,7 @@ func Status(dir, name string) (*Running, error) {
 		return nil, err
 	}
 	r, err := labState.read()
-	if r == nil || err != nil || !r.alive() {
+	if r == nil || err != nil || !r.isAlive() {
 		return nil, err
 	}
 	return r, nil
@@ -356,8 +356,8 @@ func NotUp(dir, name string) error {
 	return fmt.Errorf("the lab %q is not running; use --name with one of: %s", name, strings.Join(others, ", "))
 }
 
-// takeDown stops the servers and removes their files. It removes the state file last, so that a failed attempt can be retried.
-func (s stateFiles) takeDown(r *Running) error {
+// stopAndRemoveLab stops the servers and removes their files. It removes the state file last, so that a failed attempt can be retried.
+func (s stateFiles) stopAndRemoveLab(r *Running) error {
 	inRunDir := strings.HasPrefix(filepath.Base(r.Dir), process.RunDirPrefix)
 	if inRunDir { // kill attached runs first, or they would report the servers' exits as crashes
 		if err := process.EndMarked(r.Dir); err != nil {
@@ -384,7 +384,7 @@ func (s stateFiles) takeDown(r *Running) error {
 			return err
 		}
 	}
-	return os.Remove(s.file())
+	return os.Remove(s.statePath())
 }
 
 // killRecordedProcesses kills the processes that the run directory lists, and waits until they are gone.
@@ -411,7 +411,7 @@ func kubeconfigPointsToLab(r *Running) bool {
 
 // read returns the content of the lab's state file, or nil if there is no such file.
 func (s stateFiles) read() (*Running, error) {
-	b, err := os.ReadFile(s.file())
+	b, err := os.ReadFile(s.statePath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -420,7 +420,7 @@ func (s stateFiles) read() (*Running, error) {
 	}
 	var r Running
 	if err := json.Unmarshal(b, &r); err != nil {
-		return nil, fmt.Errorf("the state file of the lab %q (%s) is damaged: stop its kube-apiserver and etcd manually and remove the file: %w", s.name, s.file(), err)
+		return nil, fmt.Errorf("the state file of the lab %q (%s) is damaged: stop its kube-apiserver and etcd manually and remove the file: %w", s.name, s.statePath(), err)
 	}
 	return &r, nil
 }

@@ -27,7 +27,7 @@ import (
 )
 
 // A persistent lab with nodes is a daemon: this program, re-executed in its own namespaces. It runs all components
-// until it gets a signal. Up starts it, and passes it a listener in the host's network namespace, through which the
+// until it gets a signal. Up starts the daemon, and passes it a listener in the host's network namespace, through which the
 // host reaches the API server.
 
 // daemonJob is the configuration that the daemon reads from its standard input.
@@ -122,7 +122,7 @@ func startDaemon(ctx context.Context, labState stateFiles, o UpOptions) (*Runnin
 		err = encoder.Encode(daemonConfirmation)
 	}
 	if err != nil {
-		return nil, errors.Join(err, labState.takeDown(run))
+		return nil, errors.Join(err, labState.stopAndRemoveLab(run))
 	}
 	confirmed = true
 	go func() { _ = cmd.Wait() }() // reaps the daemon if it exits before this process
@@ -162,14 +162,14 @@ func waitOrKill(p *os.Process, wait func() error) {
 }
 
 // Stay is the daemon's main function. It starts the lab, runs it until a signal arrives, and returns the exit code.
-func Stay(prepared error) (code int) {
+func Stay(prepareErr error) (code int) {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // otherwise a write to a closed pipe would kill the daemon before its cleanup
 	_ = os.Setenv(isolation.Variable, "1")                  // child processes must not inherit StayMark
 	decoder, encoder := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	var job daemonJob
-	if err := errors.Join(prepared, decoder.Decode(&job)); err != nil {
+	if err := errors.Join(prepareErr, decoder.Decode(&job)); err != nil {
 		_ = encoder.Encode(daemonReply{Error: err.Error()})
 		return 1
 	}
@@ -218,7 +218,7 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 		return nil, l, err
 	}
 	w := l.World
-	if err := errors.Join(w.MakeClientsNamespace(ctx), w.GiveDNS(ctx), dataplane.StartKubelets(w), dataplane.StartPodAgent(ctx, w), startControl(l), w.Alive()); err != nil {
+	if err := errors.Join(w.MakeClientsNamespace(ctx), w.GiveDNS(ctx), dataplane.StartKubelets(w), dataplane.StartPodAgent(ctx, w), startControlServer(l), w.Alive()); err != nil {
 		return nil, l, err
 	}
 	listener, err := net.FileListener(os.NewFile(daemonListenerFD, "listener"))
@@ -244,7 +244,7 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 	return &daemonReply{Running: run, Access: access}, l, redirectStderr(l.Dir.File("lab.log"))
 }
 
-// processNetworkPlace describes this process's network namespace, so that other processes can enter it while this one runs. Call it
+// processNetworkPlace describes this process's network namespace, so that other processes can enter it while this process runs. Call it
 // before any thread enters another namespace.
 func processNetworkPlace() (*dataplane.Place, error) {
 	fd, err := unix.Open("/proc/self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0) // never closed, because other processes open it through /proc

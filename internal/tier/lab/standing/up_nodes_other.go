@@ -13,7 +13,7 @@ import (
 // Stay is never called, because labs have no daemon on this system.
 func Stay(error) (code int) { return 1 }
 
-// startDaemon is never called here, because NodesWork fails first.
+// startDaemon is never called on this system, because NodesWork fails first.
 func startDaemon(context.Context, stateFiles, UpOptions) (*Running, error) {
 	return nil, errors.ErrUnsupported
 }

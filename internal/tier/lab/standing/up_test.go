@@ -80,7 +80,7 @@ func TestUpAndDown(t *testing.T) {
 			t.Errorf("%s is still there", path)
 		}
 	}
-	if r.alive() {
+	if r.isAlive() {
 		t.Error("the servers still run")
 	}
 	if down, err := Down(t.Context(), o.StateDir, ""); down != nil || err != nil {
@@ -130,7 +130,7 @@ func TestUpReplacesOneThatDied(t *testing.T) {
 	if fakes.Exists(t, first.Dir) || first.Servers[0].Alive() {
 		t.Error("what was left of the first one is still there")
 	}
-	if !second.alive() {
+	if !second.isAlive() {
 		t.Error("the second one does not run")
 	}
 }
@@ -198,10 +198,10 @@ func TestLabsOfTwoNamesRunSideBySide(t *testing.T) {
 	}
 	down, err := Down(t.Context(), o.StateDir, o.Name)
 	fakes.Must(t, err)
-	if down == nil || down.URL != second.URL || second.alive() {
+	if down == nil || down.URL != second.URL || second.isAlive() {
 		t.Errorf("down: %+v", down)
 	}
-	if !first.alive() {
+	if !first.isAlive() {
 		t.Error("the end of one lab has ended the other")
 	}
 	if err := NotUp(o.StateDir, o.Name); !strings.Contains(err.Error(), DefaultName) {
@@ -236,11 +236,11 @@ func TestALabWithNodesOutlivesItsFirstAPIServer(t *testing.T) {
 	replaced := process.Self()
 	replaced.PID = -1
 	r := &Running{Network: &dataplane.Place{}, Servers: []process.Identity{process.Self(), replaced}}
-	if !r.alive() {
+	if !r.isAlive() {
 		t.Error("a restart of the API server ended the lab")
 	}
 	r.Servers[0] = replaced
-	if r.alive() {
+	if r.isAlive() {
 		t.Error("the lab outlived the process that holds its namespaces")
 	}
 }
