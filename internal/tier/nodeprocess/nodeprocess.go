@@ -17,7 +17,7 @@ import (
 type Shell func(ctx context.Context, script string) (string, error)
 
 // FindPID defines the shell function find_pid, which prints the process ID of a component, or nothing. It finds control plane
-// components by their ports, because a custom binary can have any name, and copies share that name. Otherwise it picks the lowest
+// components by their ports, because a custom binary can have any name, and copies share that name. For other components it picks the lowest
 // PID with the name: a child that is about to exec iptables is still called kube-proxy, and `pidof -s` would return that child.
 const FindPID = `listener() { ss -Hltnp "sport = :$1" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1 | grep .; }
 lowest() { low=$1; for p; do test $p -ge $low || low=$p; done; echo $low; }
@@ -101,7 +101,7 @@ func parseSnapshot(out, dir string) (*Snapshot, error) {
 	return s, nil
 }
 
-// Command returns a shell command that starts a copy of the process with args, as a container in the node's network. Its mounts are
+// Command returns a shell command that starts a copy of the process with args, as a container in the node's network. The copy's mounts are
 // read-only, because the original still uses the files. Unless the original sets GOGC, the copy gets a higher GOGC to save CPU time.
 func (s *Snapshot) Command(container, logFile string, args []string, mounts ...Mount) string {
 	words := []string{"ctr", "-n", "k8s.io", "run", "-d", "--net-host", "--log-uri", "file://" + logFile, "--cwd", s.workingDir}
