@@ -16,7 +16,7 @@ import (
 const firstRoutingTable = 95990
 
 // Apply adds the client addresses, and a routing table and rule for each block. The machine's other traffic is not
-// affected. undo removes what was added. After an error, nothing is left.
+// affected. The returned function removes what Apply added. After an error, nothing is left.
 func (p *Plan) Apply() (undo func() error, err error) {
 	var added []func() error
 	undo = func() (err error) {
@@ -42,11 +42,11 @@ func (p *Plan) Apply() (undo func() error, err error) {
 				if errors.Is(err, unix.EPERM) {
 					err = fmt.Errorf("%w; run the command as root", err)
 				}
-				return nil, errors.Join(fmt.Errorf("add %s: %w", c.what, err), undo())
+				return nil, errors.Join(fmt.Errorf("add %s: %w", c.description, err), undo())
 			}
 			added = append(added, func() error {
 				if err := c.remove(); err != nil {
-					return fmt.Errorf("remove %s: %w", c.what, err)
+					return fmt.Errorf("remove %s: %w", c.description, err)
 				}
 				return nil
 			})
@@ -56,11 +56,11 @@ func (p *Plan) Apply() (undo func() error, err error) {
 }
 
 type networkChange struct {
-	what        string
+	description string
 	add, remove func() error
 }
 
-// changesForBlock returns the addresses, routes and rule that send a block's traffic to its gateway. Traffic to the subnet and to pods bypasses it.
+// changesForBlock returns the addresses, routes and rule that send a block's traffic to its gateway. Traffic to the subnet or to pods goes direct.
 func (p *Plan) changesForBlock(b *Block, link netlink.Link, table int) (all []networkChange) {
 	is4 := b.Gateway.Is4()
 	everything := netip.PrefixFrom(b.Gateway, 0).Masked()

@@ -19,7 +19,7 @@ const blockHostBits = 5
 // Interface is a network interface of this machine.
 type Interface struct {
 	Name string
-	// Addresses have the prefix length of their subnet.
+	// Addresses are the interface's IP addresses, each with the prefix length of its subnet.
 	Addresses []netip.Prefix
 }
 
@@ -73,18 +73,18 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 	if p.Name == "" {
 		return nil, fmt.Errorf("this machine is not on the subnet of node %s %v; run the command on one that is", chosen[0].Name, internalIPsOf(&chosen[0]))
 	}
-	taken := map[netip.Addr]string{}
+	addressOwners := map[netip.Addr]string{}
 	for _, i := range interfaces {
 		for _, a := range i.Addresses {
-			taken[a.Addr()] = ""
+			addressOwners[a.Addr()] = ""
 		}
 	}
 	for i := range nodes {
 		for _, a := range internalIPsOf(&nodes[i]) {
-			if _, own := taken[a]; own && taken[a] == "" {
+			if _, own := addressOwners[a]; own && addressOwners[a] == "" {
 				return nil, fmt.Errorf("this machine is node %s, so its traffic is not external; run the command on another", nodes[i].Name)
 			}
-			taken[a] = nodes[i].Name
+			addressOwners[a] = nodes[i].Name
 			p.addPodRoutes(&nodes[i], a)
 		}
 	}
@@ -92,7 +92,7 @@ func NewPlan(nodes []corev1.Node, gateways []string, cidrs []netip.Prefix, inter
 		if slices.ContainsFunc(cidrs[:i], func(other netip.Prefix) bool { return other.Addr().Is4() == cidr.Addr().Is4() }) {
 			return nil, errors.New("--client-cidr: specify at most one CIDR of each IP family")
 		}
-		if err := p.addBlocks(chosen, cidr.Masked(), taken); err != nil {
+		if err := p.addBlocks(chosen, cidr.Masked(), addressOwners); err != nil {
 			return nil, fmt.Errorf("--client-cidr %s: %w", cidr, err)
 		}
 	}
@@ -133,13 +133,13 @@ func (p *Plan) addPodRoutes(n *corev1.Node, via netip.Addr) {
 	}
 }
 
-// addBlocks divides a CIDR among the gateways. taken maps addresses in use to their node, or to "" for this machine.
-func (p *Plan) addBlocks(gateways []corev1.Node, cidr netip.Prefix, taken map[netip.Addr]string) error {
+// addBlocks divides a CIDR among the gateways. addressOwners maps each address in use to its node, or to "" for this machine.
+func (p *Plan) addBlocks(gateways []corev1.Node, cidr netip.Prefix, addressOwners map[netip.Addr]string) error {
 	subnet := p.subnetOf(cidr.Addr())
 	if !subnet.IsValid() || cidr.Bits() < subnet.Bits() {
 		return fmt.Errorf("it must be within a subnet of %s, which has %v", p.Name, p.Addresses)
 	}
-	for a, node := range taken {
+	for a, node := range addressOwners {
 		switch {
 		case !cidr.Contains(a):
 		case node != "":
