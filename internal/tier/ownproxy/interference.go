@@ -6,11 +6,11 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Script returns a shell script, to be run as root on a node, that tampers with the node's rules as specified by what. It
+// Script returns a shell script, to be run as root on a node, that applies the given interference to the node's rules. It
 // returns "" for changes to the node's network, which each tier implements itself.
 func Script(what candidate.Interference) string {
 	return map[candidate.Interference]string{
-		candidate.AddNeighbours: addNeighboursScript, candidate.FlushRules: flushScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRulesScript,
+		candidate.AddNeighbours: addNeighborsScript, candidate.FlushRules: flushRulesScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRulesScript,
 		candidate.DropRealServers: dropRealServersScript, candidate.AddRealServer: addRealServerScript, candidate.AddVirtualServer: addVirtualServerScript,
 	}[what]
 }
@@ -18,10 +18,10 @@ func Script(what candidate.Interference) string {
 // HasVirtualServers is a shell command that succeeds if the node has IPVS virtual servers.
 const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
 
-// flushScript deletes kube-proxy's tables in every mode, with whichever tools are installed. It flushes each table
-// atomically, or a partial sync could run in between and assume that the emptied chains are intact. The masquerade rules
+// flushRulesScript deletes kube-proxy's tables in every mode, with whichever tools are installed. It flushes each table
+// atomically, because otherwise a partial sync could run in between and assume that the emptied chains are intact. The masquerade rules
 // of kind's pod network stay, because kindnetd takes up to a minute to restore them.
-const flushScript = `
+const flushRulesScript = `
 for program in iptables ip6tables; do
 	command -v $program-restore >/dev/null || continue
 	for table in nat filter mangle; do
@@ -53,9 +53,9 @@ const blockRulesScript = `for family in ip ip6; do
 		"add chain $family kube-proxy nat-prerouting { type filter hook prerouting priority 0; }" | nft -f - || exit
 done`
 
-// addNeighboursScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
+// addNeighborsScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
 // lacks are omitted, but each filter rejects both candidate.NeighbourPorts.
-var addNeighboursScript = fmt.Sprintf(`done=
+var addNeighborsScript = fmt.Sprintf(`done=
 if command -v nft >/dev/null; then
 	for flowtable in 'flowtable fast { hook ingress priority filter; devices = { lo }; }' ''; do printf '%%s\n' 'table inet neighbour {' \
 		'comment "of another program"' \

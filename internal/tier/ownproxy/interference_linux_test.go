@@ -91,7 +91,7 @@ func TestFlushKeepsThePodNetworkOfKind(t *testing.T) {
 	} {
 		fakes.Must(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	}
-	cmd := exec.Command("/bin/sh", "-ec", flushScript)
+	cmd := exec.Command("/bin/sh", "-ec", flushRulesScript)
 	cmd.Env = []string{"PATH=" + dir}
 	out, err := cmd.CombinedOutput()
 	if want := "*nat\n" + kept + "COMMIT\n*filter\nCOMMIT\n*mangle\nCOMMIT\n"; err != nil || string(out) != want {

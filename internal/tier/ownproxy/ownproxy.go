@@ -8,7 +8,7 @@ import "github.com/service-conformance/conformance/framework/candidate"
 const Default = "default"
 
 // Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults, used
-// if the check sets none. If both leave a period empty, config keeps its value.
+// if the check sets none. If neither the check nor the tier sets a sync period, config keeps its current value.
 func Configure(config map[string]any, mode, minSyncPeriod string, p candidate.ProxyConfiguration) {
 	if p.Mode != "" {
 		mode = p.Mode
