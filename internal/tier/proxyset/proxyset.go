@@ -35,11 +35,11 @@ func ParseName(text string) (types.NamespacedName, error) {
 // Shell runs a script as root on a node.
 type Shell func(ctx context.Context, node, script string) error
 
-// Set is the DaemonSet of a proxy. Its methods are safe for concurrent use.
+// Set controls the pods of a service proxy's DaemonSet. Its methods are safe for concurrent use.
 type Set struct {
-	set   *appsv1.DaemonSet
-	pods  apiclient.Pods
-	shell Shell
+	daemonSet *appsv1.DaemonSet
+	pods      apiclient.Pods
+	shell     Shell
 }
 
 // Open finds the DaemonSet, and resumes any of its pods that a killed run left suspended.
@@ -50,7 +50,7 @@ func Open(ctx context.Context, client apiclient.Interface, name types.Namespaced
 	} else if err != nil {
 		return nil, fmt.Errorf("get DaemonSet %s: %w", name, err)
 	}
-	s := &Set{set: set, pods: client.CoreV1().Pods(name.Namespace), shell: shell}
+	s := &Set{daemonSet: set, pods: client.CoreV1().Pods(name.Namespace), shell: shell}
 	pods, err := s.listPods(ctx)
 	for i := 0; err == nil && i < len(pods); i++ {
 		if pods[i].Status.Phase == corev1.PodRunning {
@@ -62,18 +62,18 @@ func Open(ctx context.Context, client apiclient.Interface, name types.Namespaced
 
 // Proxy describes the proxy: its name is the DaemonSet's name, and its version is the tag of the first container's image.
 func (s *Set) Proxy() candidate.Implementation {
-	image, _, _ := strings.Cut(s.set.Spec.Template.Spec.Containers[0].Image, "@")
+	image, _, _ := strings.Cut(s.daemonSet.Spec.Template.Spec.Containers[0].Image, "@")
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
-	return candidate.Implementation{Name: s.set.Name, Version: tag}
+	return candidate.Implementation{Name: s.daemonSet.Name, Version: tag}
 }
 
 // listPods returns the pods of the DaemonSet that are not being deleted.
 func (s *Set) listPods(ctx context.Context) ([]corev1.Pod, error) {
 	list, err := s.pods.List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the pods of DaemonSet %s: %w", s.set.Name, err)
+		return nil, fmt.Errorf("list the pods of DaemonSet %s: %w", s.daemonSet.Name, err)
 	}
-	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, s.set) || p.DeletionTimestamp != nil }), nil
+	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !metav1.IsControlledBy(&p, s.daemonSet) || p.DeletionTimestamp != nil }), nil
 }
 
 func (s *Set) podOnNode(ctx context.Context, node string) (*corev1.Pod, error) {
@@ -84,7 +84,7 @@ func (s *Set) podOnNode(ctx context.Context, node string) (*corev1.Pod, error) {
 	if i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node }); i >= 0 {
 		return &pods[i], nil
 	}
-	return nil, fmt.Errorf("DaemonSet %s has no pod on node %s", s.set.Name, node)
+	return nil, fmt.Errorf("DaemonSet %s has no pod on node %s", s.daemonSet.Name, node)
 }
 
 // signalPod sends a signal to every process of a pod. It finds them by the pod's UID in their cgroup path, where systemd writes "_" for "-".
@@ -105,7 +105,7 @@ func (s *Set) Stop(ctx context.Context, node string) error {
 }
 
 // Restart deletes the pod on a node, and waits until its replacement is ready: the proxy may also be the CNI plugin,
-// without which no pod starts there.
+// without which no pod starts on the node.
 func (s *Set) Restart(ctx context.Context, node string) error {
 	old, err := s.podOnNode(ctx, node)
 	if err != nil {
@@ -121,7 +121,7 @@ func (s *Set) Restart(ctx context.Context, node string) error {
 		}), nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for a new, ready pod of DaemonSet %s on node %s: %w", s.set.Name, node, err)
+		return fmt.Errorf("wait for a new, ready pod of DaemonSet %s on node %s: %w", s.daemonSet.Name, node, err)
 	}
 	return nil
 }

@@ -31,27 +31,27 @@ func FuzzParseName(f *testing.F) {
 
 func TestTheVersionIsTheTagOfTheImage(t *testing.T) {
 	for image, want := range map[string]string{"example.com/proxy:v1.2@sha256:00": "v1.2", "localhost:5000/proxy": "", "proxy@sha256:00": ""} {
-		s := Set{set: &appsv1.DaemonSet{}}
-		s.set.Spec.Template.Spec.Containers = []corev1.Container{{Image: image}}
+		s := Set{daemonSet: &appsv1.DaemonSet{}}
+		s.daemonSet.Spec.Template.Spec.Containers = []corev1.Container{{Image: image}}
 		if got := s.Proxy().Version; got != want {
 			t.Errorf("%s has the version %q, want %q", image, got, want)
 		}
 	}
 }
 
-// slowPods is a fake pod client that replaces a deleted pod with one that takes a minute to become ready.
-type slowPods struct {
+// slowlyReplacedPods is a fake pod client that replaces a deleted pod with a new pod that takes a minute to become ready.
+type slowlyReplacedPods struct {
 	apiclient.Pods
-	deleted string
-	at      time.Time
+	deletedPodName string
+	deletedAt      time.Time
 }
 
-func (s *slowPods) Delete(_ context.Context, name string, _ metav1.DeleteOptions) error {
-	s.deleted, s.at = name, time.Now()
+func (s *slowlyReplacedPods) Delete(_ context.Context, name string, _ metav1.DeleteOptions) error {
+	s.deletedPodName, s.deletedAt = name, time.Now()
 	return nil
 }
 
-func (s *slowPods) List(context.Context, metav1.ListOptions) (*corev1.PodList, error) {
+func (s *slowlyReplacedPods) List(context.Context, metav1.ListOptions) (*corev1.PodList, error) {
 	pod := func(name, node string, owner types.UID) corev1.Pod {
 		return corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID(name), OwnerReferences: []metav1.OwnerReference{{UID: owner, Controller: new(true)}}},
@@ -60,9 +60,9 @@ func (s *slowPods) List(context.Context, metav1.ListOptions) (*corev1.PodList, e
 		}
 	}
 	proxy := pod("old-1", "a", "set")
-	if s.deleted != "" {
+	if s.deletedPodName != "" {
 		proxy = pod("new-1", "a", "set")
-		if time.Since(s.at) < time.Minute {
+		if time.Since(s.deletedAt) < time.Minute {
 			proxy.Status.Conditions = nil
 		}
 	}
@@ -71,16 +71,16 @@ func (s *slowPods) List(context.Context, metav1.ListOptions) (*corev1.PodList, e
 
 func TestOnlyTheProxyOfTheNodeIsStoppedAndReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pods, ran := &slowPods{}, ""
-		s := Set{set: &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{UID: "set"}}, pods: pods, shell: func(_ context.Context, node, script string) error {
+		pods, ran := &slowlyReplacedPods{}, ""
+		s := Set{daemonSet: &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{UID: "set"}}, pods: pods, shell: func(_ context.Context, node, script string) error {
 			ran = node + ": " + script
 			return nil
 		}}
 		if err := s.Stop(t.Context(), "a"); err != nil || !strings.HasPrefix(ran, "a: ") || !strings.Contains(ran, "podold[-_]1") {
 			t.Errorf("Stop: %v, after %s", err, ran)
 		}
-		if err := s.Restart(t.Context(), "a"); err != nil || pods.deleted != "old-1" || time.Since(pods.at) < time.Minute {
-			t.Errorf("Restart: %v, %s after deleting %q", err, time.Since(pods.at), pods.deleted)
+		if err := s.Restart(t.Context(), "a"); err != nil || pods.deletedPodName != "old-1" || time.Since(pods.deletedAt) < time.Minute {
+			t.Errorf("Restart: %v, %s after deleting %q", err, time.Since(pods.deletedAt), pods.deletedPodName)
 		}
 		if s.Stop(t.Context(), "c") == nil {
 			t.Error("a node without a pod counts as stopped")
