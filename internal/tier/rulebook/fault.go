@@ -7,7 +7,7 @@ import (
 
 //go:generate go run ./generate ../../../framework/reference
 
-// undeclaredFaults holds the generated variables of package fault, keyed by fault name. Fault removes each one when it is declared.
+// undeclaredFaults holds the generated variables of package fault, keyed by fault name. Fault removes each entry that it declares.
 var undeclaredFaults = func() map[string]*fault.Fault {
 	all := fault.All()
 	byName := make(map[string]*fault.Fault, len(all))

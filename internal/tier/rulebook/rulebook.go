@@ -1,7 +1,7 @@
-// Package rulebook declares the rules and faults of the reference.
+// Package rulebook declares the rules and faults (deliberate bugs) of the reference implementation.
 //
-// Declaring a rule adds it to a Registry and returns a typed handle. References with different faults share a process, so each
-// has its own copy of the rules, a Book, and the handle finds the rule there:
+// Declaring a rule adds it to a Registry and returns a typed handle. Reference implementations with different faults share a process, so each
+// has its own copy of the rules, a Book, and the handle finds the rule in that Book:
 //
 //	var aliasFollowed = rulebook.Rule(registry, "dns-alias-followed", func() bool { return true }, spec.ProxyDNSExternalNameFollowed)
 //
@@ -9,7 +9,7 @@
 //	aliasFollowed.In(b).Off() // edit it, in a fault
 //
 // The order of declarations has no effect. Rules that run in sequence are made with rule.New and ordered by a List.
-// A rule that reaches its own handle is an initialization cycle: pass it the recursive step as an argument.
+// A rule that refers to its own handle causes an initialization cycle, so pass a recursive rule its next step as an argument.
 package rulebook
 
 import (
@@ -28,7 +28,7 @@ type Registry[B ~Book] struct {
 	entryCopiers []func() any
 }
 
-// NewRegistry returns an empty Registry. pure lists the function types whose rules depend only on their arguments.
+// NewRegistry returns an empty Registry. The parameter pure lists the function types whose rules depend only on their arguments.
 func NewRegistry[B ~Book](pure rule.Pure) *Registry[B] {
 	return &Registry[B]{[]func() any{func() any { return &pure }}}
 }
@@ -78,20 +78,20 @@ func (h ListHandle[B, F]) Find(book *B, member rule.Rule[F]) *rule.Rule[F] {
 	return rule.Find(h.In(book), member.Name)
 }
 
-// InsertBefore adds a faulty step before a member of the list.
+// InsertBefore inserts a function before the given rule of the book's list. Faults use it to inject a bug.
 func (h ListHandle[B, F]) InsertBefore(book *B, member rule.Rule[F], do F) {
 	*h.list(book) = rule.Before(h.In(book), member.Name, newFaultyRule(do))
 }
 
-// InsertAfter adds a faulty step after a member of the list.
+// InsertAfter inserts a function after the given rule of the book's list. Faults use it to inject a bug.
 func (h ListHandle[B, F]) InsertAfter(book *B, member rule.Rule[F], do F) {
 	*h.list(book) = rule.After(h.In(book), member.Name, newFaultyRule(do))
 }
 
-// Append adds a faulty step at the end of the list.
+// Append adds a function at the end of the book's list. Faults use it to inject a bug.
 func (h ListHandle[B, F]) Append(book *B, do F) {
 	*h.list(book) = append(h.In(book), newFaultyRule(do))
 }
 
-// newFaultyRule wraps do in a rule for a fault to insert. The rule implements no requirement.
+// newFaultyRule wraps a function in a rule for a fault to insert. The rule implements no requirement.
 func newFaultyRule[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }
