@@ -5,7 +5,7 @@ package traffic
 import "time"
 
 // Hundreds of concurrent probes would time out from their own load, and delay other checks, so at most maxActiveProbes run at a time. A probe gives
-// up its slot once a request has taken a tenth of its timeout, clamped to the durations below, because it is then probably just waiting.
+// up its slot once a request has taken a tenth of its timeout, clamped to the durations below, because the probe is then probably idle.
 const (
 	maxActiveProbes = 32
 	minSlotDuration = 100 * time.Millisecond
@@ -15,32 +15,32 @@ const (
 // probeSlot is a probe's slot among the maxActiveProbes running probes.
 type probeSlot struct {
 	release      func()
-	expiry       *time.Timer
+	expiryTimer  *time.Timer
 	slotDuration time.Duration
 }
 
 // acquireSlot blocks until a slot is free, and takes it for a probe with the given timeout.
 func (p *Prober) acquireSlot(timeout time.Duration) *probeSlot {
 	p.mu.Lock()
-	if p.active == nil {
-		p.active = make(chan struct{}, maxActiveProbes)
+	if p.activeSlots == nil {
+		p.activeSlots = make(chan struct{}, maxActiveProbes)
 	}
 	p.mu.Unlock()
-	p.active <- struct{}{}
-	a := &probeSlot{release: func() { <-p.active }, slotDuration: min(max(minSlotDuration, timeout/10), maxSlotDuration)}
-	a.expiry = time.AfterFunc(a.slotDuration, a.release)
+	p.activeSlots <- struct{}{}
+	a := &probeSlot{release: func() { <-p.activeSlots }, slotDuration: min(max(minSlotDuration, timeout/10), maxSlotDuration)}
+	a.expiryTimer = time.AfterFunc(a.slotDuration, a.release)
 	return a
 }
 
 // renew restarts the slot's timer for the next request, unless the slot has already expired.
 func (a *probeSlot) renew() {
-	if a.expiry.Stop() {
-		a.expiry.Reset(a.slotDuration)
+	if a.expiryTimer.Stop() {
+		a.expiryTimer.Reset(a.slotDuration)
 	}
 }
 
 func (a *probeSlot) end() {
-	if a.expiry.Stop() {
+	if a.expiryTimer.Stop() {
 		a.release()
 	}
 }

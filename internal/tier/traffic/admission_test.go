@@ -19,8 +19,8 @@ func TestAProbeKeepsItsPlaceUntilARequestWaits(t *testing.T) {
 		}{{minSlotDuration - 1, 1}, {minSlotDuration - 1, 1}, {minSlotDuration + 1, 0}, {0, 0}} {
 			<-time.After(request.takes)
 			a.renew()
-			if len(p.active) != request.active {
-				t.Errorf("%d probes are active after request %d, want %d", len(p.active), i, request.active)
+			if len(p.activeSlots) != request.active {
+				t.Errorf("%d probes are active after request %d, want %d", len(p.activeSlots), i, request.active)
 			}
 		}
 	})

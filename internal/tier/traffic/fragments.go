@@ -68,7 +68,7 @@ func pathMTU(connected syscall.RawConn, peer netip.Addr) (mtu int, err error) {
 	return mtu, err
 }
 
-// send sends a datagram. If reversed is set, its IP fragments are sent in reverse order.
+// send sends a datagram. If reversed is true, it sends the datagram's IP fragments in reverse order.
 func (s *socket) send(datagram []byte, reversed bool) error {
 	if !reversed {
 		_, err := s.Write(datagram)
@@ -84,7 +84,7 @@ func (s *socket) send(datagram []byte, reversed bool) error {
 	}
 	packets := fragmentsOf(from, to, datagram, rand.Uint32(), min(mtu, maxFragmentSize))
 	slices.Reverse(packets)
-	raw, err := s.fragments.SyscallConn()
+	raw, err := s.fragmentSocket.SyscallConn()
 	if err != nil {
 		return err
 	}

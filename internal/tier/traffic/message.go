@@ -39,8 +39,8 @@ type backendResponse struct {
 	Error string `json:"error,omitempty"`
 }
 
-// line encodes the response as one line of JSON.
-func (a *backendResponse) line() []byte {
+// jsonLine encodes the response as one line of JSON.
+func (a *backendResponse) jsonLine() []byte {
 	b, err := json.Marshal(a)
 	if err != nil {
 		panic(err) // cannot happen: the struct has only strings and numbers
@@ -49,7 +49,7 @@ func (a *backendResponse) line() []byte {
 }
 
 func (a *backendResponse) httpResponse(last bool) []byte {
-	body, connection := a.line(), ""
+	body, connection := a.jsonLine(), ""
 	if last {
 		connection = "Connection: close\r\n"
 	}
@@ -61,8 +61,8 @@ func (a *backendResponse) copyToOutcome(o *candidate.Outcome) {
 	o.Pod, o.PodPort, o.Source = candidate.PodName{Namespace: a.Namespace, Name: a.Pod}, a.Port, a.Source
 }
 
-// sizedPrefix is the prefix of a request with a payload: the line "SIZED token n", then n bytes. In a datagram, n includes the line.
-const sizedPrefix = "SIZED "
+// payloadRequestPrefix is the prefix of a request with a payload: the line "SIZED token n", then n bytes. In a datagram, n includes the line.
+const payloadRequestPrefix = "SIZED "
 
 // The prefixes of TCP and SCTP requests that ask the server for a special action.
 const (
@@ -77,21 +77,21 @@ func echoMessage(token string, n int) []byte {
 	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
-// pseudoRandomBytes returns n pseudo-random bytes seeded by text, so that a misplaced or repeated part is detected.
+// pseudoRandomBytes returns n pseudo-random bytes from the given seed text, so that a misplaced or repeated part is detected.
 func pseudoRandomBytes(text string, n int) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(text))).Read(b) // it never fails
 	return b
 }
 
-// errAltered means that a payload changed in transit.
-var errAltered = errors.New("the payload was corrupted")
+// errPayloadAltered means that a payload changed in transit.
+var errPayloadAltered = errors.New("the payload was corrupted")
 
 func sizedRequestLine(token string, n int) string {
-	return fmt.Sprintf("%s%s %d\n", sizedPrefix, token, n)
+	return fmt.Sprintf("%s%s %d\n", payloadRequestPrefix, token, n)
 }
 
-// parseSizedLine parses a "VERB token n" line that has no line ending. ok is false unless the line starts with verb and n is a valid size.
+// parseSizedLine parses a "VERB token n" line that has no line ending. ok is false unless the line starts with the given verb and n is a valid size.
 func parseSizedLine(verb, line string) (token string, n int, ok bool) {
 	fields := strings.Split(line, " ")
 	if len(fields) != 3 || fields[0]+" " != verb {
@@ -107,7 +107,7 @@ func sizedDatagram(token string, n int) []byte {
 	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
-// replySeed returns the seed of a response's payload, which must differ from the request's.
+// replySeed returns the seed of a response's payload, which must differ from the seed of the request's payload.
 func replySeed(token string) string { return token + " back" }
 
 // errNotBackend means that the response came from something other than a Server.
@@ -126,11 +126,11 @@ func parseBackendResponse(line []byte) (backendResponse, error) {
 }
 
 type request struct {
-	text string // the line, the HTTP target, or the token of a request with a payload
-	size int    // the payload size in bytes
-	echo bool
-	http bool
-	last bool // the server closes the connection after responding
+	text             string // the line, the HTTP target, or the token of a request with a payload
+	size             int    // the payload size in bytes
+	isEcho           bool
+	isHTTP           bool
+	closesConnection bool // the server closes the connection after responding
 }
 
 var errMalformedRequest = errors.New("malformed request")
@@ -141,11 +141,11 @@ func readRequest(r *bufio.Reader) (request, error) {
 	if err != nil {
 		return request{}, err
 	}
-	if token, n, ok := parseSizedLine(sizedPrefix, line); ok {
+	if token, n, ok := parseSizedLine(payloadRequestPrefix, line); ok {
 		return request{text: token, size: n}, nil
 	}
 	if _, n, ok := parseSizedLine(echoPrefix, line); ok && n > len(line) {
-		return request{text: line, size: n - len(line) - 1, echo: true}, nil
+		return request{text: line, size: n - len(line) - 1, isEcho: true}, nil
 	}
 	if !strings.HasPrefix(line, "GET ") {
 		return request{text: line}, nil
@@ -154,7 +154,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 	if len(fields) != 3 || !strings.HasPrefix(fields[2], "HTTP/1.") {
 		return request{}, errMalformedRequest
 	}
-	q := request{text: fields[1], http: true, last: fields[2] == "HTTP/1.0"}
+	q := request{text: fields[1], isHTTP: true, closesConnection: fields[2] == "HTTP/1.0"}
 	for range maxHeaders {
 		line, err := readLine(r)
 		if err != nil {
@@ -168,7 +168,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 		switch {
 		case name == "connection" && value == "close",
 			name == "content-length" && value != "0", name == "transfer-encoding": // the request has a body, which the server does not read
-			q.last = true
+			q.closesConnection = true
 		}
 	}
 	return request{}, errMalformedRequest

@@ -43,8 +43,8 @@ func TestPayloadOutOfRangeIsBroken(t *testing.T) {
 	}
 }
 
-// alteringProxy forwards connections to a server, and passes the responses through change.
-func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) candidate.Probe {
+// startAlteringProxy forwards connections to a server, and passes each response through the given function.
+func startAlteringProxy(t *testing.T, server int, change func(answer []byte) []byte) candidate.Probe {
 	t.Helper()
 	front := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(addrPort(loopback4, server)))
@@ -79,15 +79,15 @@ func alteringProxy(t *testing.T, server int, change func(answer []byte) []byte) 
 func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
 	_, ports := startServer(t, tcp)
 	p := newProber(t)
-	same := alteringProxy(t, ports[0], func(b []byte) []byte { return b })
+	same := startAlteringProxy(t, ports[0], func(b []byte) []byte { return b })
 	expectResult(t, send(t, p, same), candidate.Answered)
-	altered := alteringProxy(t, ports[0], func(b []byte) []byte {
+	altered := startAlteringProxy(t, ports[0], func(b []byte) []byte {
 		b = bytes.Clone(b)
 		b[len(b)-1]++
 		return b
 	})
 	expectResult(t, send(t, p, altered), candidate.Altered)
-	cut := alteringProxy(t, ports[0], func(b []byte) []byte { return b[:min(len(b), 500)] })
+	cut := startAlteringProxy(t, ports[0], func(b []byte) []byte { return b[:min(len(b), 500)] })
 	cut.Timeout = shortTimeout
 	outcomes := send(t, p, cut)
 	expectResult(t, outcomes, candidate.Dropped)

@@ -11,8 +11,8 @@ import (
 // would choose at random, and could hit a flow that conntrack still maps to a backend, or a connection whose close the backend has not seen.
 // Clients are reused by later checks, so one Ports must serve all those checks. The zero value is ready to use, and safe for concurrent use.
 type Ports struct {
-	mu   sync.Mutex
-	last map[candidate.Client]int // each client's last port, as an offset from firstPort
+	mu              sync.Mutex
+	lastPortOffsets map[candidate.Client]int // each client's last port, as an offset from firstPort
 }
 
 // The range to choose from: Linux's default ephemeral port range.
@@ -21,17 +21,17 @@ const (
 	portCount = 28232
 )
 
-// next returns the client's next port. The first is random.
+// next returns the client's next port. The client's first port is random.
 func (p *Ports) next(from candidate.Client) uint16 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last == nil {
-		p.last = map[candidate.Client]int{}
+	if p.lastPortOffsets == nil {
+		p.lastPortOffsets = map[candidate.Client]int{}
 	}
-	last, used := p.last[from]
+	last, used := p.lastPortOffsets[from]
 	if !used {
 		last = rand.IntN(portCount)
 	}
-	p.last[from] = (last + 1) % portCount
-	return uint16(firstPort + p.last[from])
+	p.lastPortOffsets[from] = (last + 1) % portCount
+	return uint16(firstPort + p.lastPortOffsets[from])
 }

@@ -22,7 +22,7 @@ func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 		taken[port] = true
 		ports.next(other) // another client has its own sequence
 	}
-	if last := ports.last[client]; firstPort+last != int(first) {
+	if last := ports.lastPortOffsets[client]; firstPort+last != int(first) {
 		t.Errorf("after all of them comes port %d, not %d again", firstPort+last, first)
 	}
 }

@@ -38,10 +38,10 @@ type Prober struct {
 	mu               sync.Mutex
 	closed           bool
 	namedConnections map[connectionName]*connection
-	flows            map[flow]bool
+	reservedFlows    map[flow]bool
 	defaultPorts     Ports // used if Ports is nil
-	// active is a semaphore with one slot per running probe.
-	active chan struct{}
+	// activeSlots is a semaphore with one slot per running probe.
+	activeSlots chan struct{}
 }
 
 // connectionName identifies a connection that probes reuse through Probe.Connection. Each client has a separate set of names.
@@ -66,11 +66,11 @@ type connection struct {
 	flow   flow
 	// pendingResponses counts the HTTP requests whose response has not begun. Responses to attempts that timed out arrive first.
 	pendingResponses int
-	// broken is set once an incomplete response makes it impossible to find the start of the next response.
-	broken error
-	// backendAnswered is set once a test backend has responded. Until then the peer may be something else, because some
+	// unusableErr is set once an incomplete response makes it impossible to find the start of the next response.
+	unusableErr error
+	// backendResponded is set once a test backend has responded. Until then the peer may be something else, because some
 	// networks accept connections to unassigned addresses.
-	backendAnswered          bool
+	backendResponded         bool
 	readBudget               int   // how many more bytes of the response may be read
 	lastReadErr              error // the error of the last read
 	sendsBackgroundDatagrams bool  // the socket is also sending background datagrams
@@ -81,7 +81,7 @@ func newConnection() *connection { return &connection{inUse: make(chan struct{},
 // Send makes the probe's attempts one after another, from sockets in the namespace, and returns one outcome per attempt. local
 // is the source address; the kernel chooses one if it is invalid. If the context ends, the remaining attempts are Broken.
 //
-// Once a connection named in probe.Connection has been reset, every further attempt on it is Reset. An attempt reconnects
+// Once the connection named in probe.Connection has been reset, every further attempt on it has the result Reset. An attempt reconnects
 // only if the connection was never established, no backend has responded on it, or its UDP socket was aborted.
 func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, local netip.Addr) []candidate.Outcome {
 	if probe.Timeout == 0 {
@@ -102,7 +102,7 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 		o.Start = time.Now()
 		err := p.sendAttempt(ctx, in, &probe, source, o)
 		o.Duration = time.Since(o.Start)
-		o.Result = classify(err)
+		o.Result = classifyError(err)
 		if o.Result != candidate.Answered {
 			*o = candidate.Outcome{Result: o.Result, Start: o.Start, Duration: o.Duration, Stranger: o.Stranger}
 		}
@@ -162,10 +162,10 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	}
 	if c.socket == nil {
 		if err := p.establish(ctx, in, c, probe, source); err != nil {
-			o.Stranger = classify(err) == candidate.Reset // a peer accepted the connection and reset it before connect completed
+			o.Stranger = classifyError(err) == candidate.Reset // a peer accepted the connection and reset it before connect completed
 			return err
 		}
-		o.Repeated, o.Local = c.socket.repeated, c.socket.local
+		o.Repeated, o.Local = c.socket.synRetransmissions, c.socket.local
 	}
 	if probe.Connection == "" {
 		defer p.release(c)
@@ -176,16 +176,16 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	}
 	defer c.socket.beginAttempt(ctx, probe.Timeout)()
 	err = c.exchange(probe, o)
-	c.backendAnswered = c.backendAnswered || err == nil && (o.Pod.Name != "" || o.HTTP != nil)
-	if !c.backendAnswered && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classify(err) != candidate.Broken {
+	c.backendResponded = c.backendResponded || err == nil && (o.Pod.Name != "" || o.HTTP != nil)
+	if !c.backendResponded && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classifyError(err) != candidate.Broken {
 		o.Stranger = true
 		defer p.discardSocket(c)
 	}
 	if err == nil && probe.Wire != "" {
-		return c.runWire(ctx, in, *probe, o)
+		return c.runPacketExchange(ctx, in, *probe, o)
 	}
 	if probe.Protocol == corev1.ProtocolUDP && isSocketAborted(err) {
-		// The socket is unusable now. A UDP application would open another, as after any error.
+		// The socket is unusable now. A UDP application would open a new socket, as after any error.
 		defer p.discardSocket(c)
 		return networkError{unix.ECONNREFUSED}
 	}
@@ -199,13 +199,13 @@ func isSocketAborted(err error) bool {
 	return errors.Is(err, networkError{unix.ECONNABORTED}) || errors.Is(err, networkError{unix.EDESTADDRREQ})
 }
 
-// discardSocket closes a connection's socket, so that the next attempt opens another.
+// discardSocket closes a connection's socket, so that the next attempt opens a new socket.
 func (p *Prober) discardSocket(c *connection) {
 	p.release(c)
 	p.mu.Lock()
 	c.socket = nil
 	p.mu.Unlock()
-	c.pendingResponses, c.broken, c.lastReadErr, c.sendsBackgroundDatagrams = 0, nil, nil, false
+	c.pendingResponses, c.unusableErr, c.lastReadErr, c.sendsBackgroundDatagrams = 0, nil, nil, false
 }
 
 func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
@@ -257,7 +257,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 			break
 		}
 		p.release(c)
-		if !portInUse(err) || source.Port() != 0 || try == maxPortRetries {
+		if !isPortInUse(err) || source.Port() != 0 || try == maxPortRetries {
 			return err
 		}
 	}
@@ -289,13 +289,13 @@ func (p *Prober) ports() *Ports {
 func (p *Prober) reserveFlow(c *connection, f flow) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.flows[f] {
+	if p.reservedFlows[f] {
 		return fmt.Errorf("another socket sends from port %d to %s", f.source.Port(), f.to)
 	}
-	if p.flows == nil {
-		p.flows = map[flow]bool{}
+	if p.reservedFlows == nil {
+		p.reservedFlows = map[flow]bool{}
 	}
-	p.flows[f], c.flow = true, f
+	p.reservedFlows[f], c.flow = true, f
 	return nil
 }
 
@@ -304,7 +304,7 @@ func (p *Prober) release(c *connection) {
 		c.socket.close()
 	}
 	p.mu.Lock()
-	delete(p.flows, c.flow)
+	delete(p.reservedFlows, c.flow)
 	p.mu.Unlock()
 }
 
@@ -317,15 +317,15 @@ func (p *Prober) Close() {
 		if c.socket != nil {
 			c.socket.close()
 		}
-		delete(p.flows, c.flow)
+		delete(p.reservedFlows, c.flow)
 	}
 	p.namedConnections = nil
 }
 
 func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) error {
 	switch {
-	case c.broken != nil:
-		return c.broken
+	case c.unusableErr != nil:
+		return c.unusableErr
 	case probe.Path != "":
 		return c.exchangeHTTP(probe, o)
 	case probe.Protocol == corev1.ProtocolUDP:
@@ -336,8 +336,8 @@ func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) erro
 
 // markBroken records that a response stopped partway. It ignores a reset, because later attempts on that connection fail anyway.
 func (c *connection) markBroken(err error) {
-	if classify(err) != candidate.Reset {
-		c.broken = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken
+	if classifyError(err) != candidate.Reset {
+		c.unusableErr = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken
 	}
 }
 
@@ -364,7 +364,7 @@ func (c *connection) exchangeLine(probe *candidate.Probe, o *candidate.Outcome) 
 	return c.readAndVerifyPayload(probe, &a, o)
 }
 
-// awaitLine waits for the response to request, and skips late responses to attempts that timed out.
+// awaitLine waits for the response to the given request, and skips late responses to attempts that timed out.
 func (c *connection) awaitLine(request string) (backendResponse, error) {
 	for {
 		c.readBudget = maxResponseBytes
@@ -392,7 +392,7 @@ func (c *connection) readAndVerifyPayload(probe *candidate.Probe, a *backendResp
 		return err
 	}
 	if a.Payload != probe.Payload || !bytes.Equal(got, pseudoRandomBytes(replySeed(a.Request), len(got))) {
-		return errAltered
+		return errPayloadAltered
 	}
 	o.Payload = probe.Payload
 	return nil
@@ -422,7 +422,7 @@ func (c *connection) exchangeDatagram(probe *candidate.Probe, o *candidate.Outco
 
 // droppedByEgressFilter reports whether a send error means that an egress filter dropped the datagram. Netfilter causes EPERM. An egress
 // program on an interface causes ENOBUFS (net_xmit_errno in Linux), as a full queue does. The datagram is then lost, or an ICMP
-// error follows. A large datagram can also get ENOBUFS from a full send buffer, so that error counts only for small ones.
+// error follows. A large datagram can also get ENOBUFS from a full send buffer, so ENOBUFS counts as a drop only for small datagrams.
 func droppedByEgressFilter(err error, payload int) bool {
 	return errors.Is(err, networkError{unix.EPERM}) || payload <= maxSmallPayload && errors.Is(err, networkError{unix.ENOBUFS})
 }
@@ -430,7 +430,7 @@ func droppedByEgressFilter(err error, payload int) bool {
 // maxSmallPayload is the largest payload assumed to always fit in the send buffer: a small part of Linux's default of 200 KiB.
 const maxSmallPayload = 16 << 10
 
-// maxMTURetries is how often a datagram is resent after EMSGSIZE. Each link on the path may lower the MTU.
+// maxMTURetries is how many times a datagram is resent after EMSGSIZE. Each link on the path may lower the MTU.
 const maxMTURetries = 3
 
 func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *candidate.Outcome) error {
@@ -457,7 +457,7 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 		a.copyToOutcome(o)
 		if size := max(probe.Payload, minDatagramBytes); probe.Payload > 0 {
 			if a.Payload != size || !bytes.Equal(rest, pseudoRandomBytes(replySeed(request), max(0, size-len(line)))) {
-				return errAltered
+				return errPayloadAltered
 			}
 			o.Payload = probe.Payload
 		}
@@ -516,7 +516,7 @@ func (c *connection) readHTTPResponse(r *http.Request) (*candidate.HTTPAnswer, e
 	}
 	if len(body) > maxBodyBytes {
 		body = body[:maxBodyBytes]
-		c.broken = fmt.Errorf("the connection is unusable after a response of more than %d bytes", maxBodyBytes)
+		c.unusableErr = fmt.Errorf("the connection is unusable after a response of more than %d bytes", maxBodyBytes)
 	}
 	return &candidate.HTTPAnswer{Code: response.StatusCode, Header: response.Header, Body: string(body)}, nil
 }

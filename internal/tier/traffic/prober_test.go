@@ -38,7 +38,7 @@ func newProber(t *testing.T) *Prober {
 	return p
 }
 
-// send sends a probe, with longTimeout unless the probe sets its own.
+// send sends a probe, with longTimeout unless the probe sets a timeout.
 func send(t *testing.T, p *Prober, probe candidate.Probe) []candidate.Outcome {
 	t.Helper()
 	if probe.Timeout == 0 {
@@ -58,7 +58,6 @@ func send(t *testing.T, p *Prober, probe candidate.Probe) []candidate.Outcome {
 	return outcomes
 }
 
-// expectResult checks that every outcome has the given result.
 func expectResult(t *testing.T, outcomes []candidate.Outcome, result candidate.Result) {
 	t.Helper()
 	for i, o := range outcomes {
@@ -110,8 +109,8 @@ func TestAnswered(t *testing.T) {
 	p := newProber(t)
 	for i, protocol := range []corev1.Protocol{tcp, udp} {
 		cases := []struct{ local, source, to netip.Addr }{
-			{other4, other4, loopback4},
-			{loopback4, loopback4, other4}, // the response must come from the address that the request went to
+			{otherLoopback4, otherLoopback4, loopback4},
+			{loopback4, loopback4, otherLoopback4}, // the response must come from the address that the request went to
 		}
 		for _, a := range loopbackAddresses() {
 			cases = append(cases, struct{ local, source, to netip.Addr }{netip.Addr{}, a, a}, struct{ local, source, to netip.Addr }{a, a, a})
@@ -156,10 +155,10 @@ func TestUnreachable(t *testing.T) {
 		unix.EHOSTUNREACH: candidate.Unreachable, unix.EACCES: candidate.Unreachable, unix.ENOPROTOOPT: candidate.Unreachable,
 		unix.ETIMEDOUT: candidate.Dropped, unix.EADDRNOTAVAIL: candidate.Broken,
 	} {
-		if got := classify(fmt.Errorf("connect: %w", networkError{errno})); got != result {
+		if got := classifyError(fmt.Errorf("connect: %w", networkError{errno})); got != result {
 			t.Errorf("%v of the network is %s, want %s", errno, got, result)
 		}
-		if got := classify(fmt.Errorf("bind: %w", errno)); got != candidate.Broken {
+		if got := classifyError(fmt.Errorf("bind: %w", errno)); got != candidate.Broken {
 			t.Errorf("%v of this machine is %s", errno, got)
 		}
 	}
@@ -252,8 +251,8 @@ func TestRepeatedDatagram(t *testing.T) {
 	}
 }
 
-// fullListener opens a loopback listener whose accept queue is full, so that the kernel ignores SYNs.
-func fullListener(t *testing.T) (fd, port int) {
+// openFullListener opens a loopback listener whose accept queue is full, so that the kernel ignores SYNs.
+func openFullListener(t *testing.T) (fd, port int) {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -273,14 +272,14 @@ func fullListener(t *testing.T) (fd, port int) {
 }
 
 func TestDroppedConnectionAttempt(t *testing.T) {
-	_, port := fullListener(t)
+	_, port := openFullListener(t)
 	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
 	// A named connection that was not established is tried again.
 	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout, Connection: "a"}), candidate.Dropped)
 }
 
 func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
-	listener, port := fullListener(t)
+	listener, port := openFullListener(t)
 	repeated := make(chan int, 1)
 	go func() {
 		p := candidate.Probe{Protocol: tcp}
@@ -290,7 +289,7 @@ func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
 			return
 		}
 		s.close()
-		repeated <- s.repeated
+		repeated <- s.synRetransmissions
 	}()
 	attempt := fmt.Sprintf(" 0100007F:%04X 02 ", port) // state 02 is SYN_SENT
 	for len(repeated) == 0 {
@@ -361,7 +360,7 @@ func TestSourcePortGoesToSeveralPeers(t *testing.T) {
 	_, ports := startServer(t, tcp, udp)
 	p, source := newProber(t), freePort(t)
 	for i, protocol := range []corev1.Protocol{tcp, udp} {
-		for n, a := range append(loopbackAddresses(), other4) {
+		for n, a := range append(loopbackAddresses(), otherLoopback4) {
 			probe := candidate.Probe{To: addrPort(a, ports[i]), Protocol: protocol, SourcePort: source, Connection: fmt.Sprint(n)}
 			expectResult(t, send(t, p, probe), candidate.Answered)
 		}
@@ -378,7 +377,7 @@ func TestNamedConnections(t *testing.T) {
 	for i, path := range []string{"", "/identity", ""} {
 		probe := candidate.Probe{To: addrPort(loopback4, ports[i]), Protocol: s.Ports()[i].Protocol, Count: 3, Connection: "kept" + path, Path: path}
 		first := send(t, p, probe)
-		probe.To = addrPort(other4, 1) // a named connection keeps the destination of its first attempt
+		probe.To = addrPort(otherLoopback4, 1) // a named connection keeps the destination of its first attempt
 		second := send(t, p, probe)
 		probe.Connection, probe.To = "another", addrPort(loopback4, ports[i])
 		another := send(t, p, probe)
@@ -421,7 +420,7 @@ func TestCloseEndsShotsThatWait(t *testing.T) {
 	expectResult(t, send(t, p, candidate.Probe{To: silent, Protocol: tcp, Connection: "a", Count: 2}), candidate.Broken)
 }
 
-// The peer responds to a request only when the next one arrives, by which time the first attempt has timed out.
+// The peer responds to a request only when the next request arrives, by which time the first attempt has timed out.
 func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	late := func(first bool) *backendResponse {
 		return &backendResponse{Pod: map[bool]string{true: "late", false: "current"}[first], Port: 1, Source: addrPort(loopback4, 1)}
@@ -432,7 +431,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 			if strings.HasPrefix(q, "/") {
 				_, _ = c.Write(a.httpResponse(false))
 			} else {
-				_, _ = c.Write(a.line())
+				_, _ = c.Write(a.jsonLine())
 			}
 		}
 		first, err := readRequest(r)
@@ -469,7 +468,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 			for j, q := range requests {
 				a := late(j == 0)
 				a.Request = q
-				_, _ = socket.WriteToUDPAddrPort(a.line(), source)
+				_, _ = socket.WriteToUDPAddrPort(a.jsonLine(), source)
 			}
 		}
 	}()
@@ -619,7 +618,7 @@ func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 					if err != nil {
 						return
 					}
-					_, _ = c.Write((&backendResponse{Request: q.text, Pod: "backend", Port: 1, Source: addrPort(loopback4, 1)}).line())
+					_, _ = c.Write((&backendResponse{Request: q.text, Pod: "backend", Port: 1, Source: addrPort(loopback4, 1)}).jsonLine())
 				}
 			})
 			p := newProber(t)
@@ -750,7 +749,7 @@ func TestNamespaceOpensEverySocket(t *testing.T) {
 }
 
 // A probe with a Rate must send empty background datagrams until its connection is closed. They must get no response, and
-// must not keep the probe's attempts from getting one.
+// must not keep the probe's attempts from getting responses.
 func TestABusySocketGoesOnBetweenShots(t *testing.T) {
 	_, ports := startServer(t, udp)
 	answers := addrPort(loopback4, ports[0])

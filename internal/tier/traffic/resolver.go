@@ -58,7 +58,7 @@ func Ask(ctx context.Context, server, domain string, q candidate.Question) (cand
 			if message.Unpack(buffer[:n]) == nil && (message.ID != id || !message.Response) {
 				continue // not the response to this query
 			}
-			return readResolution(buffer[:n], domain), nil
+			return parseResolution(buffer[:n], domain), nil
 		}
 	}
 	if ctx.Err() != nil {
@@ -95,7 +95,7 @@ func packQuestion(id uint16, domain string, q candidate.Question) ([]byte, error
 	return m.Pack()
 }
 
-func readResolution(packet []byte, domain string) candidate.Resolution {
+func parseResolution(packet []byte, domain string) candidate.Resolution {
 	failed := func(format string, args ...any) candidate.Resolution {
 		return candidate.Resolution{Said: candidate.Failed, Reason: fmt.Sprintf(format, args...)}
 	}
@@ -135,7 +135,7 @@ func readResolution(packet []byte, domain string) candidate.Resolution {
 	return result
 }
 
-// ttlOf returns how many seconds a cache may keep the message: its lowest record TTL, or the SOA's negative TTL if it has no answers.
+// ttlOf returns how many seconds a cache may keep the message: its lowest record TTL, or the SOA's negative TTL if the answer section is empty.
 func ttlOf(m *dnsmessage.Message) int {
 	var all []uint32
 	for _, a := range m.Answers {

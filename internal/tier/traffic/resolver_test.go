@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// fakeDNS starts a DNS server that records each query, and responds with the packets that the function answers returns.
-func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (address string, asked <-chan dnsmessage.Message) {
+// startFakeDNS starts a DNS server that records each query, and responds with the packets that buildResponses returns.
+func startFakeDNS(t *testing.T, buildResponses func(question dnsmessage.Message) [][]byte) (address string, asked <-chan dnsmessage.Message) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
@@ -35,7 +35,7 @@ func fakeDNS(t *testing.T, answers func(question dnsmessage.Message) [][]byte) (
 				return
 			}
 			seen <- m
-			for _, a := range answers(m) {
+			for _, a := range buildResponses(m) {
 				_, _ = conn.WriteTo(a, from)
 			}
 		}
@@ -121,7 +121,7 @@ func TestAskReadsAnswers(t *testing.T) {
 		}, candidate.Resolution{Said: candidate.NoName}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server, _ := fakeDNS(t, c.answers)
+			server, _ := startFakeDNS(t, c.answers)
 			got, err := Ask(t.Context(), server, "cluster.local.", candidate.Question{Name: "app.ns.svc", Type: candidate.A})
 			if err != nil || !reflect.DeepEqual(got, c.want) {
 				t.Errorf("%+v, %v, want %+v", got, err, c.want)
@@ -129,7 +129,7 @@ func TestAskReadsAnswers(t *testing.T) {
 		})
 	}
 	t.Run("nonsense", func(t *testing.T) {
-		server, _ := fakeDNS(t, func(dnsmessage.Message) [][]byte { return [][]byte{{1, 2, 3}} })
+		server, _ := startFakeDNS(t, func(dnsmessage.Message) [][]byte { return [][]byte{{1, 2, 3}} })
 		got, err := Ask(t.Context(), server, "cluster.local.", candidate.Question{Name: "app.ns.svc", Type: candidate.A})
 		if err != nil || got.Said != candidate.Failed || !strings.HasPrefix(got.Reason, "unreadable message") {
 			t.Errorf("%+v, %v", got, err)
@@ -138,7 +138,7 @@ func TestAskReadsAnswers(t *testing.T) {
 }
 
 func TestAskSendsTheQuestion(t *testing.T) {
-	server, asked := fakeDNS(t, func(q dnsmessage.Message) [][]byte { return [][]byte{packDNSReply(q, nil)} })
+	server, asked := startFakeDNS(t, func(q dnsmessage.Message) [][]byte { return [][]byte{packDNSReply(q, nil)} })
 	for _, c := range []struct {
 		question candidate.Question
 		name     string
@@ -176,7 +176,7 @@ func TestAskOfNobody(t *testing.T) {
 	if err != nil || got.Said != candidate.Unanswered {
 		t.Errorf("%+v, %v", got, err)
 	}
-	silent, asked := fakeDNS(t, func(dnsmessage.Message) [][]byte { return nil })
+	silent, asked := startFakeDNS(t, func(dnsmessage.Message) [][]byte { return nil })
 	ctx, cancel := context.WithCancelCause(t.Context())
 	go func() { <-asked; cancel(errors.New("enough")) }()
 	if got, err := Ask(ctx, silent, "cluster.local.", candidate.Question{Name: "app.ns.svc", Type: candidate.A}); err == nil || err.Error() != "enough" {

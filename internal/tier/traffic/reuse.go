@@ -14,17 +14,17 @@ import (
 // fork and exec, and the lab starts processes while it sends traffic.
 const portReleaseTimeout = 2 * time.Second
 
-// portInUse reports whether bind or connect failed because another socket has the port.
-func portInUse(err error) bool {
+// isPortInUse reports whether bind or connect failed because another socket has the port.
+func isPortInUse(err error) bool {
 	return errors.Is(err, unix.EADDRINUSE) || errors.Is(err, networkError{unix.EADDRNOTAVAIL})
 }
 
-// retryWhilePortInUse calls open until its port is free, for at most portReleaseTimeout. A failed attempt sends no packet.
-func retryWhilePortInUse[T any](ctx context.Context, open func() (T, error)) (T, error) {
+// retryWhilePortInUse calls openSocket until the socket's port is free, for at most portReleaseTimeout. A failed attempt sends no packet.
+func retryWhilePortInUse[T any](ctx context.Context, openSocket func() (T, error)) (T, error) {
 	deadline := time.Now().Add(portReleaseTimeout)
 	for {
 		last := time.Now().After(deadline) || ctx.Err() != nil
-		if opened, err := open(); last || !portInUse(err) {
+		if opened, err := openSocket(); last || !isPortInUse(err) {
 			return opened, err
 		}
 		sleep(ctx, 5*time.Millisecond)

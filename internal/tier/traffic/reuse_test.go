@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// duringForks repeats f while this process starts others, as the lab does.
-func duringForks(t *testing.T, f func()) {
+// repeatDuringForks calls f repeatedly while this process starts child processes, as the lab does.
+func repeatDuringForks(t *testing.T, f func()) {
 	t.Helper()
 	var forking sync.WaitGroup
 	defer forking.Wait()
@@ -45,7 +45,7 @@ func TestSourcePortIsReusableDuringForks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newProber(t)
 			probe.SourcePort, probe.Count = freePort(t), 2
-			duringForks(t, func() { expectResult(t, send(t, p, probe), candidate.Answered) })
+			repeatDuringForks(t, func() { expectResult(t, send(t, p, probe), candidate.Answered) })
 		})
 	}
 }
@@ -53,7 +53,7 @@ func TestSourcePortIsReusableDuringForks(t *testing.T) {
 func TestBackendPortIsReusableDuringForks(t *testing.T) {
 	first, _ := startServer(t, tcp, udp)
 	first.Close()
-	duringForks(t, func() {
+	repeatDuringForks(t, func() {
 		s, err := Serve(pod, first.Ports(), nil)
 		if err != nil {
 			t.Fatal(err)

@@ -7,10 +7,10 @@ import (
 )
 
 // Search resolves q through the search list of the pod q.From, as the pod's resolver would. It tries only the entries in
-// the cluster domain, so that no query leaves the cluster. If q.From is empty, it passes q to ask unchanged.
-func Search(q candidate.Question, list []string, domain string, ask func(candidate.Question) (candidate.Resolution, error)) (candidate.Resolution, error) {
+// the cluster domain, so that no query leaves the cluster. If q.From is empty, it passes q to sendQuery unchanged.
+func Search(q candidate.Question, list []string, domain string, sendQuery func(candidate.Question) (candidate.Resolution, error)) (candidate.Resolution, error) {
 	if q.From.Name == "" {
-		return ask(q)
+		return sendQuery(q)
 	}
 	var tried []string
 	last := candidate.Resolution{Said: candidate.NoName}
@@ -20,7 +20,7 @@ func Search(q candidate.Question, list []string, domain string, ask func(candida
 		if !inCluster {
 			continue
 		}
-		result, err := ask(candidate.Question{Name: name, Type: q.Type})
+		result, err := sendQuery(candidate.Question{Name: name, Type: q.Type})
 		switch {
 		case err != nil:
 			return result, err

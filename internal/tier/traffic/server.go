@@ -23,12 +23,12 @@ import (
 
 // Server is the test backend that responds on the ports of a pod. Its methods are safe for concurrent use.
 type Server struct {
-	identity  candidate.PodName
-	in        Namespace
-	ports     []candidate.PodPort
-	listeners []io.Closer
-	closing   chan struct{}
-	running   sync.WaitGroup
+	identity   candidate.PodName
+	namespace  Namespace
+	ports      []candidate.PodPort
+	listeners  []io.Closer
+	closing    chan struct{}
+	goroutines sync.WaitGroup
 
 	mu          sync.Mutex
 	closed      bool
@@ -56,7 +56,7 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{identity: identity, in: in, closing: make(chan struct{}), connections: map[*net.TCPConn]bool{}}
+	s := &Server{identity: identity, namespace: in, closing: make(chan struct{}), connections: map[*net.TCPConn]bool{}}
 	for i, f := range files {
 		if err := s.start(ports[i], f); err != nil {
 			s.Close()
@@ -75,7 +75,7 @@ func (s *Server) start(port candidate.PodPort, f *os.File) error {
 		udp := c.(*net.UDPConn)
 		port.Number = udp.LocalAddr().(*net.UDPAddr).Port
 		s.listeners, s.ports = append(s.listeners, udp), append(s.ports, port)
-		s.running.Go(func() { s.serveDatagrams(udp, port.Number) })
+		s.goroutines.Go(func() { s.serveDatagrams(udp, port.Number) })
 		return nil
 	}
 	l, err := net.FileListener(f)
@@ -84,7 +84,7 @@ func (s *Server) start(port candidate.PodPort, f *os.File) error {
 	}
 	port.Number = l.Addr().(*net.TCPAddr).Port
 	s.listeners, s.ports = append(s.listeners, l), append(s.ports, port)
-	s.running.Go(func() { s.accept(l, port.Number) })
+	s.goroutines.Go(func() { s.accept(l, port.Number) })
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (s *Server) Close() {
 		}
 	}
 	s.mu.Unlock()
-	s.running.Wait()
+	s.goroutines.Wait()
 }
 
 // closeWithReset closes a TCP connection with a RST instead of a FIN.
@@ -136,7 +136,7 @@ func (s *Server) accept(l net.Listener, port int) {
 			closeWithReset(tcp)
 		} else {
 			s.connections[tcp] = true
-			s.running.Go(func() { s.serveConnection(tcp, port) })
+			s.goroutines.Go(func() { s.serveConnection(tcp, port) })
 		}
 		s.mu.Unlock()
 	}
@@ -168,19 +168,19 @@ func (s *Server) serveConnection(c *net.TCPConn, port int) {
 		a.Error = failure
 		var b []byte
 		switch {
-		case q.http:
-			b = a.httpResponse(q.last)
-		case q.echo:
+		case q.isHTTP:
+			b = a.httpResponse(q.closesConnection)
+		case q.isEcho:
 			b = append([]byte(q.text+"\n"), got...)
 		case q.size > 0:
 			if bytes.Equal(got, pseudoRandomBytes(q.text, q.size)) {
 				a.Payload = q.size
 			}
-			b = append(a.line(), pseudoRandomBytes(replySeed(q.text), q.size)...)
+			b = append(a.jsonLine(), pseudoRandomBytes(replySeed(q.text), q.size)...)
 		default:
-			b = a.line()
+			b = a.jsonLine()
 		}
-		if _, err := c.Write(b); err != nil || q.last {
+		if _, err := c.Write(b); err != nil || q.closesConnection {
 			return
 		}
 	}
@@ -192,9 +192,9 @@ func (s *Server) runRequestedAction(c *net.TCPConn, r io.Reader, request string)
 	case strings.HasPrefix(request, afterFINPrefix):
 		_, err = io.Copy(io.Discard, r)
 	case strings.HasPrefix(request, strayBehindPrefix):
-		err = sendStraySegment(s.in, c, -straySequenceOffset)
+		err = sendStraySegment(s.namespace, c, -straySequenceOffset)
 	case strings.HasPrefix(request, strayAheadPrefix):
-		err = sendStraySegment(s.in, c, straySequenceOffset)
+		err = sendStraySegment(s.namespace, c, straySequenceOffset)
 	}
 	return err
 }
@@ -220,7 +220,7 @@ func (s *Server) serveDatagrams(c *net.UDPConn, port int) {
 // larger than its request, and is never itself a valid request.
 func (s *Server) responseToDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
 	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLineBytes)], []byte("\n"))
-	token, n, ok := parseSizedLine(sizedPrefix, string(head))
+	token, n, ok := parseSizedLine(payloadRequestPrefix, string(head))
 	if !ok {
 		return nil
 	}
@@ -228,7 +228,7 @@ func (s *Server) responseToDatagram(datagram []byte, port int, source netip.Addr
 	if n == len(datagram) && bytes.Equal(datagram, sizedDatagram(token, n)) {
 		a.Payload = n
 	}
-	b := a.line()
+	b := a.jsonLine()
 	if len(b) > len(datagram) {
 		return nil
 	}

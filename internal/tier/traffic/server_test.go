@@ -28,7 +28,7 @@ const tcp, udp = corev1.ProtocolTCP, corev1.ProtocolUDP
 var (
 	pod = candidate.PodName{Namespace: "default", Name: "backend"}
 	// All of 127.0.0.0/8 is loopback, so other4 is a second local IPv4 address.
-	loopback4, other4, loopback6 = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1")
+	loopback4, otherLoopback4, loopback6 = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1")
 )
 
 // loopbackAddresses returns one loopback address for each IP family that this machine supports.
@@ -181,14 +181,14 @@ func FuzzRequest(f *testing.F) {
 				t.Fatalf("%q is no line", q.text)
 			}
 			a := &backendResponse{Request: q.text, Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback4, 1)}
-			line := a.line()
-			if q.http {
-				response, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(a.httpResponse(q.last))), nil)
+			line := a.jsonLine()
+			if q.isHTTP {
+				response, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(a.httpResponse(q.closesConnection))), nil)
 				if err != nil {
 					t.Fatal(err)
 				}
 				line, err = io.ReadAll(response.Body)
-				if err = errors.Join(err, response.Body.Close()); err != nil || response.Close != q.last {
+				if err = errors.Join(err, response.Body.Close()); err != nil || response.Close != q.closesConnection {
 					t.Fatalf("%v, close %v", err, response.Close)
 				}
 			}
@@ -201,7 +201,7 @@ func FuzzRequest(f *testing.F) {
 
 func FuzzAnswer(f *testing.F) {
 	good := backendResponse{Request: "r", Namespace: "n", Pod: "p", Port: 1, Source: netip.AddrPortFrom(loopback6, 1)}
-	f.Add(good.line())
+	f.Add(good.jsonLine())
 	f.Add([]byte(`{"pod":"p","port":70000,"source":"1.2.3.4:5"}`))
 	f.Add([]byte("HTTP/1.1 400 Bad Request\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -209,7 +209,7 @@ func FuzzAnswer(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := parseBackendResponse(a.line()); err != nil || again != a || a.Pod == "" || !a.Source.IsValid() {
+		if again, err := parseBackendResponse(a.jsonLine()); err != nil || again != a || a.Pod == "" || !a.Source.IsValid() {
 			t.Fatalf("%q is read as %+v and then as %+v, %v", b, a, again, err)
 		}
 	})

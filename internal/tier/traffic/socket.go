@@ -80,7 +80,7 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 		}
 	}
 	if protocol == corev1.ProtocolUDP {
-		// A reply must come from the address that the request was sent to. This option reports it, even for IPv4 on an IPv6 socket.
+		// A reply must come from the address that the request was sent to. This option reports that address, even for IPv4 on an IPv6 socket.
 		info := [3]int{unix.SOL_IP, unix.IP_PKTINFO, 1}
 		if family == unix.AF_INET6 {
 			info = [3]int{unix.SOL_IPV6, unix.IPV6_RECVPKTINFO, 1}
@@ -129,12 +129,12 @@ type socket struct {
 	raw     syscall.RawConn
 	ctx     context.Context // the context of the current attempt
 	timeout time.Duration
-	// to is the destination of an unconnected socket, and invalid for a connected one.
-	to netip.AddrPort
-	// fragments is a raw socket for hand-built fragments, or nil if the kernel does the fragmenting.
-	fragments *os.File
-	// repeated is the number of SYN retransmissions before the connection was established.
-	repeated int
+	// unconnectedPeer is the destination of an unconnected socket, and invalid for a connected one.
+	unconnectedPeer netip.AddrPort
+	// fragmentSocket is a raw socket for hand-built fragments, or nil if the kernel does the fragmenting.
+	fragmentSocket *os.File
+	// synRetransmissions is the number of SYN retransmissions before the connection was established.
+	synRetransmissions int
 	// local is the address of this end of a TCP connection.
 	local netip.Addr
 }
@@ -219,7 +219,7 @@ type connectError struct{ error }
 
 func (e connectError) Unwrap() error { return e.error }
 
-// dial opens a socket and connects it, unless the probe asks for an unconnected one.
+// dial opens a socket and connects it, unless the probe asks for an unconnected socket.
 func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to netip.AddrPort, timeout time.Duration) (*socket, error) {
 	fd, err := openBoundSocket(in, probe, source, to)
 	if err != nil {
@@ -233,12 +233,12 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 		return nil, fmt.Errorf("connect to %s: %w", to, connectError{asNetworkError(err)})
 	}
 	// Register the socket with Go's poller only now: before connect, it would report a hang-up.
-	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, to: destination}
+	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, unconnectedPeer: destination}
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
 		err = s.waitUntilConnected(ctx)
 	}
 	if err == nil && (probe.Reversed || probe.Wire == candidate.ReversedFragments) {
-		s.fragments, err = openRawSocket(in, s.raw, unix.IPPROTO_RAW)
+		s.fragmentSocket, err = openRawSocket(in, s.raw, unix.IPPROTO_RAW)
 	}
 	if err != nil {
 		s.close()
@@ -266,7 +266,7 @@ func localAddress(fd int) netip.Addr {
 // recordSYNRetransmissions records the number of SYN retransmissions. It stays zero if the kernel does not report it.
 func (s *socket) recordSYNRetransmissions(fd uintptr) {
 	if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-		s.repeated = int(info.Total_retrans)
+		s.synRetransmissions = int(info.Total_retrans)
 	}
 }
 
@@ -295,25 +295,25 @@ func (s *socket) beginAttempt(ctx context.Context, timeout time.Duration) func()
 // close resets the connection. It is safe to call concurrently and more than once.
 func (s *socket) close() {
 	s.file.Close()
-	if s.fragments != nil {
-		s.fragments.Close()
+	if s.fragmentSocket != nil {
+		s.fragmentSocket.Close()
 	}
 }
 
-// wait calls the non-blocking function try until it returns true: first at once, then whenever the socket is ready, and once after the timeout.
-func (s *socket) wait(ready func(func(uintptr) bool) error, try func(fd int) bool) error {
+// wait calls the non-blocking function tryIO until it returns true: first at once, then whenever the socket is ready, and once after the timeout.
+func (s *socket) wait(ready func(func(uintptr) bool) error, tryIO func(fd int) bool) error {
 	if err := s.file.SetDeadline(time.Now().Add(s.timeout)); err != nil {
 		return err
 	}
 	if err := s.ctx.Err(); err != nil { // the context may have ended before the deadline was set
 		return err
 	}
-	err := ready(func(fd uintptr) bool { return try(int(fd)) })
+	err := ready(func(fd uintptr) bool { return tryIO(int(fd)) })
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
 	}
 	done := false
-	if err := s.raw.Control(func(fd uintptr) { done = try(int(fd)) }); err != nil || done {
+	if err := s.raw.Control(func(fd uintptr) { done = tryIO(int(fd)) }); err != nil || done {
 		return err
 	}
 	if err := s.ctx.Err(); err != nil {
@@ -361,12 +361,12 @@ func (s *socket) clearErrors() error {
 	})
 }
 
-// destination returns the address to send to, or nil for a connected socket. Each call makes a new one, because package unix modifies it.
+// destination returns the address to send to, or nil for a connected socket. Each call returns a new value, because package unix modifies it.
 func (s *socket) destination() unix.Sockaddr {
-	if !s.to.IsValid() {
+	if !s.unconnectedPeer.IsValid() {
 		return nil
 	}
-	return sockaddr(s.to)
+	return sockaddr(s.unconnectedPeer)
 }
 
 // sendBackgroundDatagrams sends an empty datagram at each interval until the socket is closed. It ignores send errors.
@@ -412,7 +412,7 @@ func (s *socket) Read(b []byte) (int, error) {
 	waited := s.wait(s.raw.Read, func(fd int) bool {
 		for {
 			var from unix.Sockaddr
-			if n, from, err = unix.Recvfrom(fd, b, 0); err != nil || !s.to.IsValid() || addrPortOf(from) == s.to {
+			if n, from, err = unix.Recvfrom(fd, b, 0); err != nil || !s.unconnectedPeer.IsValid() || addrPortOf(from) == s.unconnectedPeer {
 				return !errors.Is(err, unix.EAGAIN)
 			}
 		}
@@ -428,15 +428,15 @@ func (s *socket) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// classify maps the error of an attempt to its result.
-func classify(err error) candidate.Result {
+// classifyError maps the error of an attempt to its result.
+func classifyError(err error) candidate.Result {
 	var netErr networkError
 	switch {
 	case err == nil, errors.Is(err, errNotBackend):
 		return candidate.Answered
 	case errors.Is(err, errNoResponse):
 		return candidate.Dropped
-	case errors.Is(err, errAltered):
+	case errors.Is(err, errPayloadAltered):
 		return candidate.Altered
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return candidate.Reset

@@ -15,9 +15,9 @@ import (
 // straySequenceOffset is the offset of an out-of-window TCP segment from the next sequence number. It exceeds the window of any new connection.
 const straySequenceOffset = 1 << 24
 
-// sendStraySegment sends the peer of a connection one segment that is valid, except that its sequence number is off by distance.
+// sendStraySegment sends the peer of a connection one segment that is valid, except that its sequence number is off by the given offset.
 // It needs CAP_NET_ADMIN and CAP_NET_RAW in the namespace.
-func sendStraySegment(in Namespace, c *net.TCPConn, distance int32) error {
+func sendStraySegment(in Namespace, c *net.TCPConn, offset int32) error {
 	connected, err := c.SyscallConn()
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func sendStraySegment(in Namespace, c *net.TCPConn, distance int32) error {
 		return err
 	}
 	defer raw.Close()
-	return unix.Sendto(int(raw.Fd()), buildTCPSegment(from, to, seq+uint32(distance), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
+	return unix.Sendto(int(raw.Fd()), buildTCPSegment(from, to, seq+uint32(offset), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
 }
 
 // sequenceNumbers returns the next sequence numbers that a socket will send and expects. Linux exposes them only in repair mode.

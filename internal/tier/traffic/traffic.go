@@ -1,23 +1,23 @@
-// Package traffic sends and answers real packets: Server is the backend in a pod, and Prober is the client. It runs where
+// Package traffic sends and responds to real packets: Server is the backend in a pod, and Prober is the client. It runs where
 // its sockets are: in the network namespaces of a lab, or in a pod.
 //
-// A Server answers on the ports of a pod with the pod's identity and with the client address that it saw. On TCP and
+// A Server responds on the ports of a pod with the pod's identity and with the client address that it saw. On TCP and
 // SCTP a request is a line, and any number may follow each other on a connection. A line that begins with "GET " begins
-// an HTTP request instead. On UDP a request is a datagram. Each is answered with one line of JSON, which repeats the
-// request. So an answer that comes too late is never taken for that of another attempt.
+// an HTTP request instead. On UDP a request is a datagram. Each request gets a response of one line of JSON, which repeats the
+// request. So a late response is never mistaken for the response to another attempt.
 //
 // A Prober makes the attempts of a candidate.Probe and classifies each as a candidate.Result:
 //
-//   - Answered is a complete answer from a Server, or from another peer, which names no pod. With Path it is any HTTP response.
-//   - Refused is ECONNREFUSED: a TCP reset in answer to SYN, or ICMP port unreachable. So is the end of a UDP socket that something on the
+//   - Answered is a complete response from a Server or, without a pod name, from another peer. If the probe sets Path, any HTTP response counts.
+//   - Refused is ECONNREFUSED: a TCP reset in response to a SYN, or ICMP port unreachable. So is the end of a UDP socket that something on the
 //     machine aborts (ECONNABORTED, then EDESTADDRREQ): that is how a socket-level load balancer signals a removed endpoint.
 //   - Unreachable is every other error that ICMP, a route or a filter causes.
 //   - Dropped is silence for the timeout, either after the first packet or on an established connection. Progress (a connection is
-//     established, a part of an answer has come) restarts the timeout. The socket is polled once more after the timeout, so that a prober
+//     established, part of a response arrives) restarts the timeout. The socket is polled once more after the timeout, so that a prober
 //     that was starved of CPU does not mistake that for a drop.
 //     A datagram that a filter on the sender's machine discards is Dropped, too.
-//   - Reset is the end of an established connection, even an orderly close, before the answer was complete.
-//   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a cancelled context, an answer
+//   - Reset is the end of an established connection, even an orderly close, before the response was complete.
+//   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a canceled context, a response
 //     that never ends.
 //
 // If a probe sets Wire, an Answered attempt then runs that packet-level exchange. The result stays Answered, and a failure goes in Outcome.Mishap.
@@ -29,13 +29,13 @@
 // Sockets exist on Linux only; elsewhere Serve fails and every outcome is Broken.
 package traffic
 
-// Namespace runs open on an OS thread in the network namespace where the sockets belong. It returns the error of open, or
-// of entering the namespace. open only creates sockets and must not block. A nil Namespace uses the process's namespace.
-type Namespace func(open func() error) error
+// Namespace runs the function openSockets on an OS thread in the network namespace where the sockets belong. It returns that function's error, or
+// the error of entering the namespace. openSockets must only create sockets, and not block. A nil Namespace uses the process's namespace.
+type Namespace func(openSockets func() error) error
 
-func (n Namespace) do(open func() error) error {
+func (n Namespace) do(openSockets func() error) error {
 	if n == nil {
-		return open()
+		return openSockets()
 	}
-	return n(open)
+	return n(openSockets)
 }

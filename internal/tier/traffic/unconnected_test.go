@@ -56,7 +56,7 @@ func TestUnconnectedSocketIgnoresOtherSenders(t *testing.T) {
 		n, from, _ := destination.ReadFromUDPAddrPort(b)
 		for _, c := range []*net.UDPConn{otherPort, otherAddress, destination} {
 			a := backendResponse{Request: strings.Fields(string(b[:n]))[1], Namespace: "ns", Pod: c.LocalAddr().String(), Port: 1, Source: from}
-			_, _ = c.WriteToUDPAddrPort(a.line(), from)
+			_, _ = c.WriteToUDPAddrPort(a.jsonLine(), from)
 		}
 	}()
 	if o := send(t, newProber(t), candidate.Probe{To: address, Protocol: udp, Unconnected: true})[0]; o.Pod.Name != address.String() {

@@ -22,7 +22,7 @@ import (
 const (
 	// wireTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
 	wireTimeout = 8 * time.Second
-	// datagramTries is how often a datagram is sent. All tries are lost with probability 6^-16, or below 1e-9 summed over all tested sizes.
+	// datagramTries is how many times a datagram is sent. All tries are lost with probability 6^-16, or below 1e-9 summed over all tested sizes.
 	datagramTries = 16
 	// maxReconnects limits the tries to reconnect with a single SYN. Packet loss alone fails them all with probability 6^-12, below 1e-9.
 	maxReconnects = 12
@@ -31,11 +31,11 @@ const (
 // A client with jumbo frames also tests the packet sizes from its MTU minus maxOverlayOverhead upward. An MTU above maxJumboMTU indicates loopback.
 const maxOverlayOverhead, maxJumboMTU = 128, 9216
 
-// errSecondSYN means that every reconnect was answered, but only after a SYN retransmission.
-var errSecondSYN = errors.New("SYN retransmitted")
+// errSYNRetransmitted means that every reconnect was answered, but only after a SYN retransmission.
+var errSYNRetransmitted = errors.New("SYN retransmitted")
 
-// runWire runs the exchange that probe.Wire selects, on a connection on which a backend has responded. An error means that the prober failed.
-func (c *connection) runWire(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
+// runPacketExchange runs the exchange that probe.Wire selects, on a connection on which a backend has responded. An error means that the prober failed.
+func (c *connection) runPacketExchange(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
 	probe.Timeout, probe.Repeats, c.socket.timeout = wireTimeout, datagramTries-1, wireTimeout
 	probe.Reversed = probe.Wire == candidate.ReversedFragments
 	var step string
@@ -58,8 +58,8 @@ func (c *connection) runWire(ctx context.Context, in Namespace, probe candidate.
 	case candidate.SegmentAhead:
 		step, err = "request after the stray segment", c.exchangeAfterStraySegment(strayAheadPrefix)
 	}
-	switch result := classify(err); {
-	case errors.Is(err, errSecondSYN):
+	switch result := classifyError(err); {
+	case errors.Is(err, errSYNRetransmitted):
 		o.Mishap = fmt.Sprintf("%s: %s", step, err)
 	case result == candidate.Broken:
 		return fmt.Errorf("%s: %w", step, err)
@@ -142,7 +142,7 @@ func (c *connection) exchangeEcho(probe *candidate.Probe, _ *candidate.Outcome) 
 		return err
 	}
 	if !bytes.Equal(got, message) {
-		return errAltered
+		return errPayloadAltered
 	}
 	return nil
 }
@@ -179,14 +179,14 @@ func (c *connection) reconnect(ctx context.Context, in Namespace, probe *candida
 			err = c.exchangeLine(probe, &candidate.Outcome{})
 			done()
 		}
-		if err != nil || s.repeated == 0 {
+		if err != nil || s.synRetransmissions == 0 {
 			return "reconnect from the same port", err
 		}
 	}
-	return fmt.Sprintf("each of %d reconnects", maxReconnects), errSecondSYN
+	return fmt.Sprintf("each of %d reconnects", maxReconnects), errSYNRetransmitted
 }
 
-// closeGracefully sends a FIN and waits for the backend's.
+// closeGracefully sends a FIN and waits for the backend's FIN.
 func (c *connection) closeGracefully() error {
 	defer c.socket.close()
 	if err := c.socket.closeWrite(); err != nil {

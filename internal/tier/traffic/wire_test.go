@@ -36,11 +36,11 @@ func TestWireSucceedsWithoutAProxy(t *testing.T) {
 	}
 }
 
-// startRelay starts a TCP proxy to the loopback port server. It calls closed once a client has sent its FIN.
-func startRelay(t *testing.T, server int, closed func(client, back *net.TCPConn)) netip.AddrPort {
+// startRelay starts a TCP proxy to serverPort on loopback. It calls onClientFIN once a client has sent its FIN.
+func startRelay(t *testing.T, serverPort int, onClientFIN func(client, back *net.TCPConn)) netip.AddrPort {
 	t.Helper()
 	return startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
-		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(addrPort(loopback4, server)))
+		back, err := net.DialTCP("tcp4", nil, net.TCPAddrFromAddrPort(addrPort(loopback4, serverPort)))
 		if err != nil {
 			return
 		}
@@ -51,7 +51,7 @@ func startRelay(t *testing.T, server int, closed func(client, back *net.TCPConn)
 				back.Close()
 				return
 			}
-			closed(c, back)
+			onClientFIN(c, back)
 		})
 		_, _ = io.Copy(c, back)
 		_ = c.CloseWrite()
@@ -78,7 +78,7 @@ func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
 		line, err := readLine(r)
 		for ; err == nil; line, err = readLine(r) {
 			a := backendResponse{Request: line, Pod: pod.Name, Port: 1, Source: addrPort(loopback4, 1)}
-			_, _ = c.Write(a.line())
+			_, _ = c.Write(a.jsonLine())
 		}
 		closes <- end{c.RemoteAddr().String(), err}
 		c.Close()
@@ -94,7 +94,7 @@ func TestReconnectClosesInOrderAndKeepsItsPort(t *testing.T) {
 
 func TestEachSizeNamesTheFirstThatFails(t *testing.T) {
 	_, ports := startServer(t, tcp)
-	probe := alteringProxy(t, ports[0], func(b []byte) []byte {
+	probe := startAlteringProxy(t, ports[0], func(b []byte) []byte {
 		b = bytes.Clone(b)
 		if len(b) == 1437 {
 			b[len(b)-1]++
@@ -137,7 +137,7 @@ func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
 	refusing := startTCPPeer(t, func(c *net.TCPConn, r *bufio.Reader) {
 		for line, err := readLine(r); err == nil; line, err = readLine(r) {
 			a := backendResponse{Request: line, Pod: pod.Name, Port: 1, Source: addrPort(loopback4, 1), Error: "operation not permitted"}
-			_, _ = c.Write(a.line())
+			_, _ = c.Write(a.jsonLine())
 		}
 	})
 	expectResult(t, send(t, p, candidate.Probe{Protocol: tcp, To: refusing, Wire: candidate.SegmentBehind}), candidate.Broken)
