@@ -1,4 +1,4 @@
-// Package variant is the registry of the reference implementation's legal variants. A variant is the opposite of a fault:
+// Package variant is the registry of the reference implementation's legal variants. A variant is the opposite of a fault (a deliberate bug):
 // it changes the reference to behave like some real system, violates no MUST requirement, and so must pass the checks.
 //
 // The code that implements a variant registers it in a package variable, and asks Set.Has whether it is enabled.
@@ -27,7 +27,7 @@ type Variant struct {
 	Subsumes []string
 }
 
-// Set is a combination of variants, sorted by name. The zero value is the plain reference.
+// Set is a combination of variants, sorted by name. The zero value is the reference implementation without variants.
 type Set []*Variant
 
 var registry Set
@@ -53,7 +53,7 @@ func Parse(names ...string) (set Set, err error) {
 		if i < 0 {
 			return nil, fmt.Errorf("unknown variant %q; choose from %s", name, strings.Join(known, ", "))
 		}
-		if others := set.groupOf(registry[i]); len(others) > 0 {
+		if others := set.membersOfGroup(registry[i]); len(others) > 0 {
 			return nil, fmt.Errorf("variants %s and %s exclude each other; choose one", others[0].Name, name)
 		}
 		set = append(set, registry[i])
@@ -65,7 +65,7 @@ func Parse(names ...string) (set Set, err error) {
 // variant without a group is picked half of the time. Adding a variant changes only the picks from that variant's group.
 func Draw(seed uint64) (set Set) {
 	for _, v := range registry {
-		group, stream := registry.groupOf(v), fnv.New64a()
+		group, stream := registry.membersOfGroup(v), fnv.New64a()
 		fmt.Fprint(stream, group[0].Name)
 		if rand.New(rand.NewPCG(seed, stream.Sum64())).IntN(len(group)+1) == slices.Index(group, v) {
 			set = append(set, v)
@@ -74,8 +74,8 @@ func Draw(seed uint64) (set Set) {
 	return set
 }
 
-// groupOf returns the members of s that are v itself or are in the same Group as v.
-func (s Set) groupOf(v *Variant) Set {
+// membersOfGroup returns the members of s that are v itself or are in the same Group as v.
+func (s Set) membersOfGroup(v *Variant) Set {
 	return slices.DeleteFunc(slices.Clone(s), func(other *Variant) bool { return other != v && (v.Group == "" || other.Group != v.Group) })
 }
 
