@@ -10,14 +10,14 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// Badge colours have a contrast of at least 4.5 against white text.
+// Badge colors have a contrast of at least 4.5 against white text.
 const (
 	badgeDark = "#32383f"
-	badgeGrey = "#57606a"
+	badgeGray = "#57606a"
 	badgeBlue = "#0550ae"
 )
 
-var badgeColours = map[check.Verdict]string{check.Conformant: "#116329", check.NonConformant: "#a40e26", check.Unknown: "#6639ba"}
+var badgeColorByVerdict = map[check.Verdict]string{check.Conformant: "#116329", check.NonConformant: "#a40e26", check.Unknown: "#6639ba"}
 
 // Shortly returns the verdict in a few words, for a badge or a table cell.
 func (r *Report) Shortly() string { return r.ShortPhrase().String() }
@@ -47,14 +47,14 @@ func (r *Report) ShortPhrase() words.Phrase {
 func (r *Report) Badge() []byte {
 	const letter, margin, height = 6, 8, 20
 	o := r.Overview()
-	colour := cmp.Or(badgeColours[o.Verdict], badgeGrey)
+	color := cmp.Or(badgeColorByVerdict[o.Verdict], badgeGray)
 	switch {
 	case o.Reference || o.Unverified:
-		colour = badgeGrey
+		color = badgeGray
 	case o.Verdict == check.Conformant && !o.Core:
-		colour = badgeBlue
+		color = badgeBlue
 	}
-	cells := [4]struct{ text, colour string }{{"Kubernetes Services", badgeDark}, {r.Shortly(), colour}, {o.Subject, badgeDark}, {o.ShortScope, badgeGrey}}
+	cells := [4]struct{ text, color string }{{"Kubernetes Services", badgeDark}, {r.Shortly(), color}, {o.Subject, badgeDark}, {o.ShortScope, badgeGray}}
 	length := func(i int) int { return utf8.RuneCountInString(cells[i].text) * letter }
 	widths := [2]int{max(length(0), length(2)) + 2*margin, max(length(1), length(3)) + 2*margin}
 	title := html.EscapeString(fmt.Sprintf("Kubernetes Services: %s; %s; %s; catalogue %s", cells[1].text, o.Subject, o.Scope, o.Catalogue))
@@ -63,7 +63,7 @@ func (r *Report) Badge() []byte {
 	for i, cell := range cells {
 		x, y := i%2*widths[0], i/2*height
 		svg = fmt.Appendf(svg, `<path fill="%s" d="M%d %dh%dv%dH%dz"/><text x="%d" y="%d" textLength="%d">%s</text>`,
-			cell.colour, x, y, widths[i%2], height, x, x+margin, y+14, length(i), html.EscapeString(cell.text))
+			cell.color, x, y, widths[i%2], height, x, x+margin, y+14, length(i), html.EscapeString(cell.text))
 	}
 	return append(svg, "</g></svg>\n"...)
 }

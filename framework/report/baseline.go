@@ -12,8 +12,8 @@ import (
 // extendsBuiltIn is the only value of Expectations.Extends.
 const extendsBuiltIn = "built-in"
 
-// failedInBaseline is the default reason of a generated entry.
-const failedInBaseline = "It failed in the baseline run."
+// failedInBaselineReason is the default reason of an entry in a generated expectations file.
+const failedInBaselineReason = "It failed in the baseline run."
 
 // Extend appends the built-in known deviations to e if its file has `extends: built-in`.
 func (e *Expectations) Extend(builtIn Expectations) {
@@ -28,19 +28,19 @@ func (r *Report) Baseline() ([]byte, error) {
 	return text, err
 }
 
-const emptyBaseline = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
+const emptyBaselineYAML = `# Known bugs, for --expectations. Replace each reason with a link to your issue.
 format: 2
 extends: built-in
 deviations: []
 `
 
-// UpdateBaseline adds the bugs of the run to an expectations file, which may be empty, and converts the entries in earlier formats.
-// It keeps reasons and comments. The notes say what has changed, what no longer fails, and what no entry can cover.
+// UpdateBaseline adds the bugs of the run to an expectations file, which may be empty, and converts the entries in earlier formats. It
+// keeps the user's reasons and comments. The notes say what has changed, what no longer fails, and what no entry can cover.
 func (r *Report) UpdateBaseline(name string, data []byte) (text []byte, notes []string, err error) {
 	return r.updateBaseline(name, data, false)
 }
 
-// NarrowBaseline is like UpdateBaseline, but also replaces each entry that covers a case that passed in this run.
+// NarrowBaseline is like UpdateBaseline, but also narrows each expectations entry that covers a case that passed in this run.
 func (r *Report) NarrowBaseline(name string, data []byte) (text []byte, notes []string, err error) {
 	if r.format().NoPasses {
 		return nil, nil, errors.New("the report is from an earlier release and does not say which cases passed; repeat the run with this one")
@@ -69,7 +69,7 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	if err != nil {
 		return nil, nil, err
 	}
-	u := baselineUpdate{matcher: r.matcher(), file: file, narrow: narrow, notes: file.Warnings}
+	u := baselineUpdate{matcher: r.newMatcher(), file: file, narrow: narrow, notes: file.Warnings}
 	u.baseline = file.Run
 	u.run = u.runToRecord()
 	u.findBugs()
@@ -117,7 +117,7 @@ func (u *baselineUpdate) findBugs() {
 	u.bugs = append(u.bugs, u.entriesFor(u.uncoveredFailures(kept, u.file.Extends != ""))...)
 }
 
-// attributeInconclusive lists each inconclusive requirement under the bug that most likely broke its check's set-up or control.
+// attributeInconclusive lists each inconclusive requirement under the bug that most likely broke its check's setup or control case.
 func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 	failures := u.failures()
 	for _, o := range unknown {
@@ -145,7 +145,7 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 	}
 }
 
-// If one requirement and result need this many entries, the bug probably occurs at random and not because of a setting.
+// If one requirement and wrong result need this many baseline entries, the bug is probably random and not triggered by a setting.
 const entriesSuggestingRandomBug = 6
 
 func (u *baselineUpdate) rewriteEntries() {
@@ -153,13 +153,13 @@ func (u *baselineUpdate) rewriteEntries() {
 	for i := range u.file.Deviations {
 		x, entry := &u.file.Deviations[i], u.file.entry(i)
 		covered := u.outcomesCoveredBy(x)
-		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retested(x)
+		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retestedCasesOf(x)
 		successors := u.replacementBugs(entry, covered, tested)
 		if x.expired(u.Started) {
 			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
 		}
 		width := u.breadthOf(x)
-		if width.farTooWide() && !u.narrow {
+		if width.isFarTooWide() && !u.narrow {
 			u.note("may hide new bugs: %s matches %s of case that failed, and %d that passed; add --narrow to replace it", x.Requirement, counted(width.failed, "kind"), width.passed)
 		}
 		switch {
@@ -186,7 +186,7 @@ func (u *baselineUpdate) rewriteEntries() {
 		case tested && x.Intermittent && !x.hasLegacyFormat(): // one passing run does not show that an intermittent bug is fixed
 		case tested && u.bugIsFixed(x):
 			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
-		case tested && !u.held[x.Requirement]:
+		case tested && !u.passedIDs[x.Requirement]:
 			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
 		case tested:
 			u.note("not needed by this run, but not shown to be fixed: %s", x.Requirement)
@@ -217,13 +217,13 @@ func (u *baselineUpdate) rewriteEntries() {
 	}
 }
 
-// replacementBugs returns the bugs that take the place of an entry in an earlier format.
+// replacementBugs returns the bugs whose entries replace e, if e is in a legacy format. Otherwise it returns nil.
 func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
 	if !e.hasLegacyFormat() {
 		return nil
 	}
 	for _, b := range u.bugs {
-		if tested && e.unedited() && b.Names(e.Requirement) { // with this seed, the entry's bug appears in other checks than the one it names
+		if tested && e.isUnedited() && b.Names(e.Requirement) { // with this seed, the bug appears in checks that the entry does not name
 			return []bug.Bug{b}
 		}
 		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.showsBug(b) }) {
@@ -239,12 +239,12 @@ func (u *baselineUpdate) add(e baselineEntry) bool {
 		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {
 			continue
 		}
-		if other.Expectation == e.Expectation || e.unedited() {
-			other.takeComments(e.node)
+		if other.Expectation == e.Expectation || e.isUnedited() {
+			other.moveCommentsFrom(e.node)
 			return false
 		}
-		if other.unedited() {
-			e.takeComments(other.node)
+		if other.isUnedited() {
+			e.moveCommentsFrom(other.node)
 			e.fileIndex = other.fileIndex
 			u.entries[i] = e
 			return false

@@ -29,7 +29,7 @@ type baselineFile struct {
 func openBaseline(name string, data []byte) (f *baselineFile, err error) {
 	f = &baselineFile{original: data, existed: len(data) > 0}
 	if root, err := yamlfile.Parse(name, data); err == nil && root == nil { // the file is empty or has only comments
-		f.original = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaseline)), "\n")
+		f.original = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaselineYAML)), "\n")
 	}
 	if f.Expectations, err = parseExpectations(name, f.original); err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 	return nil
 }
 
-// newEntryIndex is the baselineEntry.place of a new entry, which is appended to the file.
+// newEntryIndex is the baselineEntry.fileIndex of a new entry, which is appended to the file.
 const newEntryIndex = -1
 
 type baselineEntry struct {
@@ -123,8 +123,8 @@ func (f *baselineFile) entry(i int) baselineEntry {
 }
 
 func newBaselineEntry(b bug.Bug) baselineEntry {
-	node := &yaml.Node{Content: []*yaml.Node{yamlStringNode("reason"), yamlStringNode(failedInBaseline)}}
-	return baselineEntry{Expectation{Reason: failedInBaseline}, node, newEntryIndex}.withBug(b, false)
+	node := &yaml.Node{Content: []*yaml.Node{yamlStringNode("reason"), yamlStringNode(failedInBaselineReason)}}
+	return baselineEntry{Expectation{Reason: failedInBaselineReason}, node, newEntryIndex}.withBug(b, false)
 }
 
 func (e *baselineEntry) markIntermittent() {
@@ -132,9 +132,9 @@ func (e *baselineEntry) markIntermittent() {
 	e.node.Content = append(e.node.Content, yamlStringNode("intermittent"), &yaml.Node{Kind: yaml.ScalarNode, Value: "true"})
 }
 
-// unedited reports whether the entry is still as it was generated: it has the default reason and no field that a user added.
-func (e baselineEntry) unedited() bool {
-	return (e.Reason == failedInBaseline || e.Reason == blockedInBaseline) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
+// isUnedited reports whether the entry is still as it was generated: it has the default reason and no field that a user added.
+func (e baselineEntry) isUnedited() bool {
+	return (e.Reason == failedInBaselineReason || e.Reason == blockedInBaselineReason) && e.Versions+e.ProxyMode+string(e.Class)+e.Source+e.Link+e.WaitsFor+e.Expires == ""
 }
 
 // withBug returns a copy of the entry that describes the bug b. It keeps the other fields, such as the reason.
@@ -153,25 +153,25 @@ func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
 		replaced = append(replaced, pair[0].Value)
 	}
 	if withComments {
-		e.takeComments(&yaml.Node{HeadComment: old.HeadComment, LineComment: old.LineComment, FootComment: old.FootComment})
+		e.moveCommentsFrom(&yaml.Node{HeadComment: old.HeadComment, LineComment: old.LineComment, FootComment: old.FootComment})
 	}
 	for pair := range slices.Chunk(old.Content, 2) {
 		if !slices.Contains(replaced, strings.ToLower(pair[0].Value)) {
 			e.node.Content = append(e.node.Content, pair...)
 		} else if withComments {
-			e.takeComments(pair...)
+			e.moveCommentsFrom(pair...)
 		}
 	}
 	return e
 }
 
-// takeComments moves the comments of dropped nodes above the entry.
-func (e baselineEntry) takeComments(nodes ...*yaml.Node) {
+// moveCommentsFrom moves the comments of dropped nodes above the entry.
+func (e baselineEntry) moveCommentsFrom(nodes ...*yaml.Node) {
 	for _, n := range nodes {
 		for _, comment := range []string{n.HeadComment, n.LineComment, n.FootComment} {
 			e.node.HeadComment = strings.TrimSpace(e.node.HeadComment + "\n" + comment)
 		}
-		e.takeComments(n.Content...)
+		e.moveCommentsFrom(n.Content...)
 	}
 }
 

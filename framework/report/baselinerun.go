@@ -21,7 +21,7 @@ import (
 // BaselineRun describes the run that an expectations file was made from, relative to a later run that uses the file.
 type BaselineRun struct {
 	Experiment
-	// Untried has the IDs of the later run's checks that the baseline's run did not select.
+	// Untried lists the IDs of the later run's checks that the baseline's run did not select.
 	Untried []string `json:"untried,omitempty"`
 }
 
@@ -52,7 +52,7 @@ func (run *Run) BaselineWarning() string {
 	return fmt.Sprintf("this run is wider than that of its baseline (%s), so old bugs can fail it: it has %s", b.Experiment, strings.Join(more, ", "))
 }
 
-// triedCasesOf reports whether the baseline's run also tested the cases of f. job describes the later run, which found f.
+// triedCasesOf reports whether the baseline's run also tested the cases of f. The parameter job describes the later run, which found f.
 func (b *BaselineRun) triedCasesOf(f failure, job Experiment) bool {
 	claim := verdict.Claim{Features: b.Features.List()}
 	for _, name := range b.Profiles.List() {
@@ -72,8 +72,8 @@ func (b *BaselineRun) triedCasesOf(f failure, job Experiment) bool {
 		(!f.foundByChance() || len(b.Untried) == 0 && b.includes(job))
 }
 
-// SinceBaseline divides the requirements that fail the run by whether the baseline's run also tried their failed cases. Both
-// lists are empty unless the expectations file records its run.
+// SinceBaseline splits the requirements that fail this run by whether the baseline's run also tried their failed cases. Both lists are
+// empty unless the expectations file records its run.
 func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 	if r.Selection == nil || r.Selection.Baseline == nil {
 		return nil, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// resultWithPassedCases returns the result of a check in which the given cases passed. Each case rules out the wrong result in its Observed field.
+// resultWithPassedCases returns the result of a check in which the given cases passed. Observed names the wrong result that a case rules out.
 func resultWithPassedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	var passes []bug.Pass
 	for _, f := range cases {
@@ -38,7 +38,7 @@ func mustUpdateBaseline(t *testing.T, r *Report, file string) (text, notes strin
 
 func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
 	corner := withSetting(remoteAnswerOverTCP, "afterSecondPort")
-	a, b, c := resultWithFailedCases(localDrops, "a", corner), resultWithPassedCases(localDrops, "b", remoteAnswerOverTCP), resultWithFailedCases(spec.ProxyServiceRecreated, "c")
+	a, b, c := resultWithFailedCases(localDropsID, "a", corner), resultWithPassedCases(localDropsID, "b", remoteAnswerOverTCP), resultWithFailedCases(spec.ProxyServiceRecreated, "c")
 	old := Build(Run{}, []check.Result{a, b, c})
 	file, _ := mustUpdateBaseline(t, old, "")
 	for name, now := range map[string]struct {
@@ -47,14 +47,14 @@ func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
 	}{
 		"the same":                {[]check.Result{a, b, c}, false},
 		"under another name":      {[]check.Result{a, b, resultWithFailedCases(spec.ProxyServiceRecreated, "c", corner)}, false},
-		"the whole feature":       {[]check.Result{a, resultWithFailedCases(localDrops, "b", remoteAnswerOverTCP), c}, true},
-		"in the check that fails": {[]check.Result{resultWithFailedCases(localDrops, "a", corner, remoteAnswerOverTCP), b, c}, true},
+		"the whole feature":       {[]check.Result{a, resultWithFailedCases(localDropsID, "b", remoteAnswerOverTCP), c}, true},
+		"in the check that fails": {[]check.Result{resultWithFailedCases(localDropsID, "a", corner, remoteAnswerOverTCP), b, c}, true},
 	} {
 		job := Build(Run{Expectations: parseUserExpectations(t, file)}, now.results)
 		for _, r := range []*Report{job, Build(Run{}, now.results)} {
 			changes := Changes(old, r)
 			text, _ := mustUpdateBaseline(t, r, file)
-			got := [...]bool{job.ExitCode() == 1, Regressed(changes), strings.HasPrefix(countBugs(changes), "1 new bug"), text != file}
+			got := [...]bool{job.ExitCode() == 1, Regressed(changes), strings.HasPrefix(summarizeBugCounts(changes), "1 new bug"), text != file}
 			if got != [...]bool{now.isNew, now.isNew, now.isNew, now.isNew} {
 				t.Errorf("%s: job, diff, count and update say %v under\n%s", name, got, file)
 			}
@@ -63,7 +63,7 @@ func TestTheJobTheDiffAndTheUpdateAgree(t *testing.T) {
 }
 
 func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
-	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}
+	run, results := Run{Candidate: candidate.Description{Version: "v1.37.1"}}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}
 	file, _ := mustUpdateBaseline(t, Build(run, results), "")
 	file, notes := mustUpdateBaseline(t, Build(run, results), file+`  versions: "<1.30"`)
 	run.Expectations = parseUserExpectations(t, file)
@@ -73,9 +73,9 @@ func TestAnEntryForOtherVersionsGetsASibling(t *testing.T) {
 }
 
 func TestAnUpdateDoesNotCallAnIntermittentBugFixed(t *testing.T) {
-	file, _ := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}), "")
+	file, _ := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}), "")
 	for line, want := range map[string]bool{"": true, "  intermittent: true\n": false} {
-		if _, notes := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithPassedCases(localDrops, "a", remoteAnswerOverUDP)}), file+line); strings.Contains(notes, "no longer fails") != want {
+		if _, notes := mustUpdateBaseline(t, Build(Run{}, []check.Result{resultWithPassedCases(localDropsID, "a", remoteAnswerOverUDP)}), file+line); strings.Contains(notes, "no longer fails") != want {
 			t.Errorf("with %q: %q", line, notes)
 		}
 	}
@@ -86,7 +86,7 @@ func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
 	for _, name := range bug.SettingNames[:12] {
 		passes = append(passes, withSetting(remoteAnswerOverUDP, name))
 	}
-	results := []check.Result{resultWithFailedCases(localDrops, "a", withSetting(remoteAnswerOverUDP, "labels")), resultWithPassedCases(localDrops, "b", passes...)}
+	results := []check.Result{resultWithFailedCases(localDropsID, "a", withSetting(remoteAnswerOverUDP, "labels")), resultWithPassedCases(localDropsID, "b", passes...)}
 	for _, wide := range []string{remoteAnswerYAML, "deviations:\n- {requirement: proxy-external-local-drops, reason: issues/123}\n"} {
 		r := Build(Run{Expectations: parseUserExpectations(t, wide)}, results)
 		if text, notes := mustUpdateBaseline(t, r, wide); text != wide || r.ExitCode() != 0 || strings.Count(fmt.Sprint(notes, r.ExpectationNotes), "may hide new bugs") != 2 {
@@ -94,7 +94,7 @@ func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
 		}
 		data, _, err := r.NarrowBaseline("f", []byte(wide))
 		text := string(data)
-		if err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, results...) != 0 || exitCodeWith(t, text, resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP)) != 1 {
+		if err != nil || !strings.Contains(text, "issues/123") || exitCodeWith(t, text, results...) != 0 || exitCodeWith(t, text, resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)) != 1 {
 			t.Errorf("%v\n%s", err, text)
 		}
 	}
@@ -102,7 +102,7 @@ func TestAWideEntryIsReportedAndNarrowed(t *testing.T) {
 
 func TestAnUpdateLeavesOtherLinesAlone(t *testing.T) {
 	r := Build(Run{}, []check.Result{resultWithFailedCases(spec.AllocUnique, "a", bug.Facts{Observed: bug.Duplicate})})
-	const added = "- requirement: alloc-unique\n  observed: allocated-twice\n  reason: " + failedInBaseline + "\n"
+	const added = "- requirement: alloc-unique\n  observed: allocated-twice\n  reason: " + failedInBaselineReason + "\n"
 	const head = "\ufeff---\ndeviations:\n\n    -   requirement:  'proxy-hairpin'   # ours\n        reason: |\n          - a\n          # b\n"
 	const merges = "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- <<: *a\n  reason: s\n"
 	const tail = "\n# Keep this.\nextends:   built-in\n...\n"
@@ -112,7 +112,7 @@ func TestAnUpdateLeavesOtherLinesAlone(t *testing.T) {
 		"deviations: [] # none yet\n": "deviations: # none yet\n" + added,
 		"deviations:\n" + tail:        "deviations:\n" + added + tail,
 		"extends:  built-in\n":        "extends:  built-in\ndeviations:\n" + added,
-		"{\"deviations\": []}\n":      "{\"deviations\": [\n    " + `{"observed":"allocated-twice","reason":"` + failedInBaseline + `","requirement":"alloc-unique"}]}` + "\n",
+		"{\"deviations\": []}\n":      "{\"deviations\": [\n    " + `{"observed":"allocated-twice","reason":"` + failedInBaselineReason + `","requirement":"alloc-unique"}]}` + "\n",
 	} {
 		for _, newline := range []string{"\n", "\r\n"} {
 			if got, _ := mustUpdateBaseline(t, r, strings.ReplaceAll(file, "\n", newline)); got != strings.ReplaceAll(want, "\n", newline) {
@@ -135,8 +135,8 @@ func TestNoPartOfAFileIsDroppedSilently(t *testing.T) {
 }
 
 func TestAnEntryCanNameItsCheckByID(t *testing.T) {
-	file, title := remoteAnswerYAML+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDrops][0]
-	if exitCodeWith(t, file, resultWithFailedCases(localDrops, title, remoteAnswerOverUDP)) != 0 || exitCodeWith(t, file, resultWithFailedCases(localDrops, "another", remoteAnswerOverUDP)) != 1 {
+	file, title := remoteAnswerYAML+"  check: proxy-external-local-drops-1", spec.DefaultCheckNames()[localDropsID][0]
+	if exitCodeWith(t, file, resultWithFailedCases(localDropsID, title, remoteAnswerOverUDP)) != 0 || exitCodeWith(t, file, resultWithFailedCases(localDropsID, "another", remoteAnswerOverUDP)) != 1 {
 		t.Error("the entry does not cover exactly that check")
 	}
 }

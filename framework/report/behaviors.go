@@ -19,7 +19,7 @@ type BehaviorResult struct {
 	// Name is the translation key of the behavior, and Class is the CSS class of the result.
 	Name, Class string
 	Result      words.Phrase
-	// Details explain what is missing for a pass. Failed lists the MUST requirements that fail the behavior.
+	// Details explain what is missing for a pass. Failed lists the MUST requirements that make the behavior fail.
 	Details []words.Phrase
 	Failed  []spec.ID
 	// Excused lists the behavior's requirements that failed as known deviations.
@@ -37,8 +37,8 @@ func (b BehaviorResult) String() string {
 
 type serviceSetting struct{ field, value string }
 
-// behaviorSettings maps a behavior to the Service settings that turn it on.
-var behaviorSettings = map[string][]serviceSetting{
+// settingsByBehavior maps a behavior to the Service settings that turn it on.
+var settingsByBehavior = map[string][]serviceSetting{
 	"affinity-timeouts": {{"sessionAffinity", "ClientIP"}},
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
@@ -64,7 +64,7 @@ func (r *Report) behaviorGroups() []verdict.Group {
 			if q.Level != spec.Must || !q.Broken || slices.Contains(g.Members, q) {
 				continue
 			}
-			if dependOnSetting(failures[q.ID], behaviorSettings[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && includeRejectedCreate(failures[q.ID]) {
+			if failuresNeedSetting(failures[q.ID], settingsByBehavior[g.Name]) || spec.Behaviors()[i].FailedByRefusal(q.ID) && hasRejectedCreate(failures[q.ID]) {
 				g.Verdict, g.Members = verdict.Failed, append(g.Members, q)
 			}
 		}
@@ -72,8 +72,8 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	return v.Behaviors
 }
 
-// includeRejectedCreate reports whether one of the failures is a create that the API server refused, after the check's set-up had worked.
-func includeRejectedCreate(failures []check.Outcome) bool {
+// hasRejectedCreate reports whether one of the failures is a create request that the API server rejected after the check's setup had succeeded.
+func hasRejectedCreate(failures []check.Outcome) bool {
 	return slices.ContainsFunc(failures, func(o check.Outcome) bool {
 		return !o.SetUp && slices.ContainsFunc(o.Facts(false), func(f bug.Facts) bool {
 			return f.Request == "create" && (f.Observed == bug.Status(http.StatusUnprocessableEntity) || f.Observed == bug.Status(http.StatusInternalServerError))
@@ -81,8 +81,8 @@ func includeRejectedCreate(failures []check.Outcome) bool {
 	})
 }
 
-// dependOnSetting reports whether traffic failures need one of the settings: a minimized failing scenario uses it, or every failed case does.
-func dependOnSetting(failures []check.Outcome, settings []serviceSetting) bool {
+// failuresNeedSetting reports whether the traffic failures need one of the settings, because a minimized scenario or every failed case uses it.
+func failuresNeedSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })
 	}
@@ -102,7 +102,7 @@ func (r *Report) Behaviors() (all []BehaviorResult) {
 	stored := r.ByID()
 	for i, g := range r.behaviorGroups() {
 		v := check.Verdict(g.Verdict)
-		b := BehaviorResult{Name: g.Name, Class: classes[v], Result: qualifiedResult(v)}
+		b := BehaviorResult{Name: g.Name, Class: cssClassByVerdict[v], Result: qualifiedResult(v)}
 		incomplete, causes := map[spec.ID]bool{}, map[spec.ID]bool{}
 		for _, id := range spec.Behaviors()[i].DefinedBy {
 			incomplete[id] = true

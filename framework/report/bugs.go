@@ -11,7 +11,7 @@ import (
 
 // This file finds the bugs of a report. The summary, the baseline and the comparison of reports all use it.
 
-// failure is a requirement that one check failed, with the facts of its failed cases.
+// failure is one check's outcome for one requirement (usually a failed or inconclusive outcome), with the facts of its failed cases.
 type failure struct {
 	*check.Outcome
 	check *CheckVerdict
@@ -83,10 +83,10 @@ func toBugFailures(failures []failure) (all []bug.Failure) {
 
 // unexpectedBugs returns the bugs that are not known deviations.
 func (r *Report) unexpectedBugs() []bug.Bug {
-	return r.bugsOf(slices.DeleteFunc(r.withFacts(r.failures()), func(f failure) bool { return f.knownDeviation() != nil }))
+	return r.bugsOf(slices.DeleteFunc(r.failuresIfFactsRecorded(r.failures()), func(f failure) bool { return f.knownDeviation() != nil }))
 }
 
-// indexOfCoveringBug returns the index of the bug that covers the check's first failed case of a requirement, or -1.
+// indexOfCoveringBug returns the index of the bug that covers the first case in which check c failed requirement id, or -1.
 func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	for _, o := range c.found().Recorded() {
 		if o.Requirement == id {
@@ -103,7 +103,7 @@ func (run Run) forResults(results []check.Result) Run {
 	for _, result := range results {
 		r.Checks = append(r.Checks, CheckVerdict{Result: result})
 	}
-	entries, m := slices.Clone(run.Expectations.Deviations), r.matcher()
+	entries, m := slices.Clone(run.Expectations.Deviations), r.newMatcher()
 	for i := range entries {
 		alone := entries[i]
 		alone.Blocks = ""

@@ -44,7 +44,7 @@ func exitCodeWith(t *testing.T, file string, results ...check.Result) int {
 	return r.ExitCode()
 }
 
-const localDrops = spec.ProxyExternalLocalDrops
+const localDropsID = spec.ProxyExternalLocalDrops
 
 var (
 	remoteAnswerOverUDP = bug.Facts{When: "externalTrafficPolicy=Local\nlocalEndpoints=none\nprotocol=UDP", From: "external", To: "nodePort", Observed: bug.RemoteEndpoint}
@@ -78,20 +78,20 @@ func TestAnEntryCoversItsBugInAnyCheckAndNoOther(t *testing.T) {
 			later check.Result
 			want  int
 		}{
-			"a new check":                    {resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP), 0},
+			"a new check":                    {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP), 0},
 			"a check of another requirement": {resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP), 0},
-			"another trigger":                {resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP, remoteAnswerOverTCP), 1},
-			"another result":                 {resultWithFailedCases(localDrops, "b", noAnswerOverUDP), 1},
+			"another trigger":                {resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP, remoteAnswerOverTCP), 1},
+			"another result":                 {resultWithFailedCases(localDropsID, "b", noAnswerOverUDP), 1},
 		} {
-			if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), c.later); got != c.want {
+			if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), c.later); got != c.want {
 				t.Errorf("%s exits %d under\n%s", name, got, file)
 			}
 		}
-		if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverTCP)); got != 1 && file != withSymptom {
+		if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverTCP)); got != 1 && file != withSymptom {
 			t.Errorf("another bug in the same check exits %d under\n%s", got, file)
 		}
 	}
-	if got := exitCodeWith(t, remoteAnswerYAML, resultWithFailedCases(localDrops, "a")); got != 0 {
+	if got := exitCodeWith(t, remoteAnswerYAML, resultWithFailedCases(localDropsID, "a")); got != 0 {
 		t.Errorf("a selection without the bug exits %d", got)
 	}
 }
@@ -102,11 +102,11 @@ func TestAnEntryInWordsCoversANewerGeneratedCheckOfItsRequirement(t *testing.T) 
 		r.Outcomes[0].Incidental, r.Failure.Diagnosed = true, true
 		return r
 	}
-	failed, wider := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), generated(localDrops, remoteAnswerOverTCP)
+	failed, wider := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), generated(localDropsID, remoteAnswerOverTCP)
 	for name, c := range map[string]struct{ got, want int }{
 		"a wider trigger":       {exitCodeWith(t, textBasedYAML, failed, wider), 0},
 		"another requirement":   {exitCodeWith(t, textBasedYAML, failed, generated(spec.ProxyNodePortReachable, noAnswerOverUDP)), 1},
-		"the old bug is fixed":  {exitCodeWith(t, textBasedYAML, resultWithFailedCases(localDrops, "a"), wider), 1},
+		"the old bug is fixed":  {exitCodeWith(t, textBasedYAML, resultWithFailedCases(localDropsID, "a"), wider), 1},
 		"the file is converted": {exitCodeWith(t, remoteAnswerYAML, failed, wider), 1},
 	} {
 		if c.got != c.want {
@@ -132,7 +132,7 @@ func TestAnEntryInWordsCoversTheSameBreakageUnderAnotherName(t *testing.T) {
 func TestOnlyAnEntryInWordsLeavesAFailureProvisional(t *testing.T) {
 	for file, want := range map[string]bool{remoteAnswerYAML: false, textBasedYAML: true} {
 		live := NewLive(Run{Expectations: parseUserExpectations(t, file)})
-		if got := live.Provisional(live.Judge(resultWithFailedCases(localDrops, "b", remoteAnswerOverTCP))); got != want {
+		if got := live.Provisional(live.Judge(resultWithFailedCases(localDropsID, "b", remoteAnswerOverTCP))); got != want {
 			t.Errorf("provisional is %t under\n%s", got, file)
 		}
 	}
@@ -152,7 +152,7 @@ func TestACopyOfAReleasedEntryGetsThePublishedFields(t *testing.T) {
 
 func TestEntriesTogetherCoverACheck(t *testing.T) {
 	file := remoteAnswerYAML + "- {requirement: proxy-external-local-drops, observed: no-answer, reason: r}"
-	if got := exitCodeWith(t, file, resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP, noAnswerOverUDP)); got != 0 {
+	if got := exitCodeWith(t, file, resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP, noAnswerOverUDP)); got != 0 {
 		t.Errorf("exit code %d", got)
 	}
 }
@@ -161,11 +161,11 @@ func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
 	unknown := func(reason verdict.Reason) check.Result {
 		return resultWithFailedCases(spec.ProxyEveryWay, "b").WithOutcomes([]check.Outcome{{Requirement: spec.ProxyEveryWay, State: verdict.Inconclusive, Reason: reason, Evidence: "why"}})
 	}
-	failed := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)
+	failed := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
 	file, _ := Build(Run{}, []check.Result{failed, unknown(verdict.Precondition)}).Baseline()
 	got := [...]int{
 		exitCodeWith(t, string(file), failed, unknown(verdict.Precondition)), exitCodeWith(t, string(file), failed, unknown("")),
-		exitCodeWith(t, string(file), resultWithFailedCases(localDrops, "a"), unknown(verdict.Precondition)),
+		exitCodeWith(t, string(file), resultWithFailedCases(localDropsID, "a"), unknown(verdict.Precondition)),
 	}
 	if got != [...]int{0, 2, 2} {
 		t.Errorf("exit codes %v under\n%s", got, file)
@@ -176,7 +176,7 @@ func TestABugBlocksAControlButNoBrokenEnvironment(t *testing.T) {
 }
 
 func TestAnUpdateKeepsWhatTheUserWrote(t *testing.T) {
-	r := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
+	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyHairpin, "b"), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)})
 	const fixed = "- {requirement: proxy-hairpin, observed: no-answer, reason: old} # ours\n"
 	text, notes, err := r.UpdateBaseline("known.yaml", []byte(textBasedYAML+fixed))
 	want := `# Our bugs.
@@ -209,9 +209,9 @@ func TestAMistakenEntryIsExplained(t *testing.T) {
 
 func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 	of := func(results ...check.Result) *Report { return Build(Run{}, results) }
-	a, b := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP)
-	none := of(resultWithFailedCases(localDrops, "a"), resultWithFailedCases(spec.ProxyExternalIPReachable, "b"), resultWithFailedCases(localDrops, "c"))
-	one, two := of(a, b, resultWithFailedCases(localDrops, "c")), of(a, b, resultWithFailedCases(localDrops, "c", noAnswerOverUDP))
+	a, b := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyExternalIPReachable, "b", remoteAnswerOverUDP)
+	none := of(resultWithFailedCases(localDropsID, "a"), resultWithFailedCases(spec.ProxyExternalIPReachable, "b"), resultWithFailedCases(localDropsID, "c"))
+	one, two := of(a, b, resultWithFailedCases(localDropsID, "c")), of(a, b, resultWithFailedCases(localDropsID, "c", noAnswerOverUDP))
 	if len(one.failureViews()) != 1 || len(two.failureViews()) != 2 {
 		t.Errorf("one bug has %d entries, and two have %d", len(one.failureViews()), len(two.failureViews()))
 	}
@@ -222,16 +222,16 @@ func TestTheSummaryAndTheDiffCountBugs(t *testing.T) {
 	}
 	for pair, want := range map[[2]*Report]string{
 		{none, one}: "1 new bug, 0 fixed bugs, 0 ", {one, two}: "1 new bug, 0 fixed bugs, 0 ", {one, none}: "0 new bugs, 1 fixed bug, 0 ",
-		{two, one}: "0 new bugs, 1 fixed bug, 0 ", {one, of(resultWithFailedCases(localDrops, "c"))}: "0 new bugs, 0 fixed bugs, 2 ",
+		{two, one}: "0 new bugs, 1 fixed bug, 0 ", {one, of(resultWithFailedCases(localDropsID, "c"))}: "0 new bugs, 0 fixed bugs, 2 ",
 	} {
-		if changes := Changes(pair[0], pair[1]); !strings.HasPrefix(countBugs(changes), want) {
-			t.Errorf("got %s, want %s: %+v", countBugs(changes), want, changes)
+		if changes := Changes(pair[0], pair[1]); !strings.HasPrefix(summarizeBugCounts(changes), want) {
+			t.Errorf("got %s, want %s: %+v", summarizeBugCounts(changes), want, changes)
 		}
 	}
 }
 
 func TestEachBugOfARequirementRerunsItsOwnCheck(t *testing.T) {
-	views := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(localDrops, "b", noAnswerOverUDP)}).failureViews()
+	views := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(localDropsID, "b", noAnswerOverUDP)}).failureViews()
 	if len(views) != 2 || views[0].Rerun == views[1].Rerun {
 		t.Errorf("%+v", views)
 	}
@@ -272,13 +272,13 @@ func TestABugThatACheckCameAcrossKeepsItsTrigger(t *testing.T) {
 }
 
 func FuzzExpectationsFile(f *testing.F) {
-	for _, seed := range []string{remoteAnswerYAML, textBasedYAML, emptyBaseline, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
+	for _, seed := range []string{remoteAnswerYAML, textBasedYAML, emptyBaselineYAML, "deviations:", "deviations:\n- &a {requirement: proxy-hairpin, reason: r}\n- *a"} {
 		f.Add([]byte(seed))
 	}
-	r := Build(Run{}, []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)})
+	r := Build(Run{}, []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		text, _, err := r.UpdateBaseline("f", data)
-		if err == nil && !slices.ContainsFunc(parseUserExpectations(t, string(text)).Deviations, func(x Expectation) bool { return len(r.matcher().outcomesCoveredBy(&x)) > 0 }) {
+		if err == nil && !slices.ContainsFunc(parseUserExpectations(t, string(text)).Deviations, func(x Expectation) bool { return len(r.newMatcher().outcomesCoveredBy(&x)) > 0 }) {
 			t.Errorf("the updated file does not cover the bug:\n%s", text)
 		}
 	})

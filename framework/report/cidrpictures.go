@@ -22,14 +22,14 @@ type cidrPicture struct {
 	Requirement spec.ID
 	Class       string
 	Result      words.Phrase
-	// Check is the title of the check, and Note is its description of the addresses.
+	// Check is the title of the check, and Note is how the check described the allocated addresses.
 	Check, Note string
 	// Lower has Size 0 if the CIDR is too small to have bands.
 	Lower, Upper bandPanel
 	Notes        []words.Phrase
 }
 
-// bandPanel is one band. Start and Size count addresses from the network address.
+// bandPanel is the drawing of one band (lower or upper) of a Service CIDR. Start is an offset from the network address; Size counts addresses.
 type bandPanel struct {
 	Start, Size int
 	// Allocated are the distinct allocated addresses, as sorted offsets from Start.
@@ -48,7 +48,7 @@ const maxCIDRPictures = 24
 func (r *Report) cidrPictures() (all []cidrPicture) {
 	best := map[netip.Prefix]*cidrPicture{}
 	weight := func(p *cidrPicture) []int {
-		return []int{severity(p.Class), min(1, len(p.Lower.Wrong)), len(p.Lower.Allocated) + len(p.Upper.Allocated)}
+		return []int{severityOfClass(p.Class), min(1, len(p.Lower.Wrong)), len(p.Lower.Allocated) + len(p.Upper.Allocated)}
 	}
 	for i := range r.Checks {
 		for _, p := range cidrPicturesOf(&r.Checks[i]) {
@@ -99,7 +99,7 @@ func cidrPicturesOf(c *CheckVerdict) (all []cidrPicture) {
 	return all
 }
 
-// newBandPanel draws the offsets that lie in the band [start, start+size). Those in offsets[:wrong] are marked as wrong.
+// newBandPanel draws the offsets that lie in the band [start, start+size). It marks offsets[:wrong] as incorrect allocations.
 func newBandPanel(start, size int, offsets []int, wrong int) bandPanel {
 	p := bandPanel{Start: start, Size: max(0, size)}
 	var marks, wrongMarks strings.Builder

@@ -24,7 +24,7 @@ func CoverageMarkdown(reports []Covered) string {
 	for _, g := range groupBy(reports, func(r Covered) string { return r.Name }) {
 		columns = append(columns, g[0].Name)
 	}
-	cells := map[string][]coverageCell{} // by check name, with a cell for each column
+	cells := map[string][]coverageCell{} // keyed by check name, with a cell for each column
 	for _, r := range reports {
 		for _, c := range r.Checks {
 			if cells[c.Check] == nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file connects a report to package verdict, which makes every decision.
+// This file connects a report to package verdict, which computes all verdicts.
 
 // decide computes all verdicts from the check results and the known deviations stored with them, using the current rules.
 func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
@@ -47,7 +47,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	if s := r.Selection; s != nil {
 		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.refusedClaims()) > 0
 	}
-	for profile, capability := range essentialCapability {
+	for profile, capability := range essentialCapabilityByProfile {
 		if !r.Candidate.Has(capability) {
 			claim.Untestable = append(claim.Untestable, profile)
 		}
@@ -79,7 +79,7 @@ func (c *CheckVerdict) Deviations() []*Expectation {
 	return all
 }
 
-// store records the decisions on the check's outcomes in its exported fields.
+// store copies the decisions that package verdict made about the check's outcomes into c's exported fields.
 func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expectation) {
 	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy, c.Effect = *c.found(), nil, nil, nil, ""
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
@@ -132,7 +132,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 	r.storeVerdicts(v)
 }
 
-// storeVerdicts records the verdicts of the run, the requirements and the profiles. Those of the checks must be stored already.
+// storeVerdicts records the verdicts of the run, the requirements and the profiles. The checks' verdicts must be stored first.
 func (r *Report) storeVerdicts(v *verdict.Verdicts) {
 	r.Verdict, r.Summary.Requirements = check.Verdict(v.Run), countsOf(v.Requirements)
 	for i := range r.Checks {
@@ -215,7 +215,7 @@ func (run *Run) deviationsOf(result *check.Result) (all []*Expectation) {
 	return all
 }
 
-// mayApplyTo reports whether the entry may cover a failure in result. A user's entry with a bug pattern is not limited to its own requirement.
+// mayApplyTo reports whether the expectations entry may cover a failure in result. A user's entry with a bug pattern can cover any requirement.
 func (x *Expectation) mayApplyTo(result *check.Result, c *candidate.Description) bool {
 	return (x.Own && x.Typed() || slices.ContainsFunc(result.Requirements, x.bug().Names)) && x.appliesTo(result.Check, c)
 }

@@ -116,13 +116,13 @@ func portableRequests(requests []string) []string {
 // Accused returns the name of the component responsible for a requirement: the service proxy, DNS, load balancer provider or control plane.
 func (r *Report) Accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
-	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the submitter claims only this feature
+	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the reference implementation ran, or only this feature is claimed
 		return r.Overview().Subject
 	}
 	if version := r.Candidate.Components["coredns"]; version != "" && requirement.Feature == spec.FeatureServiceDNS {
 		return "CoreDNS v" + version
 	}
-	if s := r.Submitter; s != nil && requirement.Feature == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "another-way" { // the project provides load balancers, not the proxy
+	if s := r.Submitter; s != nil && requirement.Feature == spec.FeatureLoadBalancer && r.Candidate.Declarations[spec.LoadBalancers] == "another-way" { // the submitted project, not the proxy, provides the load balancers
 		return r.Overview().Subject
 	}
 	if d := r.Candidate.DataPlane; d.Name != "" && requirement.Part() == spec.DataPlanePart {
@@ -132,7 +132,7 @@ func (r *Report) Accused(id spec.ID) string {
 		}
 		return name
 	}
-	if unidentifiedProxy(&r.Candidate) && requirement.Part() == spec.DataPlanePart {
+	if hasUnidentifiedProxy(&r.Candidate) && requirement.Part() == spec.DataPlanePart {
 		return "The cluster's service proxy"
 	}
 	return strings.TrimSpace(r.Candidate.Implementation + " " + r.Candidate.Version)

@@ -22,12 +22,12 @@ const (
 	New        Kind = "new"        // the old report has no pass or failure for it
 	Gone       Kind = "gone"       // the new report has no pass or failure for it
 	Relisted   Kind = "relisted"   // the result is the same but is classified differently, for example as a known deviation
-	// Intermittent means that a published known deviation, which occurs only in some runs, occurred in exactly one of the two.
+	// Intermittent means that a published known deviation, which occurs only in some runs, occurred in exactly one of the two runs.
 	Intermittent Kind = "intermittent"
 )
 
-// notInReport stands for the verdict on a requirement that a report does not have.
-const notInReport = "not in the report"
+// verdictNotInReport stands for the verdict on a requirement that a report does not have.
+const verdictNotInReport = "not in the report"
 
 // Change is a requirement on which two reports have different verdicts.
 type Change struct {
@@ -44,7 +44,7 @@ type Change struct {
 	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
 	Untried bool `json:"untried,omitempty"`
 
-	oldResult, newResult string // replace a "blocked" Old or New for display; see Report.Results
+	oldResult, newResult string // shown instead of Old and New if those are "blocked"; see Report.Results
 }
 
 // Results returns Old and New as display text.
@@ -59,7 +59,7 @@ func Changes(old, now *Report) (all []Change) {
 	for id, o := range was {
 		n, exists := is[id]
 		if !exists {
-			all = append(all, Change{Requirement: id, Level: o.Level, Kind: Gone, Old: o.Words(), New: notInReport})
+			all = append(all, Change{Requirement: id, Level: o.Level, Kind: Gone, Old: o.Words(), New: verdictNotInReport})
 			continue
 		}
 		if o.Words() == n.Words() {
@@ -68,9 +68,9 @@ func Changes(old, now *Report) (all []Change) {
 		c := Change{Requirement: id, Level: n.Level, Kind: Relisted, Old: o.Words(), New: n.Words(), Why: now.Why(id, n.Verdict)}
 		failed, fails := before[id].Verdict == check.NonConformant, after[id].Verdict == check.NonConformant
 		switch {
-		case o.untestedOrInapplicable(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
+		case o.isUntestedOrInapplicable(), o.Verdict == check.Unknown && (n.Verdict == check.Conformant || n.KnownDeviation):
 			c.Kind = New
-		case n.untestedOrInapplicable():
+		case n.isUntestedOrInapplicable():
 			c.Kind = Gone
 		case o.Verdict == check.Conformant && now.failsIntermittently(n), n.Verdict == check.Conformant && old.failsIntermittently(o):
 			c.Kind = Intermittent
@@ -85,10 +85,10 @@ func Changes(old, now *Report) (all []Change) {
 	}
 	for id, n := range is {
 		if _, exists := was[id]; !exists {
-			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: notInReport, New: n.Words(), Why: now.Why(id, n.Verdict)})
+			all = append(all, Change{Requirement: id, Level: n.Level, Kind: New, Old: verdictNotInReport, New: n.Words(), Why: now.Why(id, n.Verdict)})
 		}
 	}
-	all = withBugs(all, old, now)
+	all = attributeChangesToBugs(all, old, now)
 	for i, c := range all {
 		if c.Old == string(check.Blocked) {
 			all[i].oldResult = before[c.Requirement].Words()
@@ -130,17 +130,17 @@ func (r *Report) ByID() map[spec.ID]RequirementVerdict {
 
 // Words returns the stored verdict, or "known deviation" for an expected failure. Use words.Result for display text.
 func (v RequirementVerdict) Words() string {
-	_, named := classOf(v.Verdict, v.KnownDeviation)
+	_, named := cssClassAndResult(v.Verdict, v.KnownDeviation)
 	return named
 }
 
 // Class returns the CSS class of the verdict.
 func (v RequirementVerdict) Class() string {
-	class, _ := classOf(v.Verdict, v.KnownDeviation)
+	class, _ := cssClassAndResult(v.Verdict, v.KnownDeviation)
 	return class
 }
 
-func (v RequirementVerdict) untestedOrInapplicable() bool {
+func (v RequirementVerdict) isUntestedOrInapplicable() bool {
 	return v.Verdict == check.NotApplicable || v.Verdict == check.NotJudged
 }
 
@@ -198,7 +198,7 @@ func ComparisonNote(old, now *Report) string {
 // ChangesMarkdown renders the changes as Markdown, for a pull request.
 func ChangesMarkdown(old, now *Report, changes []Change) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), countBugs(changes), label(now.Standing()), label(old.Standing()))
+	fmt.Fprintf(&b, "# %s, compared with %s\n\n%s. Verdict: %s, was %s.\n", MarkdownText(now.Title()), MarkdownText(old.Title()), summarizeBugCounts(changes), label(now.Standing()), label(old.Standing()))
 	if note := ComparisonNote(old, now); note != "" {
 		fmt.Fprintf(&b, "\nNote: %s.\n", note)
 	}

@@ -14,19 +14,19 @@ import (
 
 // This file attributes the changes between two reports to bugs.
 
-// withBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
-func withBugs(changes []Change, old, now *Report) []Change {
-	d := bugDiff{changes, old.matcher(), now.matcher()}
-	if now.format().NoPasses { // the new report's failed cases lack the detailed settings, so they cannot be compared with passed cases
-		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.held, nil, nil) }
+// attributeChangesToBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
+func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
+	d := bugDiff{changes, old.newMatcher(), now.newMatcher()}
+	if now.format().NoPasses { // the new report's failed cases lack the fine-grained settings needed to compare them with passed cases
+		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
 	}
 	if !old.format().NoFacts && !now.format().NoFacts {
 		d.addNewBugs()
 		d.addFixedBugs()
 	}
 	d.withdrawUntestedFixes()
-	d.setBugNames(now, now.withFacts(now.failures()))
-	d.setBugNames(old, old.withFacts(old.failures()))
+	d.setBugNames(now, now.failuresIfFactsRecorded(now.failures()))
+	d.setBugNames(old, old.failuresIfFactsRecorded(old.failures()))
 	return d.changes
 }
 
@@ -52,7 +52,7 @@ func (d *bugDiff) markChanged(id spec.ID, kind Kind) {
 	}
 }
 
-func failsIn(failures []failure, id spec.ID) bool {
+func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
@@ -63,7 +63,7 @@ func (d *bugDiff) addNewBugs() {
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
 		c, id := &d.changes[i], d.changes[i].Requirement
-		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && failsIn(failures, id) && !failsIn(newFailures, id) {
+		if (c.Kind == Regression || c.Kind == New) && !was[id].KnownDeviation && is[id].Verdict == check.NonConformant && hasFailureOf(failures, id) && !hasFailureOf(newFailures, id) {
 			c.Kind = Relisted
 		}
 	}
@@ -79,7 +79,7 @@ func (d *bugDiff) addNewBugs() {
 	}
 }
 
-// addFixedBugs treats a bug as fixed if the new report has no case of it, and all its failed cases ran again and passed.
+// addFixedBugs records a bug as fixed if the new report does not show the bug, and all of the bug's failed cases ran again and passed.
 func (d *bugDiff) addFixedBugs() {
 	failures := d.old.failures()
 	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotCleared(f, d.old) == "" })
@@ -105,13 +105,13 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		unfixedCause := func(f failure) bool {
 			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotCleared(f, d.old) != ""
 		}
-		if c.Kind == Fix && !failsIn(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // it was inconclusive before, not failed
+		if c.Kind == Fix && !hasFailureOf(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // the requirement was inconclusive before, not failed
 			c.Kind = New
 		}
 	}
 	for _, f := range failures {
 		c := d.changeOf(f.Requirement)
-		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.held) == 0 {
+		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.passedIDs) == 0 {
 			continue
 		}
 		if why := d.now.whyNotCleared(f, d.old); why != "" {
@@ -137,30 +137,30 @@ func (c *Change) setBugName(b bug.Bug) {
 }
 
 const (
-	newBug         = "new bug"
-	notTriedBefore = "failure not tried before"
-	fixedBug       = "fixed bug"
-	noLongerTested = "no longer tested"
-	otherChange    = "other change"
+	headingNewBug         = "new bug"
+	headingNotTriedBefore = "failure not tried before"
+	headingFixedBug       = "fixed bug"
+	headingNoLongerTested = "no longer tested"
+	headingOtherChange    = "other change"
 )
 
 func (c Change) heading() string {
 	result := check.Verdict(cmp.Or(c.newResult, c.New))
 	switch {
 	case c.Untried && (c.Kind == Regression || c.Kind == New):
-		return notTriedBefore
+		return headingNotTriedBefore
 	case (c.Kind == Regression || c.Kind == New) && result == check.NonConformant, c.Kind == Regression && result == check.Verdict(verdict.Excused):
-		return newBug
+		return headingNewBug
 	case c.Kind == Fix && check.Verdict(cmp.Or(c.oldResult, c.Old)) != check.Unknown:
-		return fixedBug
+		return headingFixedBug
 	case c.Kind == Gone, c.Kind == Regression:
-		return noLongerTested
+		return headingNoLongerTested
 	}
-	return otherChange
+	return headingOtherChange
 }
 
 func isBugHeading(heading string) bool {
-	return heading == newBug || heading == notTriedBefore || heading == fixedBug
+	return heading == headingNewBug || heading == headingNotTriedBefore || heading == headingFixedBug
 }
 
 // changesUnderHeading returns the changes that belong under a heading, grouped by bug.
@@ -177,14 +177,14 @@ func changesUnderHeading(heading string, changes []Change) (groups [][]Change) {
 	return groups
 }
 
-func countBugs(changes []Change) string {
+func summarizeBugCounts(changes []Change) string {
 	if len(changes) == 0 {
 		return CountChanges(nil)
 	}
 	count := func(heading, noun string) string { return counted(len(changesUnderHeading(heading, changes)), noun) }
-	text := fmt.Sprintf("%s, %s, %s %s", count(newBug, newBug), count(fixedBug, fixedBug), count(noLongerTested, "requirement"), noLongerTested)
-	if len(changesUnderHeading(notTriedBefore, changes)) > 0 {
-		text += ", " + count(notTriedBefore, "failure") + " in cases that the old run did not try"
+	text := fmt.Sprintf("%s, %s, %s %s", count(headingNewBug, headingNewBug), count(headingFixedBug, headingFixedBug), count(headingNoLongerTested, "requirement"), headingNoLongerTested)
+	if len(changesUnderHeading(headingNotTriedBefore, changes)) > 0 {
+		text += ", " + count(headingNotTriedBefore, "failure") + " in cases that the old run did not try"
 	}
 	return text
 }
@@ -192,8 +192,8 @@ func countBugs(changes []Change) string {
 // WriteChanges writes the changes for a terminal: new bugs, fixed bugs, and what is no longer tested.
 func WriteChanges(w io.Writer, p Palette, changes []Change) {
 	for _, section := range []struct{ heading, title, color string }{
-		{newBug, "New bugs", p.Red}, {notTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
-		{fixedBug, "Fixed bugs", p.Green}, {noLongerTested, "No longer tested", p.Yellow}, {otherChange, "Other changes", ""},
+		{headingNewBug, "New bugs", p.Red}, {headingNotTriedBefore, "Failures in cases that the old run did not try", p.Yellow},
+		{headingFixedBug, "Fixed bugs", p.Green}, {headingNoLongerTested, "No longer tested", p.Yellow}, {headingOtherChange, "Other changes", ""},
 	} {
 		groups, lastWhy := changesUnderHeading(section.heading, changes), ""
 		if len(groups) == 0 {
@@ -229,5 +229,5 @@ func WriteChanges(w io.Writer, p Palette, changes []Change) {
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprintln(w, countBugs(changes))
+	fmt.Fprintln(w, summarizeBugCounts(changes))
 }

@@ -40,7 +40,7 @@ func TestACopyOfAnEarlierBuiltInEntryIsStillPublished(t *testing.T) {
 	}
 }
 
-// A server that rejects a free cluster IP must still fail the histories in which no Service gains an IP family.
+// If a server rejects a free cluster IP, the known deviation must cover only the check in which Services gain and lose an IP family.
 func TestALeakedClusterIPIsExcusedOnlyInTheDualStackHistory(t *testing.T) {
 	what := candidate.Description{Implementation: "kubernetes", Version: "v1.37.1"}
 	published, err := PublishedExpectations(&what)

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// currentFormat is the value of the format field in new expectations files. Files without it predate the model that checks API writes.
+// currentFormat is the value of the format field in new expectations files. Files without the field predate model-based checks of API writes.
 const currentFormat = 2
 
 // ReadExpectations reads and validates an expectations file.
@@ -80,7 +80,7 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 		for _, err := range x.Problems() {
 			bad("%w", err)
 		}
-		if x.Typed() && x.textBased() {
+		if x.Typed() && x.isTextBased() {
 			bad("symptom, cases and inconclusive cannot be combined with observed; remove them")
 		}
 		if x.Reason == "" {

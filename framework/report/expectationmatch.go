@@ -18,29 +18,29 @@ type matcher struct {
 	*Report
 	// outcomes holds the failed and inconclusive outcomes.
 	outcomes []failure
-	// brokenIDs[i] lists the requirements that the cases of outcomes[i] violate.
-	brokenIDs [][]spec.ID
-	held      map[spec.ID]bool
+	// brokenRequirements[i] lists the requirements that the cases of outcomes[i] violate.
+	brokenRequirements [][]spec.ID
+	passedIDs          map[spec.ID]bool
 	// evidence returns the requirements and cases that passed in the run. Reports below revision 6 record only the requirements.
 	evidence func() *bug.Evidence
-	// baseline is the run that the user's entries come from, or nil.
+	// baseline is the run from which the user's expectations file was generated, or nil.
 	baseline *Experiment
-	// By requirement: the Service CIDRs on which it passed in full, and the checks that ended without a result for it.
+	// These return maps keyed by requirement: the Service CIDRs on which it fully passed, and the checks that ended without a result for it.
 	passedOnCIDRs, unfinishedChecks func() map[spec.ID][]string
-	// byName has the results of each check, by its stable name.
+	// byName returns the results of each check, keyed by the check's stable name.
 	byName func() map[string][]*CheckVerdict
 	// missingChecks returns the claimed checks that have no result.
 	missingChecks func() []check.Declaration
 }
 
-func (r *Report) matcher() *matcher {
-	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), held: r.passedRequirements()}
+func (r *Report) newMatcher() *matcher {
+	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), passedIDs: r.passedRequirements()}
 	for _, f := range m.outcomes {
 		ids := []spec.ID{f.Requirement}
 		for _, c := range f.cases {
 			ids = append(ids, c.Breaks, c.Evident())
 		}
-		m.brokenIDs = append(m.brokenIDs, union(ids))
+		m.brokenRequirements = append(m.brokenRequirements, union(ids))
 	}
 	m.evidence = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
@@ -51,7 +51,7 @@ func (r *Report) matcher() *matcher {
 		for _, f := range m.outcomes {
 			failed = append(failed, f.cases...)
 		}
-		return bug.NewEvidence(m.held, passes, failed)
+		return bug.NewEvidence(m.passedIDs, passes, failed)
 	})
 	if r.Selection != nil && r.Selection.Baseline != nil {
 		m.baseline = &r.Selection.Baseline.Experiment
@@ -93,11 +93,11 @@ func (r *Report) checksWithoutResult() []check.Declaration {
 // mayCover is a fast filter: if it returns false, the entry covers no case of outcome i. It matters for long expectations files.
 func (m *matcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
-	anyName := x.textBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
-	return (anyName || slices.ContainsFunc(m.brokenIDs[i], x.bug().Names)) && x.mayApplyTo(f.check.found(), &m.Candidate)
+	anyName := x.isTextBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
+	return (anyName || slices.ContainsFunc(m.brokenRequirements[i], x.bug().Names)) && x.mayApplyTo(f.check.found(), &m.Candidate)
 }
 
-// outcomesCoveredBy returns the outcomes of which an entry covers a case.
+// outcomesCoveredBy returns the outcomes that have at least one case covered by the expectations entry x.
 func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 	d := x.deviation()
 	for i, f := range m.outcomes {
@@ -155,20 +155,20 @@ func (m *matcher) acceptedDeviations() (entries []Expectation) {
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
 	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {
-		return (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.tested() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check)
+		return (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.passedOrFailed() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check)
 	})
 }
 
 // entryBreadth compares the failed and the passed cases that an expectations entry matches, to detect an entry that is too broad.
 type entryBreadth struct {
-	// failures holds only the cases that the entry covers.
+	// failures lists the failures that the entry covers, reduced to the covered cases.
 	failures []failure
 	// failed and passed count the distinct failed and passed cases that match the entry's conditions.
 	failed, passed int
 }
 
-// farTooWide reports whether the entry matches far more passes than failures. The margin allows for intermittent bugs.
-func (b entryBreadth) farTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
+// isFarTooWide reports whether the entry matches far more passes than failures. The margin allows for intermittent bugs.
+func (b entryBreadth) isFarTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
 
 func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
 	if !x.Own || x.hasLegacyFormat() || x.Intermittent || x.Check != "" {

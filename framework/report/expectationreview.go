@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// reviewExpectations records the known deviations that no longer describe the candidate. covered holds the verdicts of
-// the checks that each one matched. A shard only stores the list, because the review needs the results of all shards.
+// reviewExpectations records the known deviations that no longer describe the candidate. covered[i] lists the verdicts of the checks that
+// entry i matched. A shard only stores the list, because the review needs the results of all shards.
 func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	list := &run.Expectations
 	if run.Selection.ofShard() {
@@ -19,10 +19,10 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 	r.noteOtherBugs(run)
 	r.noteSkipped()
-	m := r.matcher()
+	m := r.newMatcher()
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
-		if b := m.breadthOf(x); b.farTooWide() && list.inForce(x, run.Started) {
+		if b := m.breadthOf(x); b.isFarTooWide() && list.inForce(x, run.Started) {
 			r.noteExpectation("known deviation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
 				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
 		}
@@ -52,13 +52,13 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// passIsUnexpected reports whether it is an unexpected pass if the checks of x pass. For a text-based entry, this is true even if --focus selected
-// only some of its checks, because CI jobs written for earlier releases rely on that.
+// passIsUnexpected reports whether passing checks of the expectations entry x count as an unexpected pass. For a text-based entry, this is
+// true even if --focus selected only some of its checks, because CI jobs written for earlier releases rely on that.
 func (m *matcher) passIsUnexpected(x *Expectation) bool {
-	if x.textBased() && (m.Selection == nil || !m.Selection.Quick) {
+	if x.isTextBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
 	}
-	return m.retested(x) && len(m.passedOnCIDRs()[x.Requirement]) > 0
+	return m.retestedCasesOf(x) && len(m.passedOnCIDRs()[x.Requirement]) > 0
 }
 
 // noteOtherBugs adds a note for each requirement that has a known deviation but failed in a way that the deviation does not cover.
@@ -69,7 +69,7 @@ func (r *Report) noteOtherBugs(run *Run) {
 		if f.knownDeviation() != nil || reported[f.Requirement] {
 			continue
 		}
-		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.textBased() }) {
+		if slices.ContainsFunc(run.Expectations.Deviations, func(x Expectation) bool { return x.isTextBased() }) {
 			r.noteExpectation("the expectations file describes failures in words; `conformance report baseline REPORT --update FILE` converts it")
 		}
 		k := slices.IndexFunc(entries, func(x *Expectation) bool { return x.bug().Names(f.Requirement) })

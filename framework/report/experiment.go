@@ -24,7 +24,7 @@ type Experiment struct {
 	ServiceCIDRs bug.Set `json:"service-cidr,omitempty"`
 	Profiles     bug.Set `json:"profile,omitempty"`
 	Features     bug.Set `json:"feature,omitempty"`
-	// Catalogue is the version of the catalogue, or 0 if it has none.
+	// Catalogue is the version of the catalogue, or 0 if the version is unknown.
 	Catalogue int `json:"catalogue,omitempty"`
 }
 
@@ -51,7 +51,7 @@ func (r *Report) experiment() Experiment {
 	return e
 }
 
-// ranWholeSelection reports whether a single run finished every selected check. The selection of a merged report is the union of several.
+// ranWholeSelection reports whether a single run finished every selected check. A merged report combines several runs, so it does not count.
 func (r *Report) ranWholeSelection() bool {
 	s := r.Selection
 	return s != nil && s.Shard == nil && s.MergedRuns == 0 && r.NotRun == 0 && !r.Interrupted
@@ -73,10 +73,10 @@ func (e Experiment) generatesCasesOf(other Experiment) bool {
 	return e.Seed == other.Seed && e.sampleSizeRank() >= other.sampleSizeRank() && e.ServiceCIDRs == other.ServiceCIDRs
 }
 
-// includes reports whether the experiment tries every case that other tries.
+// includes reports whether e tests every case that the other experiment tests.
 func (e Experiment) includes(other Experiment) bool {
 	return e.generatesCasesOf(other) && (!e.Quick || other.Quick || other.Smoke) && e.includesClaim(other) &&
-		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && hasAll(other.Skip, e.Skip)
+		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && containsAll(other.Skip, e.Skip)
 }
 
 // includesClaim reports whether e claims every profile and feature that other claims.
@@ -84,10 +84,12 @@ func (e Experiment) includesClaim(other Experiment) bool {
 	return selectsAll(e.Profiles, other.Profiles) && selectsAll(e.Features, other.Features)
 }
 
-// selectsAll reports whether list selects everything that other selects. An empty list selects everything.
-func selectsAll(list, other bug.Set) bool { return list == "" || other != "" && hasAll(list, other) }
+// selectsAll reports whether the first list selects everything that the second list selects. An empty list selects everything.
+func selectsAll(list, other bug.Set) bool {
+	return list == "" || other != "" && containsAll(list, other)
+}
 
-func hasAll(list, other bug.Set) bool { return bug.SetOf(list, other) == list }
+func containsAll(list, other bug.Set) bool { return bug.SetOf(list, other) == list }
 
 // String returns the flags of the run, without --profile and --feature.
 func (e Experiment) String() string {
@@ -106,7 +108,7 @@ func (e Experiment) String() string {
 	return visible(truncateText(shellescape.QuoteCommand(slices.Concat([]string{"--seed", fmt.Sprint(e.Seed)}, flags)), longest))
 }
 
-// Limits on the patterns of a recorded run, each of which is matched against every check.
+// Limits on the --focus and --skip patterns of a recorded run. Each pattern is matched against every check.
 const (
 	maxPatterns      = 1000
 	maxPatternLength = 500

@@ -11,7 +11,7 @@ const (
 
 // Face is an output format of a report.
 type Face struct {
-	// Name is the value of --format that selects it.
+	// Name is the value of --format that selects this format.
 	Name   string
 	File   string
 	Render func(*Report) ([]byte, error)

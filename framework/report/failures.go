@@ -18,21 +18,21 @@ import (
 const (
 	// screenLines is the space for the failures and the summary. The rest of a 60-line screen is for the run's earlier output.
 	screenLines = 53
-	// With at most fewFailures failures, there is probably only one bug, so the first failure is shortened to fit the screen.
-	fewFailures       = 3
-	maxListedFailures = 20
-	failureWidth      = 160
+	// With at most maxFailuresOfOneBug failures, there is probably only one bug, so the first failure is shortened to fit the screen.
+	maxFailuresOfOneBug = 3
+	maxListedFailures   = 20
+	maxOneLineLength    = 160
 )
 
-// WriteFailures prints each failure that is not a known deviation, MUST requirements first. The function again builds the rerun command from --focus
-// patterns. If again is nil, the command is omitted.
-func (r *Report) WriteFailures(w io.Writer, p Palette, again func(ids []string) string) {
-	r.WriteFailuresOf(w, p, "", again)
+// WriteFailures prints each failure that is not a known deviation, MUST requirements first. rerunCommand builds a command line from --focus
+// patterns. If it is nil, no rerun command is printed.
+func (r *Report) WriteFailures(w io.Writer, p Palette, rerunCommand func(ids []string) string) {
+	r.WriteFailuresOf(w, p, "", rerunCommand)
 }
 
-// WriteFailuresOf is WriteFailures for a report that is stored at path. Each entry shows how to get its reproducer script.
+// WriteFailuresOf is like WriteFailures, but for a report that is stored at path. Each entry shows how to get its reproducer script.
 // Failures below MUST level are omitted if they do not fit on the screen.
-func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func(ids []string) string) {
+func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunCommand func(ids []string) string) {
 	views := r.failureViews()
 	if len(views) == 0 {
 		return
@@ -43,15 +43,15 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, again func
 	if len(views) > 1 {
 		room -= 2
 	}
-	oneScreen := path != "" && len(views) <= fewFailures
+	oneScreen := path != "" && len(views) <= maxFailuresOfOneBug
 	rest := 0
 	for i, v := range views {
 		switch {
-		case v.Check.Seed != 0: // an earlier run found it, so keep the command with that run's seed
-		case again == nil:
+		case v.Check.Seed != 0: // an earlier run found this failure, so keep the command with that run's seed
+		case rerunCommand == nil:
 			v.Rerun = ""
 		default:
-			v.Rerun = again(v.Check.rerunFocus()) + v.rerunFlags
+			v.Rerun = rerunCommand(v.Check.rerunFocus()) + v.rerunFlags
 		}
 		var script []detail
 		if v.scripted && path != "" {
@@ -92,7 +92,7 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 			blocked = append(blocked, c.For(id))
 		}
 	}
-	if len(failed) == 0 { // all its failures are blocked by another requirement
+	if len(failed) == 0 { // every failure of this requirement is blocked by another requirement
 		failed = blocked
 	}
 	if len(failed) == 0 {
@@ -117,7 +117,7 @@ func (c *CheckVerdict) reproductionEffort() int {
 // WriteAgain writes the command that reruns the failures that are not known deviations, if there are any.
 //
 // Deprecated: Use [Report.WriteFailures], which prints the command with each failure.
-func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
+func (r *Report) WriteAgain(w io.Writer, rerunCommand func(ids []string) string) {
 	var ids []string
 	for _, v := range r.Requirements {
 		if v.Verdict == check.NonConformant && !v.KnownDeviation {
@@ -125,12 +125,12 @@ func (r *Report) WriteAgain(w io.Writer, again func(ids []string) string) {
 		}
 	}
 	if len(ids) > 0 {
-		fmt.Fprintf(w, "rerun: %s\n", plaintext.Lines(again(ids)))
+		fmt.Fprintf(w, "rerun: %s\n", plaintext.Lines(rerunCommand(ids)))
 	}
 }
 
-// focus returns the --focus pattern that selects only the check whose failure of a requirement is shown. The requirement's own
-// ID would select every check that can fail it.
+// focus returns the --focus patterns that rerun only the check that is shown as the example of requirement id's failure. Using id as the
+// pattern would select every check that can fail the requirement.
 func (r *Report) focus(id spec.ID) []string {
 	checks, err := r.SimplestChecks(id)
 	if err != nil {
@@ -139,7 +139,7 @@ func (r *Report) focus(id spec.ID) []string {
 	return checks[0].rerunFocus()
 }
 
-// SimplestChecks is FailedChecks in the order in which the summary prefers to show them, with known deviations last.
+// SimplestChecks is like FailedChecks, but sorts the checks by the simplicity of their failure, with known deviations last.
 func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 	checks, err := r.FailedChecks(id)
 	const known = 1 << 20
@@ -156,7 +156,7 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 
 // focus returns the --focus pattern that selects only this check.
 func (c *CheckVerdict) focus() string {
-	// A user's own check has no ID, so its name is used. "?" replaces ": " and ",", which affect how a list of patterns is split.
+	// A user-written check has no ID, so its name is used. "?" replaces ": " and ",", which affect how a list of patterns is split.
 	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
 }
 

@@ -24,11 +24,11 @@ type tableCell struct {
 	Wrong bool
 }
 
-// If a case sent at most fewProbes probes, the backend that answered is random and says nothing about the bug.
-const fewProbes = 2
+// If a case sent at most maxProbesForRandomBackend probes, the backend that answered is random and says nothing about the bug.
+const maxProbesForRandomBackend = 2
 
 func clientLabel(p *verdict.Place) string {
-	label := onNode(p.Kind, p.Node)
+	label := withNodeSuffix(p.Kind, p.Node)
 	switch {
 	case p.Kind == verdict.FromExternal && p.Node != "":
 		label = "external via " + p.Node
@@ -37,7 +37,7 @@ func clientLabel(p *verdict.Place) string {
 	case p.Kind == verdict.FromNode:
 		label = "host " + p.Node
 	}
-	return shortNames(label) + inParens(p.Detail)
+	return shortenNames(label) + parenthesizedSuffix(p.Detail)
 }
 
 // destinationLabel names a destination without its address.
@@ -49,21 +49,20 @@ func destinationLabel(p *verdict.Place) string {
 	if p.Protocol != "TCP" {
 		label = strings.TrimSpace(p.Protocol + " " + label)
 	}
-	return onNode(label, p.Node)
+	return withNodeSuffix(label, p.Node)
 }
 
-// addressOf describes a destination with its name and address.
-func addressOf(p *verdict.Place) string {
+func describeDestination(p *verdict.Place) string {
 	text := destinationLabel(p)
 	if p.Name != "" {
 		text += " of " + p.Name
 	}
-	return text + ", " + p.Address + inParens(p.Detail)
+	return text + ", " + p.Address + parenthesizedSuffix(p.Detail)
 }
 
-// tableOf returns the table of traffic cases. With one destination, each row has a client and its expected and observed
+// newFailureTable returns the table of traffic cases. With one destination, each row has a client and its expected and observed
 // results. With several, each destination has a column.
-func tableOf(cases []verdict.Case, b displayLimits) *failureTable {
+func newFailureTable(cases []verdict.Case, b displayLimits) *failureTable {
 	var clients, destinations []verdict.Place
 	for _, c := range cases {
 		c.Client.Name = ""
@@ -76,13 +75,13 @@ func tableOf(cases []verdict.Case, b displayLimits) *failureTable {
 	}
 	t, columns := &failureTable{}, 0
 	if len(destinations) == 1 {
-		t.to, t.Header = "to the "+addressOf(&destinations[0]), []string{"client", "expected", "observed"}
+		t.to, t.Header = "to the "+describeDestination(&destinations[0]), []string{"client", "expected", "observed"}
 		t.fillClientRows(cases)
 	} else {
 		columns = t.fillMatrix(cases, clients, destinations, b)
 	}
 	if rows := len(t.Rows); rows > b.rows || columns > b.columns {
-		t.Rows = keepWrongFirst(t.Rows, b.rows, anyWrong)
+		t.Rows = keepWrongFirst(t.Rows, b.rows, hasWrongCell)
 		t.Legend = appendDetail(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t
@@ -107,9 +106,9 @@ func (t *failureTable) fillClientRows(cases []verdict.Case) {
 	}
 	for i := range cases {
 		c := &cases[i]
-		k, cells := kindOf(c), []tableCell{{Text: shortNames(observationText(&c.Expected))}, {observationText(&c.Observed), !c.Met}}
+		k, cells := kindOf(c), []tableCell{{Text: shortenNames(observationText(&c.Expected))}, {observationText(&c.Observed), !c.Met}}
 		switch {
-		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // an older report does not say what is wrong
+		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // older reports do not record the kind of wrong result
 			t.add(c.Client, cells)
 		case !shown[k]:
 			shown[k] = true
@@ -118,7 +117,7 @@ func (t *failureTable) fillClientRows(cases []verdict.Case) {
 	}
 }
 
-func anyWrong(cells []tableCell) bool {
+func hasWrongCell(cells []tableCell) bool {
 	return slices.ContainsFunc(cells, func(c tableCell) bool { return c.Wrong })
 }
 
@@ -132,7 +131,7 @@ func keepWrongFirst[T any](items []T, limit int, wrong func(T) bool) []T {
 	return items[:min(len(items), limit)]
 }
 
-// add adds a row, unless another client in the same place has an equal row.
+// add appends a row for the client, unless a client of the same kind on the same node already has an equal row.
 func (t *failureTable) add(client verdict.Place, cells []tableCell) {
 	label := clientLabel(&client)
 	client.Detail = ""
@@ -146,20 +145,20 @@ type tableColumn struct {
 	cells []tableCell
 }
 
-// fillMatrix fills the table with a cell for each client and destination. A failed cell has a number, which the legend explains. matrix returns the
-// number of columns that the table would have without the limit b.columns.
+// fillMatrix fills the table with a cell for each client and destination. A failed cell has a number, which the legend explains. It returns
+// the number of columns that the table would have without the limit b.columns.
 func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []verdict.Place, b displayLimits) int {
 	var kinds []string
 	cell := func(c *verdict.Case) tableCell {
 		if c.Met && len(c.Observed.Results) > 0 && c.Observed.Results[0].Backend == "" {
-			result, _, _ := strings.Cut(c.Observed.Results[0].Result, ",") // without the body of an HTTP response
-			return tableCell{Text: "ok" + inParens(result)}
+			result, _, _ := strings.Cut(c.Observed.Results[0].Result, ",") // drop the body of an HTTP response
+			return tableCell{Text: "ok" + parenthesizedSuffix(result)}
 		} else if c.Met {
 			return tableCell{Text: "ok"}
 		}
 		var results []string
 		for _, r := range c.Observed.Results {
-			if r.Count <= fewProbes || len(c.Observed.Results) > 1 { // it is a matter of chance which backend answered
+			if r.Count <= maxProbesForRandomBackend || len(c.Observed.Results) > 1 { // it is a matter of chance which backend answered
 				r.Backend = ""
 			}
 			results = append(results, fmt.Sprint(r.Result, r.Port, r.Backend))
@@ -193,11 +192,11 @@ func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []
 		}
 	}
 	total, several := len(columns), slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
-	columns, t.Header = keepWrongFirst(columns, b.columns, func(c tableColumn) bool { return anyWrong(c.cells) }), []string{"client"}
+	columns, t.Header = keepWrongFirst(columns, b.columns, func(c tableColumn) bool { return hasWrongCell(c.cells) }), []string{"client"}
 	for _, c := range columns {
-		header := onNode(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
+		header := withNodeSuffix(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
 		if several && c.to.Name != "" {
-			header += " of " + shortNames(c.to.Name)
+			header += " of " + shortenNames(c.to.Name)
 		}
 		t.Header = append(t.Header, header+"\n"+strings.TrimSpace(c.to.Address+" "+cmp.Or(c.to.Detail, c.to.Protocol)))
 	}

@@ -18,9 +18,9 @@ import (
 
 // Widths of the text, in characters.
 const (
-	textWidth  = 120
-	labelWidth = 10
-	blockWidth = 500
+	textWidth        = 120
+	labelWidth       = 10
+	maxCommandLength = 500
 )
 
 // displayLimits limits how much of a failure is shown.
@@ -45,10 +45,10 @@ func (v *failureView) heading(p Palette) string {
 	if v.Check.For(v.Requirement.ID).KnownDeviation != nil {
 		word = p.Yellow + "KNOWN DEVIATION" + p.Reset
 	}
-	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+inParens(string(v.Requirement.Level)))
+	return word + "  " + visible(cmp.Or(string(v.Requirement.ID), v.Check.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
 }
 
-// text renders the failure within the limits b, followed by further details.
+// text renders the failure within the display limits b, and appends the given details.
 func (v *failureView) text(p Palette, b displayLimits, further ...detail) string {
 	lines := append([]string{v.heading(p)}, wrapWithPrefixes("  ", "  ", v.Requirement.Statement)...)
 	add := func(facts ...detail) {
@@ -75,11 +75,11 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 	if !strings.Contains(title, v.Check.ServiceCIDR) {
 		title = check.DisplayName(title, v.Check.ServiceCIDR)
 	}
-	add(detail{Label: "Check", Lines: []string{title + inParens(location)}})
+	add(detail{Label: "Check", Lines: []string{title + parenthesizedSuffix(location)}})
 	lines = append(lines, "")
 	add(v.Facts...)
 	if v.Table != nil {
-		table := tableOf(v.cases, b)
+		table := newFailureTable(v.cases, b)
 		lines = slices.Concat(lines, []string{""}, table.text(p), []string{""})
 		add(table.Legend...)
 	}
@@ -103,18 +103,18 @@ func (f *detail) text() (lines []string) {
 	return lines
 }
 
-// wrapWithPrefixes breaks text into lines of textWidth. The first line has the prefix first, and the others the prefix rest.
-func wrapWithPrefixes(first, rest, text string) (lines []string) {
-	for _, line := range wrap(text, textWidth-len(first), textWidth-len(rest)) {
-		lines, first = append(lines, visible(first+line)), rest
+// wrapWithPrefixes breaks text into lines of textWidth. It starts the first line with firstPrefix, and later lines with laterPrefix.
+func wrapWithPrefixes(firstPrefix, laterPrefix, text string) (lines []string) {
+	for _, line := range wrap(text, textWidth-len(firstPrefix), textWidth-len(laterPrefix)) {
+		lines, firstPrefix = append(lines, visible(firstPrefix+line)), laterPrefix
 	}
 	return lines
 }
 
-// wrap breaks text into lines at spaces. width limits the length of the first line, and further that of the other lines. A word that is too long for
-// a line is broken only after a comma.
-func wrap(text string, width, further int) (lines []string) {
-	for rest := []rune(strings.TrimRight(text, " ")); len(rest) > 0; width = further {
+// wrap breaks text into lines at spaces. width limits the first line, and laterWidth the other lines. A word that is too long for a line is
+// broken only after a comma.
+func wrap(text string, width, laterWidth int) (lines []string) {
+	for rest := []rune(strings.TrimRight(text, " ")); len(rest) > 0; width = laterWidth {
 		end := len(rest)
 		if end > width {
 			for end = width; end > 0 && rest[end] != ' '; {
@@ -223,7 +223,7 @@ func failureText(c *CheckVerdict) string {
 	return strings.Join(texts, "\n")
 }
 
-// alsoUnknown returns why a failed check was also inconclusive for one of ids. It returns "" if the check merely stopped at its failure.
+// alsoUnknown returns why a failed check was also inconclusive for one of the given requirements, or "" if it merely stopped at its failure.
 func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	for _, o := range c.Outcomes {
 		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == check.Unknown {
@@ -241,7 +241,7 @@ var managedFieldsPattern = regexp.MustCompile(`,"managedFields":\[\{"manager":.*
 // offendingCommands returns the requests that caused a failure, for reports that store no context.
 func (c *CheckVerdict) offendingCommands() (commands []string) {
 	for _, command := range c.Failure.Offending {
-		commands = append(commands, truncateText(managedFieldsPattern.ReplaceAllString(command, ""), blockWidth))
+		commands = append(commands, truncateText(managedFieldsPattern.ReplaceAllString(command, ""), maxCommandLength))
 	}
 	return commands
 }
@@ -251,21 +251,21 @@ func (c *CheckVerdict) Line() string {
 	if c.Failure == nil {
 		return visible(strings.Join(strings.Fields(c.Reason), " ") + c.judgedBy())
 	}
-	return c.failureViews()[0].sentence() + visible(inParens(c.Failure.Location))
+	return c.failureViews()[0].sentence() + visible(parenthesizedSuffix(c.Failure.Location))
 }
 
-// lineOn is like Line, but describes the check's failure of the requirement id.
-func (c *CheckVerdict) lineOn(id spec.ID) string {
+// lineForRequirement is like Line, but describes the check's failure of the requirement id.
+func (c *CheckVerdict) lineForRequirement(id spec.ID) string {
 	if c.Failure == nil || !c.found().Violates(id) {
 		return c.Line()
 	}
 	v := c.failureView(id)
-	return v.sentence() + visible(inParens(c.Failure.Location))
+	return v.sentence() + visible(parenthesizedSuffix(c.Failure.Location))
 }
 
-// oneLine collapses text to one line and truncates it to failureWidth.
+// oneLine collapses text to one line and truncates it to maxOneLineLength.
 func oneLine(text string) string {
-	return visible(truncateText(strings.Join(strings.Fields(text), " "), failureWidth))
+	return visible(truncateText(strings.Join(strings.Fields(text), " "), maxOneLineLength))
 }
 
 func truncateText(text string, width int) string {
@@ -275,14 +275,14 @@ func truncateText(text string, width int) string {
 	return text
 }
 
-func inParens(remark string) string {
+func parenthesizedSuffix(remark string) string {
 	if remark == "" {
 		return ""
 	}
 	return " (" + remark + ")"
 }
 
-// idAndTitle returns "ID: title" for the named check. It returns "" for a user's own check, which has no ID.
+// idAndTitle returns "ID: title" for the named check. It returns "" for a user-written check, which has no ID.
 func idAndTitle(name string) string {
 	if id := spec.DefaultCheckNames().ID(name); id != name {
 		return id + ": " + spec.CheckTitle(name)

@@ -22,7 +22,7 @@ import (
 
 // failureView is a failure prepared for display. Every output format renders it. Its texts are not escaped.
 type failureView struct {
-	// Requirement is the violated requirement, and Source is its documentation. If the catalogue lacks it, only its ID is set.
+	// Requirement is the violated requirement, and Source is its documentation. If the catalogue lacks the requirement, only Requirement.ID is set.
 	Requirement spec.Requirement
 	Source      spec.Reference
 	// Check is the simplest check that failed the requirement.
@@ -34,12 +34,12 @@ type failureView struct {
 	Also, Blocked []spec.ID
 	// OtherChecks are the titles of the other checks that failed the requirement.
 	OtherChecks []string
-	// Rerun is the command that repeats the check. It ends with rerunFlags, which only this failure needs.
+	// Rerun is the command that repeats the check. It ends with rerunFlags, the extra flags needed to reproduce this failure.
 	Rerun, rerunFlags string
 
 	// bug is empty if the report is too old to identify bugs.
 	bug bug.Bug
-	// cases holds the cases in the table, and failed the cases that failed.
+	// cases lists all cases shown in the table, and failed lists only the failed cases.
 	cases, failed []verdict.Case
 	message       string
 	// stopped lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
@@ -59,8 +59,8 @@ type detail struct {
 	Verbatim bool
 }
 
-// failureViews returns the failures that are not known deviations, MUSTs first. A requirement that fails with another, or
-// because of it, has no view of its own.
+// failureViews returns the failures that are not known deviations, MUSTs first. Requirements that fail together, or because of one another,
+// share a view.
 func (r *Report) failureViews() (views []failureView) {
 	failed := slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NonConformant })
 	blocks := map[spec.ID]int{}
@@ -73,7 +73,7 @@ func (r *Report) failureViews() (views []failureView) {
 		}
 	}
 	slices.SortStableFunc(failed, func(a, b RequirementVerdict) int {
-		return cmp.Or(cmp.Compare(levelWeight[b.Level], levelWeight[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
+		return cmp.Or(cmp.Compare(weightByLevel[b.Level], weightByLevel[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.unexpectedBugs()
 	for _, q := range r.Requirements { // a blocked requirement may also have a bug of its own
@@ -93,7 +93,7 @@ func (r *Report) failureViews() (views []failureView) {
 		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
 		for _, k := range shown {
 			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
-				continue // one of its checks also hit the bug of another requirement
+				continue // one of this requirement's checks also hit the bug of another requirement
 			}
 			own := r.failureView(q.ID, byBug[k])
 			if k >= 0 {
@@ -139,7 +139,7 @@ func (v *failureView) isSameBugAs(other *failureView) bool {
 		})
 }
 
-// failureView describes the failure of a requirement by the simplest of its failed checks.
+// failureView describes the failure of requirement id, using the simplest of the given failed checks.
 func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	views := make([]failureView, len(checks))
 	for i, c := range checks {
@@ -190,7 +190,7 @@ func (r *Report) rerun(c *CheckVerdict) string {
 	if variants := r.Candidate.Components["variants"]; variants != "" {
 		arguments = append(arguments, "--variant", variants)
 	}
-	if s := r.Selection; s != nil && len(s.RerunFlags) > 0 { // older reports have none
+	if s := r.Selection; s != nil && len(s.RerunFlags) > 0 { // older reports do not record these flags
 		arguments = append(arguments[:2], s.RerunFlags...)
 	}
 	if i := slices.Index(arguments[:len(arguments)-1], "--seed"); i >= 0 && c.Seed != 0 {
@@ -231,7 +231,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 			v.Source = sources[min(max(0, slices.Index(q.Sources, q.PromisedBy)), len(sources)-1)]
 		}
 	}
-	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), addedNodeName.MatchString))
+	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), addedNodeNamePattern.MatchString))
 	o = nodenames.Apply(names, o)
 	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
@@ -251,7 +251,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if len(c.Requirements) > 0 && c.Requirements[0] != id {
 		v.size += 3
 	}
-	if c.Failure.Diagnosed || len(v.failed) == 0 { // such a failure has at most one case to show
+	if c.Failure.Diagnosed || len(v.failed) == 0 { // a diagnosed or unstructured failure has at most one case to show
 		v.size += 6
 	}
 	if o.Context == nil && c.Suite != "proxy" && len(c.Failure.Offending) > 0 {
@@ -262,7 +262,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
 	case v.failed[0].Client.Kind != "":
 		v.Facts = appendDetail(v.Facts, "When", stepText(&v.failed[0]))
-		v.cases, v.Table = o.Observations, tableOf(o.Observations, fullLimits)
+		v.cases, v.Table = o.Observations, newFailureTable(o.Observations, fullLimits)
 		v.Facts = appendDetail(v.Facts, "Traffic", v.Table.to)
 	default:
 		v.Facts = append(v.Facts, caseDetails(v.failed, len(o.Observations)-len(v.failed))...)
@@ -285,7 +285,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 	})
 }
 
-// triggeringSettings returns the settings that a failure needs, except the one that its requirement is about.
+// triggeringSettings returns the settings that a failure needs, except the setting that requirement id is about.
 func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
@@ -305,19 +305,19 @@ func appendDetail(facts []detail, label string, lines ...string) []detail {
 	}
 	short := make([]string, len(lines))
 	for i, line := range lines {
-		short[i] = shortNames(line)
+		short[i] = shortenNames(line)
 	}
 	return append(facts, detail{Label: label, Lines: short})
 }
 
 var (
-	addedNodeName      = regexp.MustCompile(runNamespacePattern.String() + `-node-`)
-	namePaddingPattern = regexp.MustCompile(`-x{40,}`)
+	addedNodeNamePattern = regexp.MustCompile(runNamespacePattern.String() + `-node-`)
+	namePaddingPattern   = regexp.MustCompile(`-x{40,}`)
 )
 
-// shortNames abbreviates the names of nodes that a check added, and of Services that are padded to the maximum length.
-func shortNames(text string) string {
-	return namePaddingPattern.ReplaceAllString(addedNodeName.ReplaceAllString(text, "added-node-"), "-xxx-")
+// shortenNames abbreviates the names of nodes that a check added, and of Services that are padded to the maximum length.
+func shortenNames(text string) string {
+	return namePaddingPattern.ReplaceAllString(addedNodeNamePattern.ReplaceAllString(text, "added-node-"), "-xxx-")
 }
 
 func contextDetails(c *verdict.Context) (facts []detail) {
@@ -359,7 +359,7 @@ func contextDetails(c *verdict.Context) (facts []detail) {
 // backendLines returns a line for the Pods that a Service selects, and a line for each object that lists endpoints.
 func backendLines(backends []verdict.Backend) (lines []string) {
 	for i, b := range backends {
-		text := onNode(b.Name, b.Node) + inParens(strings.Join(b.Settings, ", "))
+		text := withNodeSuffix(b.Name, b.Node) + parenthesizedSuffix(strings.Join(b.Settings, ", "))
 		if i > 0 && backends[i-1].In == b.In {
 			lines[len(lines)-1] += ", " + text
 		} else {
@@ -375,11 +375,11 @@ func backendLines(backends []verdict.Backend) (lines []string) {
 	return lines
 }
 
-func onNode(name, node string) string {
+func withNodeSuffix(name, node string) string {
 	if node == "" {
 		return name
 	}
-	return name + " on " + shortNames(node)
+	return name + " on " + shortenNames(node)
 }
 
 // stepText describes the step before the assertion, and how long the check waited.
@@ -429,7 +429,7 @@ func observationText(o *verdict.Observation) string {
 			t.Node = ""
 		}
 		if t.Backend != "" {
-			text = onNode(t.Backend, t.Node)
+			text = withNodeSuffix(t.Backend, t.Node)
 			if t.Result != "answered" {
 				text = t.Result + " by " + text
 			}
@@ -445,7 +445,7 @@ func observationText(o *verdict.Observation) string {
 		}
 		parts = append(parts, text)
 	}
-	return shortNames(shortList(parts, maxShownResults))
+	return shortenNames(shortList(parts, maxShownResults))
 }
 
 // sentence summarizes the failure in one sentence, without naming the requirement.

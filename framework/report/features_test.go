@@ -17,7 +17,7 @@ func failedResultUsing(id spec.ID, kinds ...[]string) check.Result {
 	return r
 }
 
-// A failure that used a feature is blocked by the requirement of that feature that failed for its own cause.
+// A failure that used a feature is blocked by a failed requirement of that feature, unless another failure explains that requirement too.
 func TestFeaturesExplainFailures(t *testing.T) {
 	external, policy := failedResultUsing(spec.ProxyExternalIPReachable), spec.ProxyExternalLocalDrops
 	for name, test := range map[string]struct {

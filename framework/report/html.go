@@ -25,8 +25,8 @@ var (
 	pageJS string
 )
 
-// page returns the template of report.html. Its CSS and JavaScript are inlined, so the page makes no requests.
-var page = sync.OnceValues(func() (*template.Template, error) {
+// pageTemplate returns the template of report.html. Its CSS and JavaScript are inlined, so the page makes no requests.
+var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
 	script, err := words.Script(words.Verdicts, words.Shared, words.Page)
 	if err != nil {
 		return nil, err
@@ -39,23 +39,23 @@ var page = sync.OnceValues(func() (*template.Template, error) {
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
 		"said":  Said,
-		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // a file of this package
-		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // files of the program
+		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // the text is embedded in this package, so it is trusted
+		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // both scripts are embedded in the program, so they are trusted
 		"time":  shortTime,
 		"class": ClassOf,
-		"fill":  func(class string) string { return fallbackColours[class] },
+		"fill":  func(class string) string { return fallbackColorByClass[class] },
 		"join":  func(texts []string) string { return strings.Join(texts, ", ") },
 	}).Parse(strings.Join(lines, ""))
 })
 
-// fallbackColours maps CSS classes to fallback colours, for when the style sheet is blocked, as it is for Jenkins artifacts.
-var fallbackColours = map[string]string{
+// fallbackColorByClass maps CSS classes to fallback colors, for when the style sheet is blocked, as it is for Jenkins artifacts.
+var fallbackColorByClass = map[string]string{
 	"good": "#dafbe1", "bad": "#ffebe9", "known": "#fff1c2", "unknown": "#fbefff", "unjudged": "#eef1f4", "na": "#eef1f4",
 	"b0": "#b8dcff", "b1": "#ffd9a0", "b2": "#c3efcb", "b3": "#e6d3ff", "b4": "#ffcfe2", "b5": "#dcdcb4", "none": "#ffebe9",
 }
 
-// expandedCIDRs is the number of Service CIDR pictures that are shown before the collapsed section.
-const expandedCIDRs = 2
+// maxExpandedCIDRs is the number of Service CIDR pictures that are shown before the collapsed section.
+const maxExpandedCIDRs = 2
 
 type pageView struct {
 	*Report
@@ -66,7 +66,7 @@ type pageView struct {
 	Problems, Rows    []summaryRow
 	CIDRs, MoreCIDRs  []cidrPicture
 	Failures          []pageFailure
-	Facts             []fact
+	Facts             []runProperty
 	Suites            []string
 	Features          []string
 	Verdicts          []string
@@ -91,8 +91,8 @@ func pageFailures(views []failureView) (all []pageFailure) {
 	return all
 }
 
-// fact is a property of the run, such as its seed. Key is the translation key of Name.
-type fact struct{ Key, Name, Value string }
+// runProperty is a property of the run, such as its seed. Key is the translation key of Name.
+type runProperty struct{ Key, Name, Value string }
 
 type requirementView struct {
 	RequirementVerdict
@@ -104,7 +104,7 @@ type requirementView struct {
 	Sources    []spec.Reference
 	Deviations []spec.Deviation
 	Bugs       []spec.RealBug
-	MoreBugs   int // the number of further bugs, which `conformance explain` and the website list
+	MoreBugs   int // the number of bugs omitted from Bugs; `conformance explain` and the website list them
 	Checks     []checkView
 }
 
@@ -130,27 +130,27 @@ type checkView struct {
 	NotDrawn  bool
 }
 
-var classes = map[check.Verdict]string{
+var cssClassByVerdict = map[check.Verdict]string{
 	check.Conformant: "good", check.NonConformant: "bad", check.Blocked: "unknown", check.Unknown: "unknown", check.NotJudged: "unjudged", check.NotApplicable: "na", InPart: "unjudged", AsExpected: "known", Unlisted: "bad",
 }
 
 // ClassOf returns the CSS class of a verdict.
-func ClassOf(v check.Verdict) string { return classes[v] }
+func ClassOf(v check.Verdict) string { return cssClassByVerdict[v] }
 
-func classOf(v check.Verdict, known bool) (class, named string) {
+func cssClassAndResult(v check.Verdict, known bool) (class, named string) {
 	if known {
 		return "known", "known deviation"
 	}
-	return classes[v], string(v)
+	return cssClassByVerdict[v], string(v)
 }
 
 // HTML renders the report as one self-contained page. html/template escapes the text that comes from the candidate.
 func (r *Report) HTML() ([]byte, error) {
-	t, err := page()
+	t, err := pageTemplate()
 	if err != nil {
 		return nil, err
 	}
-	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.scopeSentences(), Class: classes[r.Conclusion()], Facts: r.runFacts(), Histogram: r.histogram()}
+	v := pageView{Report: r, Name: r.Title(), Headline: r.headline(), Grounds: r.grounds(), Limits: r.scopeSentences(), Class: cssClassByVerdict[r.Conclusion()], Facts: r.runProperties(), Histogram: r.histogram()}
 	o := r.Overview()
 	if r.Submitter != nil {
 		v.Name = o.Subject
@@ -163,16 +163,16 @@ func (r *Report) HTML() ([]byte, error) {
 			v.Rows = append(v.Rows, row)
 		}
 	}
-	if r.passedQuick() {
-		v.Class = classes[check.Conformant]
+	if r.isPassedQuickRun() {
+		v.Class = cssClassByVerdict[check.Conformant]
 	}
 	v.Failures, v.CIDRs = pageFailures(r.failureViews()), r.cidrPictures()
-	if len(v.CIDRs) > expandedCIDRs {
-		v.CIDRs, v.MoreCIDRs = v.CIDRs[:expandedCIDRs], v.CIDRs[expandedCIDRs:]
+	if len(v.CIDRs) > maxExpandedCIDRs {
+		v.CIDRs, v.MoreCIDRs = v.CIDRs[:maxExpandedCIDRs], v.CIDRs[maxExpandedCIDRs:]
 	}
 	for _, verdict := range r.Results() {
 		q := requirementView{RequirementVerdict: verdict, Suite: "unknown", Feature: "unknown"}
-		q.Class, q.Words = classOf(verdict.Verdict, verdict.KnownDeviation)
+		q.Class, q.Words = cssClassAndResult(verdict.Verdict, verdict.KnownDeviation)
 		if known := spec.Default().Get(verdict.ID); known != nil {
 			q.Suite, q.Feature, q.Notes = string(known.Area), known.Feature, known.Notes
 			q.Sources, q.Deviations, q.Bugs = spec.Default().References(known), known.Deviations, spec.RealBugs(known.ID)
@@ -182,11 +182,11 @@ func (r *Report) HTML() ([]byte, error) {
 		for _, c := range r.checksOf(verdict.ID) {
 			q.Checks = append(q.Checks, r.checkView(c, verdict.ID))
 		}
-		slices.SortStableFunc(q.Checks, func(a, b checkView) int { return severity(b.Class) - severity(a.Class) })
+		slices.SortStableFunc(q.Checks, func(a, b checkView) int { return severityOfClass(b.Class) - severityOfClass(a.Class) })
 		v.Suites, v.Features, v.Verdicts = append(v.Suites, q.Suite), append(v.Features, q.Feature), append(v.Verdicts, q.Words)
 		v.Requirements = append(v.Requirements, q)
 	}
-	slices.SortStableFunc(v.Requirements, func(a, b requirementView) int { return severity(b.Class) - severity(a.Class) })
+	slices.SortStableFunc(v.Requirements, func(a, b requirementView) int { return severityOfClass(b.Class) - severityOfClass(a.Class) })
 	drawTimelines(v.Requirements)
 	v.Suites, v.Features, v.Verdicts = union(v.Suites), union(v.Features), union(v.Verdicts)
 	var out bytes.Buffer
@@ -196,8 +196,8 @@ func (r *Report) HTML() ([]byte, error) {
 	return []byte(printable(out.String())), nil
 }
 
-// severity ranks CSS classes. The more attention a result needs, the higher its rank.
-func severity(class string) int {
+// severityOfClass ranks CSS classes. The more attention a result needs, the higher its rank.
+func severityOfClass(class string) int {
 	return slices.Index([]string{"na", "good", "known", "unjudged", "unknown", "bad"}, class)
 }
 
@@ -220,17 +220,17 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 // classAndResult returns the CSS class and the stored name of the check's result for a requirement.
 func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 	on := c.ResultOn(id)
-	return classOf(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
+	return cssClassAndResult(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
-// primaryRequirement returns the first requirement with the check's worst result, preferring those it reached. The check's details appear there.
+// primaryRequirement returns the requirement under which the page shows the check: the first with its worst result, preferably one it reached.
 func (c *CheckVerdict) primaryRequirement() spec.ID {
 	rank := func(id spec.ID) int {
 		on := c.VerdictOn(id)
 		if on == check.NotJudged && c.endedAtKnownDeviation() {
 			return -1
 		}
-		return 2*severity(classes[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
+		return 2*severityOfClass(cssClassByVerdict[c.ResultOn(id)]) - min(1, len(c.BlockedBy[id]))
 	}
 	return slices.MaxFunc(c.Requirements, func(a, b spec.ID) int { return rank(a) - rank(b) })
 }
@@ -248,10 +248,10 @@ func formatConvergenceTimes(all []check.Convergence) string {
 	return strings.Join(texts, "; ")
 }
 
-func (r *Report) runFacts() (all []fact) {
+func (r *Report) runProperties() (all []runProperty) {
 	add := func(name, value string) { // name is a translation key
 		if value != "" {
-			all = append(all, fact{name, words.In(spec.Languages[0], name), value})
+			all = append(all, runProperty{name, words.In(spec.Languages[0], name), value})
 		}
 	}
 	c := &r.Candidate

@@ -85,7 +85,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	switch {
 	case v.KnownDeviation:
 		result = "known deviation"
-	case v.untestedOrInapplicable():
+	case v.isUntestedOrInapplicable():
 	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyInterrupted(v.ID):
 		result = "not tested"
 	case v.Level != spec.Must:
@@ -101,7 +101,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	return junitCase{Skipped: m}
 }
 
-// onlyInterrupted reports whether the end of the run interrupted every check that left a requirement undecided.
+// onlyInterrupted reports whether every check that left requirement id inconclusive was interrupted by the end of the run.
 func (r *Report) onlyInterrupted(id spec.ID) bool {
 	return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
 		return c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted)

@@ -1,6 +1,6 @@
 package report
 
-// flakyFailures returns the failure of a check that passed on a retry, in the form of Maven Surefire and Jenkins' xUnit schema.
+// flakyFailures returns the failure of a check that passed on a retry, as the flakyFailure element that Maven Surefire and Jenkins use.
 func (c *CheckVerdict) flakyFailures() []junitMessage {
 	text := c.retryText()
 	if text == "" {

@@ -9,15 +9,15 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Limits on a report that is read. Each is at least ten times what a run of all suites writes.
+// Size limits for reading a report. Each is at least ten times what a run of all suites writes.
 const (
-	maxReportSize = 64 << 20
-	maxValues     = 1_500_000 // JSON values
-	maxResults    = 20_000    // entries of a top-level list, such as checks
-	maxListLength = 100_000   // entries of any other list: more than a /16 has addresses
-	maxDepth      = 32
-	maxPerCheck   = 200 // requirements, features or cases of one check
-	maxProblems   = 100
+	maxReportSize    = 64 << 20
+	maxJSONValues    = 1_500_000 // the maximum number of JSON values
+	maxResults       = 20_000    // the maximum length of a top-level list, such as checks
+	maxListLength    = 100_000   // the maximum length of any other list; a /16 has fewer addresses
+	maxDepth         = 32
+	maxItemsPerCheck = 200 // the maximum number of requirements, features or cases in one check
+	maxProblems      = 100
 )
 
 // checkLimits counts the values of a JSON text, or of JSON lines, without allocating them. A few bytes of JSON can
@@ -29,8 +29,8 @@ func checkLimits(data []byte) error {
 	if len(data) > maxReportSize {
 		return fmt.Errorf("the report is larger than %d MiB, the limit", maxReportSize>>20)
 	}
-	if bytes.Count(data, []byte("\n")) > 2*maxValues {
-		return fmt.Errorf("the report has more than %d lines, the limit", 2*maxValues)
+	if bytes.Count(data, []byte("\n")) > 2*maxJSONValues {
+		return fmt.Errorf("the report has more than %d lines, the limit", 2*maxJSONValues)
 	}
 	if text := bytes.TrimSpace(data); len(text) > 0 && text[0] != '{' && text[0] != '[' {
 		return errors.New("not a report; specify a report.json, its directory or a .tar.gz bundle")
@@ -72,24 +72,24 @@ func checkLimits(data []byte) error {
 			return fmt.Errorf("the report has a list of more than %d entries, the limit", limit)
 		}
 		values++
-		if values > maxValues {
-			return fmt.Errorf("the report has more than %d JSON values, the limit", maxValues)
+		if values > maxJSONValues {
+			return fmt.Errorf("the report has more than %d JSON values, the limit", maxJSONValues)
 		}
 	}
 	return nil
 }
 
-// oversized reports whether a result has a list so long that searching it would take quadratic time.
-func (c *CheckVerdict) oversized() bool {
+// exceedsListLimits reports whether a result has a list so long that searching it would take quadratic time.
+func (c *CheckVerdict) exceedsListLimits() bool {
 	n := max(len(c.Requirements), len(c.Uses), len(c.BlockedBy), len(c.Outcomes), len(c.Excused), len(c.Covering), len(c.Untested), len(c.Omitted))
 	if f := c.Failure; f != nil {
 		n = max(n, len(f.Violated), len(f.Undecided), len(f.Uses), len(slices.Concat(f.Uses...)), len(f.Cases))
 	}
-	return n > maxPerCheck
+	return n > maxItemsPerCheck
 }
 
-// oversized reports whether a list that is searched once per requirement or check exceeds its limit.
-func (r *Report) oversized() bool {
+// exceedsListLimits reports whether a list that is searched once per requirement or check exceeds its limit.
+func (r *Report) exceedsListLimits() bool {
 	n := len(r.Candidate.Capabilities)
 	if s := r.Selection; s != nil {
 		n = max(n, len(s.Features), len(s.Profiles), len(s.ClaimedSuites), len(s.ServiceCIDRs))
@@ -98,5 +98,5 @@ func (r *Report) oversized() bool {
 	for i := range r.Checks {
 		passes += r.Checks[i].Passed.Len()
 	}
-	return max(n, len(r.Profiles)) > maxPerCheck || passes > bug.MaxPasses
+	return max(n, len(r.Profiles)) > maxItemsPerCheck || passes > bug.MaxPasses
 }

@@ -16,8 +16,8 @@ func TestCountsAreLimited(t *testing.T) {
 		"more than 100000 entries":   `[{"evidence":` + list("null", maxListLength+1) + "}]",
 		"JSON values":                list(`{"evidence":`+list("{}", 1000)+"}", 1000),
 		"levels deep":                strings.Repeat("[", 100),
-		"more than 200 requirements": `[{"requirements":` + list(`"alloc-unique"`, maxPerCheck+1) + "}]",
-		"has no requirement":         list(`{"check":"\",[{"}`, maxResults), // within the limits
+		"more than 200 requirements": `[{"requirements":` + list(`"alloc-unique"`, maxItemsPerCheck+1) + "}]",
+		"has no requirement":         list(`{"check":"\",[{"}`, maxResults), // this input is within the size limits
 	} {
 		if _, err := Decode([]byte(`{"schemaVersion":2,"checks":` + checks + "}")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

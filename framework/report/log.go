@@ -24,8 +24,8 @@ type Log struct {
 	Brief    bool
 	failures int
 	failed   []spec.ID       // the requirements of the failures that were written
-	reported map[string]bool // the reasons that were already printed, by normalizeReason
-	// lines counts the lines written, and last is the time of the latest. pending holds the failures that wait for the next line.
+	reported map[string]bool // the reasons that were already printed, keyed by normalizeReason(reason)
+	// lines counts the lines written, and last is when the latest line was written. pending lists the failures that are not printed yet.
 	lines   int
 	last    time.Time
 	pending []string
@@ -37,7 +37,7 @@ const (
 	logInterval      = time.Minute
 )
 
-// allowLines reports whether the rate limit allows printing now, and if so adds lines to the count. The first failure is never delayed.
+// allowLines reports whether the rate limit allows printing now, and if so counts the new lines. The first failure is never delayed.
 func (l *Log) allowLines(lines int) bool {
 	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > unthrottledLines && time.Since(l.last) < logInterval {
 		return false
@@ -67,7 +67,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			return
 		}
 		fmt.Fprintf(w, "%sknown deviation%s  %s\n", p.Yellow, p.Reset, visible(c.Titled()))
-		fmt.Fprint(w, indented(c.KnownDeviation.Reason))
+		fmt.Fprint(w, indentLines(c.KnownDeviation.Reason))
 	case c.Verdict == check.NonConformant:
 		for _, v := range c.failureViews() {
 			id := v.Requirement.ID
@@ -77,7 +77,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 			l.failed = append(append(l.failed, id), v.Also...)
 			l.failures++
 			if l.Brief || l.failures > maxFullFailures {
-				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+inParens(string(v.Requirement.Level)))
+				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
 				l.flush(w)
 			} else {
 				fmt.Fprint(w, v.text(p, briefLimits))
@@ -86,7 +86,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	case c.Verdict == check.Unknown && !l.reported[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
 		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.Titled()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
-		if !l.allowLines(len(lines)) { // the summary has the reason
+		if !l.allowLines(len(lines)) { // the final summary prints the reason anyway
 			return
 		}
 		if l.reported == nil {
@@ -99,7 +99,7 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 
 // Postpone prints that a check was inconclusive for the given reason, and will be retried at the end of the run.
 func (l *Log) Postpone(w io.Writer, name, reason string) {
-	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indented(oneLine("inconclusive, will be retried at the end: "+reason)))
+	fmt.Fprintf(w, "%spostponed%s  %s\n%s", l.Palette.Yellow, l.Palette.Reset, visible(name), indentLines(oneLine("inconclusive, will be retried at the end: "+reason)))
 }
 
 // normalizeReason normalizes the numbers in a reason, so that reasons that differ only in counts or Pod names compare equal.
@@ -118,7 +118,7 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 			reasons = append(reasons, cmp.Or(reason, c.Reason))
 		}
 	}
-	groups := largestFirst(groupBy(reasons, normalizeReason))
+	groups := sortLargestFirst(groupBy(reasons, normalizeReason))
 	for i, g := range groups {
 		if i == maxListedReasons {
 			fmt.Fprintf(w, "%sinconclusive%s  for %s: see the reports\n", p.Yellow, p.Reset, counted(len(groups)-i, "more reason"))
@@ -140,6 +140,6 @@ func plural(n int, noun string) string {
 	return noun + "s"
 }
 
-func indented(text string) string {
+func indentLines(text string) string {
 	return "    " + strings.ReplaceAll(plaintext.Lines(strings.TrimSpace(text)), "\n", "\n    ") + "\n"
 }

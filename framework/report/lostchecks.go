@@ -18,7 +18,7 @@ func ChangesRequiringComplete(old, now *Report) (all []Change) {
 	for i := range now.Checks {
 		c := &now.Checks[i]
 		name := catalogues.StableName(now.Catalogue, c.Check)
-		if c.tested() {
+		if c.passedOrFailed() {
 			tested[key{name, c.ServiceCIDR}], tested[key{name, anyCIDR}] = true, true
 		} else {
 			results[name] = c
@@ -28,12 +28,12 @@ func ChangesRequiringComplete(old, now *Report) (all []Change) {
 	for i := range old.Checks {
 		c := &old.Checks[i]
 		name := catalogues.StableName(old.Catalogue, c.Check)
-		if !c.tested() || tested[key{name, cmp.Or(c.ServiceCIDR, anyCIDR)}] || tested[key{name, ""}] {
+		if !c.passedOrFailed() || tested[key{name, cmp.Or(c.ServiceCIDR, anyCIDR)}] || tested[key{name, ""}] {
 			continue
 		}
 		id := c.Requirements[0]
-		change := Change{Requirement: id, Level: was[id].Level, Kind: Regression, New: notInReport, Why: "check no longer tested: " + c.DisplayName()}
-		_, change.Old = classOf(c.Verdict, c.KnownDeviation != nil)
+		change := Change{Requirement: id, Level: was[id].Level, Kind: Regression, New: verdictNotInReport, Why: "check no longer tested: " + c.DisplayName()}
+		_, change.Old = cssClassAndResult(c.Verdict, c.KnownDeviation != nil)
 		if result := results[name]; result != nil {
 			change.New, change.Why = string(result.Verdict), change.Why+": "+result.Line()
 		}
@@ -42,4 +42,6 @@ func ChangesRequiringComplete(old, now *Report) (all []Change) {
 	return append(all, slices.DeleteFunc(Changes(old, now), func(c Change) bool { return c.Kind == Gone && lost[c.Requirement] })...)
 }
 
-func (c *CheckVerdict) tested() bool { return c.Verdict == check.Conformant || c.Failure != nil }
+func (c *CheckVerdict) passedOrFailed() bool {
+	return c.Verdict == check.Conformant || c.Failure != nil
+}

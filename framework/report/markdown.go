@@ -66,14 +66,14 @@ func (r *Report) summaryMarkdown(b *strings.Builder) {
 	}
 }
 
-// preEscapes escapes text in a pre element, where Markdown has no effect.
-var preEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
+// preElementEscaper escapes text in a pre element, where Markdown has no effect.
+var preElementEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
 
 // failuresMarkdown writes the first failures as the terminal shows them.
 func (r *Report) failuresMarkdown(b *strings.Builder) {
 	views := r.failureViews()
 	for i, v := range views[:min(len(views), maxSummaryFailures)] {
-		text := preEscapes.Replace(v.text(Palette{}, briefLimits))
+		text := preElementEscaper.Replace(v.text(Palette{}, briefLimits))
 		if b.Len()+len(text) > maxMarkdownSize*2/3 {
 			return
 		}
@@ -102,7 +102,7 @@ func (r *Report) picturesMarkdown(b *strings.Builder) {
 	b.WriteString("```\n")
 }
 
-// listMarkdown writes a table of requirements, as far as there is room.
+// listMarkdown writes a table of the requirements that satisfy include, truncated to fit maxMarkdownSize.
 func (r *Report) listMarkdown(b *strings.Builder, title string, include func(RequirementVerdict) bool) {
 	var rows []string
 	for _, v := range r.Results() {
@@ -155,13 +155,13 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
 			return oneLine(c.Gap(id).Reason) + needsSuffix(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil && !r.format().NoSymptoms && c.Failure != nil:
-			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineOn(id)
+			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineForRequirement(id)
 		case c.KnownDeviation != nil:
 			return oneLine(c.KnownDeviation.Reason)
 		case verdict == check.Blocked:
-			return blockedText(c) + ": " + c.lineOn(id)
+			return blockedText(c) + ": " + c.lineForRequirement(id)
 		}
-		return c.lineOn(id)
+		return c.lineForRequirement(id)
 	}
 	if verdict == check.NotJudged {
 		return "none of its checks ran"
@@ -169,16 +169,16 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 	return ""
 }
 
-var markdownEscapes = strings.NewReplacer(
+var markdownEscaper = strings.NewReplacer(
 	"\\", "\\\\", "|", "\\|", "`", "\\`", "*", "\\*", "_", "\\_", "[", "\\[", "]", "\\]", "<", "&lt;", ">", "&gt;", "&", "&amp;", "#", "\\#", "~", "\\~", "@", "&#64;", "!", "\\!",
 )
 
 // MarkdownText collapses text to one line, and escapes what Markdown, HTML or a terminal would interpret.
 func MarkdownText(text string) string {
-	return markdownEscapes.Replace(visible(strings.Join(strings.Fields(text), " ")))
+	return markdownEscaper.Replace(visible(strings.Join(strings.Fields(text), " ")))
 }
 
-// notApplicableMarkdown lists why requirements of the tested profiles are not applicable, as far as there is room.
+// notApplicableMarkdown lists why requirements of the tested profiles are not applicable, truncated to fit maxMarkdownSize.
 func (r *Report) notApplicableMarkdown(b *strings.Builder) {
 	for i, n := range r.WhyNotApplicable() {
 		line := fmt.Sprintf("- %s, %d not applicable: %s\n", MarkdownText(string(n.Profile)), len(n.IDs), MarkdownText(n.Why))

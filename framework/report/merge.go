@@ -13,7 +13,7 @@ import (
 
 // Part is the report of one cluster or one shard of a run.
 type Part struct {
-	// ServiceCIDR is the cluster's Service CIDR, or two joined by a comma. It is empty for a shard, whose checks no other part has.
+	// ServiceCIDR is the cluster's Service CIDR, or two joined by a comma. It is empty for a shard, because shards have no checks in common.
 	ServiceCIDR string
 	Report      *Report
 }
@@ -28,7 +28,7 @@ func Merge(run Run, parts []Part) *Report {
 	run.Candidate.Tier = tier
 	var results []check.Result
 	tested := map[[2]string]bool{}      // checks that some part tested
-	withTraffic := map[[2]string]bool{} // checks that a part with a data plane has; its reason for not testing them is preferred
+	withTraffic := map[[2]string]bool{} // checks listed by a part with a data plane, whose reason for "not tested" is preferred
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
 			name := [2]string{c.Suite, c.Check}
@@ -36,7 +36,7 @@ func Merge(run Run, parts []Part) *Report {
 			withTraffic[name] = withTraffic[name] || p.Report.Candidate.Has(spec.DataPlane)
 		}
 	}
-	at := map[[3]string]int{} // index in results, by suite, check and Service CIDR
+	at := map[[3]string]int{} // index in results, keyed by suite, check and Service CIDR
 	for _, p := range parts {
 		run.Planned, run.Outages = run.Planned+p.Report.NotRun, run.Outages+p.Report.Outages
 		run.Interrupted = run.Interrupted || p.Report.Interrupted
@@ -65,7 +65,7 @@ func Merge(run Run, parts []Part) *Report {
 	return Build(run, results)
 }
 
-// worseResult returns the worse of two results of one check. If both failed, it has the failures of both.
+// worseResult returns the worse of two results of one check. If both failed, the returned result combines their failures.
 func worseResult(a, b check.Result) check.Result {
 	if check.Worse(a.Verdict, b.Verdict) != a.Verdict {
 		return b
@@ -97,7 +97,7 @@ func mergeResidue(a, b *candidate.Residue) *candidate.Residue {
 	return &both
 }
 
-// Described merges the candidates of the parts, with the capabilities of all. The proxy comes from the first part that identified it.
+// Described merges the candidate descriptions of the parts, and combines their capabilities. It takes the first proxy that a part identified.
 func Described(parts []Part) candidate.Description {
 	var d candidate.Description
 	for _, p := range parts {
@@ -159,7 +159,7 @@ func UndecidedOn(checks iter.Seq2[*check.Declaration, string], knownCIDR bool, r
 	return Build(Run{Planned: len(results), Interrupted: reason == check.Interrupted}, results)
 }
 
-// mergePrograms adds the process counts and CPU times of more to all, by program name.
+// mergePrograms adds the process counts and CPU times in the second list to those in the first list, matching programs by name.
 func mergePrograms(all, more []Program) []Program {
 	for _, m := range more {
 		i := slices.IndexFunc(all, func(p Program) bool { return p.Program == m.Program })

@@ -19,7 +19,7 @@ var consistencyBuckets = []float64{0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60}
 // is also valid in Prometheus' older format, which node_exporter and the Pushgateway read, and which has no info type.
 func (r *Report) Metrics() ([]byte, error) {
 	submitted := *cmp.Or(r.Submitter, &Submitter{})
-	if isReference(&r.Candidate) { // as in the report's title
+	if isReference(&r.Candidate) { // the reference implementation never gets a submitted project's name, as in the report's title
 		submitted.Project, submitted.Version = "", ""
 	}
 	m := metricsWriter{common: []string{
@@ -46,7 +46,7 @@ func (r *Report) Metrics() ([]byte, error) {
 	}
 	m.family("conformance_requirement_met", "gauge", "", "1 if the requirement is met or a known deviation, 0 if it is not met, blocked or inconclusive; absent if it was not tested or does not apply.")
 	for _, v := range r.Requirements {
-		if v.untestedOrInapplicable() {
+		if v.isUntestedOrInapplicable() {
 			continue
 		}
 		met := 0.0
@@ -73,7 +73,7 @@ func (m *metricsWriter) family(name, kind, unit, help string) {
 	fmt.Fprintf(&m.b, "# HELP %s %s\n", name, help)
 }
 
-var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 func (m *metricsWriter) sample(name string, value float64, labels ...string) {
 	all := slices.Concat(m.common, labels)
@@ -83,7 +83,7 @@ func (m *metricsWriter) sample(name string, value float64, labels ...string) {
 		if i == 0 {
 			sign = "{"
 		}
-		fmt.Fprintf(&m.b, `%s%s="%s"`, sign, all[i], labelEscapes.Replace(strings.ToValidUTF8(all[i+1], "�")))
+		fmt.Fprintf(&m.b, `%s%s="%s"`, sign, all[i], labelEscaper.Replace(strings.ToValidUTF8(all[i+1], "�")))
 	}
 	fmt.Fprintf(&m.b, "} %s\n", strconv.FormatFloat(value, 'g', -1, 64))
 }

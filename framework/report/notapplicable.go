@@ -15,7 +15,7 @@ type NotApplying struct {
 // NotApplicableOf returns how many requirements of a profile are not applicable, and so are not covered by its verdict. It returns 0 for schema
 // version 1, which did not distinguish them from untested requirements.
 func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
-	for _, v := range r.notApplicable() {
+	for _, v := range r.notApplicableRequirements() {
 		if r.countsToward(profile, &v) {
 			n++
 		}
@@ -26,7 +26,7 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 // WhyNotApplicable returns why requirements of the tested profiles are not applicable, since a profile may pass on few
 // requirements. The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
-	notApplicable := r.notApplicable()
+	notApplicable := r.notApplicableRequirements()
 	for _, p := range r.Profiles {
 		var ids []spec.ID
 		for _, v := range notApplicable {
@@ -34,7 +34,7 @@ func (r *Report) WhyNotApplicable() (all []NotApplying) {
 				ids = append(ids, v.ID)
 			}
 		}
-		for _, ids := range largestFirst(groupBy(ids, r.whyNotApplicable)) {
+		for _, ids := range sortLargestFirst(groupBy(ids, r.whyNotApplicable)) {
 			all = append(all, NotApplying{p.Profile, r.whyNotApplicable(ids[0]), ids})
 		}
 	}

@@ -35,7 +35,7 @@ func TestAProfileThatIsConformantByOneRequirementSaysHowManyDoNotApply(t *testin
 			}
 		}
 	}
-	// A profile in which nothing was tested gets no reasons.
+	// WhyNotApplicable must omit a profile in which nothing was tested.
 	if all := r.WhyNotApplicable(); len(all) != 1 {
 		t.Errorf("reasons: %+v", all)
 	}

@@ -18,7 +18,7 @@ func (r *Report) Partial() bool {
 		})
 }
 
-// noteMissing fills in Missing by comparing the results with the checks of the claimed suites.
+// noteMissing sets r.Missing to the claimed requirements that have a check without a result.
 func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[string][]catalogues.Check) {
 	s := r.Selection
 	if s == nil || !s.Partial() && !r.Interrupted && r.NotRun == 0 {
@@ -59,8 +59,8 @@ func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 	})
 }
 
-// missingEvidence returns the missing requirements that keep a verdict from being a full pass. In a --quick run, it omits those whose missing checks
-// only add more examples.
+// missingEvidence returns the missing requirements that prevent a full pass. In a --quick run, it omits those whose missing checks only add
+// more examples.
 func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
 	return slices.DeleteFunc(r.missingRequirements(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
@@ -125,7 +125,7 @@ type Unjudging struct {
 
 // WhyNotJudged returns the reasons why requirements were not tested, the most frequent first.
 func (r *Report) WhyNotJudged() (all []Unjudging) {
-	for _, g := range largestFirst(groupBy(r.NotJudged(), func(u Unjudged) [2]string { return [2]string{u.Why, u.By} })) {
+	for _, g := range sortLargestFirst(groupBy(r.NotJudged(), func(u Unjudged) [2]string { return [2]string{u.Why, u.By} })) {
 		x := Unjudging{Why: g[0].Why, By: g[0].By}
 		for _, u := range g {
 			x.IDs = append(x.IDs, u.ID)
@@ -142,12 +142,12 @@ func needsSuffix(by string) string {
 	if by == "" {
 		return ""
 	}
-	return " (needs " + remedy(by) + ")"
+	return " (needs " + remedyText(by) + ")"
 }
 
-// remedy returns the display text for by, which is what a run needs to test a check. The values of the check.By constants are part of the released
-// API, so they are reworded here and not at their declaration.
-func remedy(by string) string {
+// remedyText returns the display text for a JudgedBy value, which says what a run needs to test a check. The values of the check.By constants
+// are part of the released API, so they are reworded here and not at their declaration.
+func remedyText(by string) string {
 	switch by {
 	case check.ByImplementation:
 		return "a declaration in the --implementation file"

@@ -106,7 +106,7 @@ func TestAReportOfBeforeIsConformantInPartAtMost(t *testing.T) {
 	}
 }
 
-// A check that stops at a known deviation leaves its remaining requirements untested, not unknown. Another check may decide them.
+// A check that stops at a known deviation leaves its remaining requirements untested, not unknown. Another check may still test them.
 func TestWhatAKnownDeviationHidIsNotUnknown(t *testing.T) {
 	known, other := spec.AllocHistoryExplained, spec.AllocUpdateFreesWhenStored
 	hidden := result(known, "history", check.NonConformant)

@@ -39,11 +39,11 @@ type Disturbances struct {
 	Clusters int
 }
 
-// Disturbances returns the counts of this run.
+// Disturbances counts the retries, resumptions, outages and additional clusters of this run.
 func (r *Report) Disturbances() Disturbances {
 	d := Disturbances{Outages: r.Outages}
 	for i := range r.Checks {
-		if r.retried(&r.Checks[i]) {
+		if r.wasRetried(&r.Checks[i]) {
 			d.Repeated++
 		}
 	}

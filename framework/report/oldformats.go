@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file is the boundary to package legacy, which cannot import the types of a report. A Report keeps its stored form, because
-// callers may unmarshal and marshal it themselves, so an old one is converted where it is used.
+// This file is the boundary to package legacy, which cannot import the types of a report. A Report keeps its stored form, because callers
+// may unmarshal and marshal it themselves, so an old report is converted where it is used.
 
 func (r *Report) format() legacy.Format { return legacy.Of(r.SchemaVersion, r.Revision) }
 
@@ -37,7 +37,7 @@ func (r *Report) migrate(records []verdict.Record, claim *verdict.Claim, policy 
 	if !r.format().NoFacts {
 		return
 	}
-	claim.Missing = r.missingRequirements(catalogue) // even in a quick run
+	claim.Missing = r.missingRequirements(catalogue) // old formats count every missing requirement, even in a --quick run
 	for i := range records {
 		r.format().Migrate(&records[i], r.Checks[i].toLegacy())
 	}
@@ -67,7 +67,7 @@ func (r *Report) followsEarliestRules() bool {
 	}
 	fresh := r.withoutVerdicts()
 	fresh.concludeLegacy(true)
-	return len(r.differences(fresh)) == 0
+	return len(r.diffDerivedFields(fresh)) == 0
 }
 
 func (r *Report) concludeLegacy(unreachedUnknown bool) {
@@ -132,8 +132,8 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// OnlyPathsLost reports whether the check is blocked on requirement id only by failures of other, optional features. In a report of revision 2, such
-// a check is ignored for that requirement, so it does not lower the verdict that other checks give.
+// OnlyPathsLost reports whether the check is blocked on requirement id only by failures of other, optional features. In a report of
+// revision 2, the check is then ignored for that requirement, so it does not lower the verdict that other checks give.
 func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	return legacy.OnlyPathsLost(catalogue, id, c.BlockedBy[id])
 }
@@ -146,7 +146,7 @@ func (r *Report) outcomes(c *CheckVerdict) []check.Outcome {
 	return c.found().Recorded()
 }
 
-// effect returns the Effect of a check, even in an old report.
+// effect returns c.Effect, or computes it for an old report that does not store it.
 func (r *Report) effect(c *CheckVerdict, must map[spec.ID]bool) check.Verdict {
 	if r.format().NoReasons {
 		return c.onMusts(func(id spec.ID) bool { return must[id] })
@@ -154,21 +154,20 @@ func (r *Report) effect(c *CheckVerdict, must map[spec.ID]bool) check.Verdict {
 	return c.Effect
 }
 
-// retried reports whether the check had an earlier attempt, which an old report records only as evidence.
-func (r *Report) retried(c *CheckVerdict) bool {
+// wasRetried reports whether the check had an earlier attempt, which an old report records only in c.Evidence.
+func (r *Report) wasRetried(c *CheckVerdict) bool {
 	return len(c.Attempts) > 0 || r.format().NoReasons && slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt })
 }
 
-// withFacts returns the failures if their cases have the facts that identify a bug, and otherwise nil.
-func (r *Report) withFacts(failures []failure) []failure {
+// failuresIfFactsRecorded returns its argument if the report's format records the facts that identify a bug, and otherwise nil.
+func (r *Report) failuresIfFactsRecorded(failures []failure) []failure {
 	if r.format().NoFacts {
 		return nil
 	}
 	return failures
 }
 
-// notApplicable returns the requirements that are known to be not applicable.
-func (r *Report) notApplicable() []RequirementVerdict {
+func (r *Report) notApplicableRequirements() []RequirementVerdict {
 	return slices.DeleteFunc(slices.Clone(r.Requirements), func(v RequirementVerdict) bool { return v.Verdict != check.NotApplicable || r.format().NoUntested })
 }
 
@@ -183,10 +182,10 @@ func (v *failureView) unstructuredSentence() string {
 			}
 		}
 	}
-	return visible(truncateText(strings.Join(strings.Fields(text), " "), 2*failureWidth))
+	return visible(truncateText(strings.Join(strings.Fields(text), " "), 2*maxOneLineLength))
 }
 
-// legacyExemption is Exemption for a report below revision 4.
+// legacyExemption implements Report.Exemption for a report below revision 4.
 func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch x := r.singleClusterExemption(c, d); {
 	case r.format().NoScope:
@@ -198,10 +197,10 @@ func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption
 	}
 }
 
-// blockedInBaseline is the default reason of an entry with `inconclusive: true`.
-const blockedInBaseline = "Another failure kept it from reaching a verdict in the baseline run."
+// blockedInBaselineReason is the default reason of an entry with `inconclusive: true`.
+const blockedInBaselineReason = "Another failure kept it from reaching a verdict in the baseline run."
 
-// legacyBaseline is updateBaseline for a report whose cases have no facts. It can only write a new file.
+// legacyBaseline implements updateBaseline for a report whose cases have no facts. It can only write a new file.
 func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err error) {
 	if len(data) > 0 {
 		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
@@ -214,9 +213,9 @@ func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err e
 	})
 	file := Expectations{Extends: extendsBuiltIn, Deviations: []Expectation{}}
 	for _, e := range legacy.Baseline(legacyFailures(failures)) {
-		x := Expectation{Requirement: e.Requirement, Check: e.Check, Symptom: e.Symptom, Cases: e.Cases, Intermittent: true, Reason: failedInBaseline}
+		x := Expectation{Requirement: e.Requirement, Check: e.Check, Symptom: e.Symptom, Cases: e.Cases, Intermittent: true, Reason: failedInBaselineReason}
 		if e.Inconclusive {
-			x.Inconclusive, x.Reason = true, blockedInBaseline
+			x.Inconclusive, x.Reason = true, blockedInBaselineReason
 		}
 		file.Deviations = append(file.Deviations, x)
 	}
@@ -236,14 +235,14 @@ func (x *Expectation) toLegacy() legacy.Entry {
 	return legacy.Entry{Bug: x.bug(), Check: x.Check, Symptom: x.Symptom, Cases: x.Cases, Inconclusive: x.Inconclusive, Own: x.Own}
 }
 
-func (x *Expectation) textBased() bool { return x.toLegacy().TextBased() }
+func (x *Expectation) isTextBased() bool { return x.toLegacy().TextBased() }
 
-// hasLegacyFormat reports whether the entry is in an earlier format. That includes entries for a generated check, which have only its name.
+// hasLegacyFormat reports whether the entry is in an earlier format. That includes entries for a generated check, which give only the check's name.
 func (x *Expectation) hasLegacyFormat() bool {
-	return x.textBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaseline)
+	return x.isTextBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaselineReason)
 }
 
-// migrated returns the entry in today's form, for a bug in the given check.
+// migrated returns a copy of the expectations entry in the current format, describing bug b in the given check.
 func (x Expectation) migrated(b bug.Bug, check string) Expectation {
 	x.Requirement, x.Pattern, x.Check, x.Symptom, x.Cases = b.Requirement, b.Pattern, check, "", nil
 	return x
@@ -258,7 +257,7 @@ func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 			matches = append(matches, legacy.Match[Expectation]{Entry: x.toLegacy(), Origin: x, Covered: legacyFailures(m.outcomesCoveredBy(&x)), Ran: ran})
 		}
 	}
-	legacy.Extend(matches, legacyFailures(m.failures()), m.held, func(origin Expectation, b bug.Bug, check string) {
+	legacy.Extend(matches, legacyFailures(m.failures()), m.passedIDs, func(origin Expectation, b bug.Bug, check string) {
 		if x := origin.migrated(b, check); !slices.Contains(implied, x) {
 			implied = append(implied, x)
 		}
@@ -302,7 +301,7 @@ func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	})
 }
 
-// asCopyOf returns x with the pattern of published, if x was copied from an earlier release's version of that built-in entry.
+// asCopyOf returns x with the bug pattern of the given built-in entry, if x was copied from an earlier release's version of that entry.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
 		return x

@@ -18,14 +18,14 @@ type Exemption string
 const (
 	OtherServiceCIDR    Exemption = "service-cidr"    // the check is about a Service CIDR that the cluster does not have
 	OtherNodePortRange  Exemption = "node-port-range" // the check is about a node port range that the cluster does not have
-	OtherIPFamilies     Exemption = "ip-families"     // it needs dual-stack on a single-stack cluster, or the reverse
+	OtherIPFamilies     Exemption = "ip-families"     // the check needs dual-stack on a single-stack cluster, or the reverse
 	ThirdNode           Exemption = "three-nodes"
 	RoutedClient        Exemption = "routed-client"    // the check needs an external client with routes through the nodes
 	ComponentControl    Exemption = "control"          // the check needs control of API servers, controllers, nodes, Pod status or the proxy
 	AfterKnownDeviation Exemption = "known-deviation"  // the check stopped at a known deviation that Kubernetes has too
-	SCTPTraffic         Exemption = "sctp"             // it sends SCTP traffic, and the claim does not name SCTP
-	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that the claim only implies
-	Restricted          Exemption = "restricted"       // the cluster forbids or overwrites what it needs, see candidate.Restriction
+	SCTPTraffic         Exemption = "sctp"             // the check sends SCTP traffic, and SCTP is not explicitly claimed
+	OptionalFeature     Exemption = "optional-feature" // the run cannot test an optional feature that is claimed only through a wider profile
+	Restricted          Exemption = "restricted"       // the cluster forbids or overwrites what the check needs; see candidate.Restriction
 	MoreDepth           Exemption = "depth"            // the check is slow and only retests what other checks cover; not allowed in a certificate
 )
 
@@ -41,8 +41,8 @@ var exemptionByCapability = map[spec.Capability]Exemption{
 	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl, spec.RawSockets: ComponentControl,
 }
 
-// Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The answer depends on the check's
-// definition d, the candidate, the claim and the other results.
+// Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The result depends on the
+// check's definition d, the candidate, the claim and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if r.format().NoReasons {
 		return r.legacyExemption(c, d)
@@ -65,8 +65,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// skipsOnlyOptionalFeatures reports whether each requirement that c left untested belongs to an optional feature that the claim merely implies, or
-// would provision an unclaimed load balancer. If c did not run, only its first requirement counts.
+// skipsOnlyOptionalFeatures reports whether each requirement that c left untested belongs to an optional feature that is claimed only
+// through a wider profile, or would provision an unclaimed load balancer. If c did not run, only its first requirement counts.
 func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false
@@ -124,7 +124,7 @@ func (r *Report) capabilityExemption(d *catalogues.Check) Exemption {
 // controlPlaneExemption returns the exemption of a check that needs a different control plane, or "". A result that asks for another Service CIDR is
 // exempt only if the check passed on some CIDR, or needs added ServiceCIDRs, which a cluster is not required to allocate from.
 func (r *Report) controlPlaneExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	// The API servers that checks start beside a cluster have no nodes.
+	// The extra API servers that checks start alongside an existing cluster have no nodes.
 	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
 		return ComponentControl
 	}
@@ -153,7 +153,7 @@ func (r *Report) rangeExemption(c *CheckVerdict, d *catalogues.Check) Exemption 
 	return ""
 }
 
-// mayLack reports whether the candidate lacks the capability need and is allowed to lack it.
+// mayLack reports whether the candidate lacks the given capability and is allowed to lack it.
 func (r *Report) mayLack(need spec.Capability) bool {
 	description := &r.Candidate
 	if exemptionByCapability[need] == "" || description.Has(need) || description.SetupErrors[need] != "" {
@@ -169,7 +169,7 @@ func (r *Report) mayLack(need spec.Capability) bool {
 	}
 }
 
-// clusterServiceCIDRs returns the Service CIDRs of the clusters of the run. Those of a dual-stack cluster are joined by a comma.
+// clusterServiceCIDRs returns the Service CIDRs of the clusters of the run. The two CIDRs of a dual-stack cluster are joined by a comma.
 func (r *Report) clusterServiceCIDRs() (all []string) {
 	if r.Selection != nil {
 		all = slices.Clone(r.Selection.ServiceCIDRs)

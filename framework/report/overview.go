@@ -27,11 +27,11 @@ type Overview struct {
 	Musts Counts
 	// Catalogue is the catalogue version. Counts are comparable only within one version.
 	Catalogue string
-	// Reference is set for a run of the built-in reference, which certifies no product.
+	// Reference is set for a run of the built-in reference implementation, which certifies no product.
 	Reference bool
 	// Unverified is set if this binary does not know the catalogue, and so could not recompute the verdict.
 	Unverified bool
-	// NewerThanSupported is the newest minor release of Kubernetes that the run supported, if it tested a later one.
+	// NewerThanSupported is set if the cluster is newer than the suite supports. Its value is the newest supported minor release of Kubernetes.
 	NewerThanSupported string
 }
 
@@ -42,7 +42,7 @@ func (r *Report) Overview() Overview {
 		Reference: isReference(&r.Candidate), Unverified: catalogues.Version(r.Catalogue) == 0,
 		NewerThanSupported: visible(r.Candidate.NewerThanSupported),
 	}
-	o.Subject, _ = subject(&r.Candidate, r.Submitter)
+	o.Subject, _ = subjectAndEnvironment(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
 	o.Scope, o.ShortScope, o.Core = r.scope()
 	if networks := r.describeNetworks(); networks != "" && !r.format().NoScope {
@@ -59,9 +59,9 @@ func (r *Report) Overview() Overview {
 // Title names the implementation under test and the components that it ran with. It states their common version once.
 func (r *Report) Title() string { return TitleOf(&r.Candidate, r.Submitter) }
 
-// TitleOf is Title for a run that has no report yet. The submitter may be nil.
+// TitleOf is like Report.Title, but for a run that has no report yet. The submitter may be nil.
 func TitleOf(c *candidate.Description, s *Submitter) string {
-	name, environment := subject(c, s)
+	name, environment := subjectAndEnvironment(c, s)
 	if len(c.Faults) > 0 {
 		environment += " with fault " + strings.Join(c.Faults, ", ")
 	}
@@ -84,13 +84,13 @@ func isReference(c *candidate.Description) bool {
 // unidentifiedProxyName describes a proxy that neither the run nor the implementation file has identified.
 const unidentifiedProxyName = "a service proxy not identified as kube-proxy"
 
-func unidentifiedProxy(c *candidate.Description) bool {
+func hasUnidentifiedProxy(c *candidate.Description) bool {
 	return c.Has(spec.DataPlane) && c.DataPlane.Name == "" && !isReference(c)
 }
 
-// subject returns the two parts of a report's title: the name of the submitted project (or, without one, of the tested components), and the
+// subjectAndEnvironment returns the two parts of a report's title: the name of the submitted project (or, without one, of the tested components), and the
 // environment that it ran in. The reference implementation is never shown under a submitted project's name.
-func subject(c *candidate.Description, s *Submitter) (name, environment string) {
+func subjectAndEnvironment(c *candidate.Description, s *Submitter) (name, environment string) {
 	if s != nil && isReference(c) {
 		return strings.TrimSpace(referenceName + " " + c.Version), ""
 	}
@@ -103,7 +103,7 @@ func subject(c *candidate.Description, s *Submitter) (name, environment string) 
 		mode = " in " + c.ProxyMode + " mode"
 	}
 	if s == nil {
-		if unidentifiedProxy(c) {
+		if hasUnidentifiedProxy(c) {
 			proxy = " with " + unidentifiedProxyName
 		}
 		return cmp.Or(controlPlane, "unidentified implementation") + proxy + mode, ""
@@ -183,8 +183,8 @@ func (r *Report) scope() (full, short string, core bool) {
 	return suites + strings.Join(names, ", "), suites + shortList(names, maxShortScopeProfiles), core
 }
 
-// TestedServiceCIDRs returns the Service CIDRs on which a check passed or failed, as far as the report names them. Those
-// of the clusters come first.
+// TestedServiceCIDRs returns the Service CIDRs on which a check passed or failed, as far as the report names them. The clusters' own CIDRs
+// come first.
 func (r *Report) TestedServiceCIDRs() (all []string) {
 	seen := map[string]bool{}
 	add := func(cidrs string) {
@@ -198,7 +198,7 @@ func (r *Report) TestedServiceCIDRs() (all []string) {
 		add(strings.Join(r.clusterServiceCIDRs(), ","))
 	}
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.tested() {
+		if c := &r.Checks[i]; c.passedOrFailed() {
 			add(c.ServiceCIDR)
 		}
 	}
@@ -221,7 +221,7 @@ func (r *Report) describeNetworks() string {
 	if len(cidrs) > 0 {
 		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, maxScopeCIDRs)
 	}
-	// Extra API servers can have a family that the cluster lacks.
+	// The extra API servers that checks start can use an IP family that the cluster lacks.
 	if own := r.trafficFamilies(); len(families) > 1 && len(own) == 1 {
 		text += "; traffic over " + own[0] + " only"
 	}
@@ -232,7 +232,7 @@ func (r *Report) describeNetworks() string {
 func (r *Report) trafficFamilies() []string {
 	var cidrs []string
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Suite == string(spec.Proxy) && c.tested() && r.Candidate.Shared != nil {
+		if c := &r.Checks[i]; c.Suite == string(spec.Proxy) && c.passedOrFailed() && r.Candidate.Shared != nil {
 			cidrs = append(cidrs, strings.Split(cmp.Or(c.ServiceCIDR, r.Candidate.Shared.ServiceCIDRs), ",")...)
 		}
 	}
@@ -249,7 +249,7 @@ func familiesOf(cidrs []string) (families []string) {
 // label returns the display text of a run's verdict. Machine-readable formats keep the stored value.
 func label[V ~string](v V) string { return words.Named(string(v)).String() }
 
-// caveats are the sentences that limit what the verdict means.
+// caveats returns the sentences that limit what the verdict means.
 func (o *Overview) caveats() (all []words.Phrase) {
 	if o.Reference {
 		all = append(all, words.Say("reference-caveat"))

@@ -12,7 +12,7 @@ import (
 )
 
 func TestABadgeNamesItsSubjectAndScope(t *testing.T) {
-	green := badgeColours[check.Conformant]
+	green := badgeColorByVerdict[check.Conformant]
 	for _, c := range []struct {
 		tier     string
 		features []string

@@ -21,8 +21,8 @@ type bar struct {
 	Label        string
 }
 
-// barBounds are the upper bounds of the bars, in seconds. A final bar holds all longer times.
-var barBounds = []float64{0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30}
+// histogramBarBounds are the upper bounds of the bars, in seconds. A final bar holds all longer times.
+var histogramBarBounds = []float64{0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30}
 
 const (
 	barWidth  = 56
@@ -33,9 +33,9 @@ func (r *Report) histogram() *histogram {
 	if r.TimeToConsistency == nil {
 		return nil
 	}
-	counts := make([]int, len(barBounds)+1)
+	counts := make([]int, len(histogramBarBounds)+1)
 	for _, seconds := range r.consistencySeconds() {
-		at, _ := slices.BinarySearch(barBounds, seconds)
+		at, _ := slices.BinarySearch(histogramBarBounds, seconds)
 		counts[at]++
 	}
 	t := r.TimeToConsistency
@@ -43,9 +43,9 @@ func (r *Report) histogram() *histogram {
 	most := max(1, slices.Max(counts))
 	var texts []string
 	for i, n := range counts {
-		label := fmt.Sprintf("> %g s", barBounds[len(barBounds)-1])
-		if i < len(barBounds) {
-			label = fmt.Sprintf("≤ %g s", barBounds[i])
+		label := fmt.Sprintf("> %g s", histogramBarBounds[len(histogramBarBounds)-1])
+		if i < len(histogramBarBounds) {
+			label = fmt.Sprintf("≤ %g s", histogramBarBounds[i])
 		}
 		height := n * barHeight / most
 		if n > 0 {

@@ -21,7 +21,7 @@ var (
 	runVerdicts   = append([]check.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
 )
 
-// catalogue returns the requirements that the report was written with, or this binary's if those are not known.
+// catalogue returns the catalogue that the report was written with, or this binary's catalogue if that one is unknown.
 func (r *Report) catalogue() *spec.Catalogue {
 	return cmp.Or(catalogues.Requirements(r.Catalogue), spec.Default())
 }
@@ -35,8 +35,8 @@ func (r *Report) Problems() (problems []error) {
 			problems = append(problems, errors.New(visible(fmt.Sprintf(format, args...))))
 		}
 	}
-	if r.oversized() {
-		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, or %d passed cases, the limit", maxPerCheck, bug.MaxPasses)
+	if r.exceedsListLimits() {
+		bad("the report lists more than %d features, profiles, capabilities or Service CIDRs, or %d passed cases, the limit", maxItemsPerCheck, bug.MaxPasses)
 	}
 	if r.Revision > currentRevision && catalogues.Version(r.Catalogue) > 0 {
 		bad("the report has revision %d, but this binary verifies up to %d: use conformance %s or later", r.Revision, currentRevision, r.SuiteVersion)
@@ -59,7 +59,7 @@ func (r *Report) Problems() (problems []error) {
 	if version == 0 {
 		return r.validateIDsAndVerdicts(catalogue)
 	}
-	problems = r.differences(r.recomputed())
+	problems = r.diffDerivedFields(r.recomputed())
 	if len(problems) > 0 && r.followsEarliestRules() {
 		return nil
 	}
@@ -76,8 +76,8 @@ func (c *CheckVerdict) validateResult(catalogue *spec.Catalogue, suiteVersion st
 	switch {
 	case len(c.Requirements) == 0:
 		return errors.New("has no requirement")
-	case c.oversized():
-		return fmt.Errorf("lists more than %d requirements, features or cases, the limit", maxPerCheck)
+	case c.exceedsListLimits():
+		return fmt.Errorf("lists more than %d requirements, features or cases, the limit", maxItemsPerCheck)
 	case !slices.Contains(checkVerdicts, c.Verdict):
 		return fmt.Errorf("has the invalid verdict %q", c.Verdict)
 	case (c.found().Verdict == check.NonConformant) != (c.Failure != nil):
@@ -106,7 +106,7 @@ func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 	valid, profiles := slices.Contains(runVerdicts, r.Verdict), catalogue.ClaimableProfiles()
 	seen := map[spec.ID]bool{}
 	for _, v := range r.Requirements {
-		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && (levelWeight[v.Level] > 0 || v.Level == spec.Info)
+		valid = valid && catalogue.Get(v.ID) != nil && !seen[v.ID] && slices.Contains(checkVerdicts, v.Verdict) && (weightByLevel[v.Level] > 0 || v.Level == spec.Info)
 		seen[v.ID] = true
 	}
 	for _, p := range r.Profiles {
@@ -135,8 +135,8 @@ func (r *Report) withoutVerdicts() *Report {
 	return &fresh
 }
 
-// differences compares the derived fields with those of the recomputed report.
-func (r *Report) differences(want *Report) (problems []error) {
+// diffDerivedFields compares the derived fields with those of the recomputed report.
+func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 	for _, field := range []struct {
 		name      string
 		got, want any

@@ -20,7 +20,7 @@ type ProfileVerdict struct {
 	MustsOutOfScope int `json:"mustsOutOfScope,omitempty"`
 }
 
-// MustsOwed is how many MUST requirements would have to be tested to complete the profile.
+// MustsOwed returns how many more MUST requirements would have to be tested to complete the profile.
 func (p *ProfileVerdict) MustsOwed() int { return p.MustsNotJudged - p.MustsOutOfScope }
 
 // countsToward reports whether a requirement belongs to a profile in the catalogue of the report.
@@ -28,9 +28,9 @@ func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
 	return p.Covers(&spec.Requirement{Profile: v.Profile}) || p.Parts() != nil && p.Covers(r.catalogue().Get(v.ID))
 }
 
-// essentialCapability maps a profile to the capability that it is about. Without that capability, only edge cases of the profile can be tested, such
-// as what kube-proxy does on a node without IPVS.
-var essentialCapability = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
+// essentialCapabilityByProfile maps a profile to the capability that it is about. Without that capability, only edge cases of the profile
+// can be tested, such as what kube-proxy does on a node without IPVS.
+var essentialCapabilityByProfile = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
 
 // ProfileStandings returns Profiles for display: a profile is not tested, rather than conformant, if the candidate lacks its
 // essential capability. Reports store these verdicts from Revision 2 on.
@@ -38,14 +38,14 @@ func (r *Report) ProfileStandings() []ProfileVerdict {
 	all := slices.Clone(r.Profiles)
 	for i := range all {
 		p := &all[i]
-		if c, ok := essentialCapability[p.Profile]; ok && !r.Candidate.Has(c) && (p.Verdict == check.Conformant || p.Verdict == InPart) {
+		if c, ok := essentialCapabilityByProfile[p.Profile]; ok && !r.Candidate.Has(c) && (p.Verdict == check.Conformant || p.Verdict == InPart) {
 			p.Verdict = check.NotJudged
 		}
 	}
 	return all
 }
 
-// refusedClaims returns the features that are claimed by name, and that admission control rejects.
+// refusedClaims returns the explicitly claimed features that admission control rejects.
 func (r *Report) refusedClaims() (all []spec.Profile) {
 	if r.Candidate.Admission == nil || r.format().NoFacts {
 		return nil
@@ -58,8 +58,8 @@ func (r *Report) refusedClaims() (all []spec.Profile) {
 	return union(all)
 }
 
-// UntestedClaims returns the profiles and optional features that are claimed by name, and of which nothing essential was
-// tested. Before Revision 2 there are none.
+// UntestedClaims returns the profiles and optional features that are explicitly claimed but whose essential requirements were not tested.
+// Before Revision 2 there are none.
 func (r *Report) UntestedClaims() (all []spec.Profile) {
 	if r.format().NoScope || r.Selection == nil {
 		return nil

@@ -115,13 +115,13 @@ func (r *Report) Conclusion() check.Verdict {
 	return r.Standing()
 }
 
-// passedQuick reports whether this is a --quick run that passed all six behaviors.
-func (r *Report) passedQuick() bool {
+// isPassedQuickRun reports whether this is a --quick run that passed all six behaviors.
+func (r *Report) isPassedQuickRun() bool {
 	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
 }
 
 func (r *Report) headline() words.Phrase {
-	if r.passedQuick() {
+	if r.isPassedQuickRun() {
 		return words.Say("all-six-behaviors-passed")
 	}
 	return words.Named(string(r.Conclusion()))
@@ -134,7 +134,7 @@ func (r *Report) grounds() words.Phrase {
 	switch v := r.Conclusion(); {
 	case v == InPart && len(r.retryItems()) > 0:
 		return words.Say("grounds-retried", words.Count("n-checks", len(r.retryItems())))
-	case r.passedQuick():
+	case r.isPassedQuickRun():
 		return words.Say("grounds-quick")
 	case v == InPart && r.Selection != nil && r.Selection.MergedRuns > 0:
 		return words.Say("grounds-merged")

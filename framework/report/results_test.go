@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// reportWithEveryVerdict has a requirement with each stored verdict, and one of each kind that a failure blocks.
+// reportWithEveryVerdict returns a report with a requirement for each stored verdict. One failed and one unknown requirement are blocked.
 func reportWithEveryVerdict(t *testing.T) *Report {
 	t.Helper()
 	r := Build(Run{Candidate: plainCluster(), Expectations: Expectations{Deviations: []Expectation{{Requirement: spec.APIStatusConditionFields, Reason: "why"}}}}, []check.Result{
@@ -69,7 +69,7 @@ func TestPeopleSeeOnlySixResultWords(t *testing.T) {
 		"text": faces["text"], "md": faces["md"], "html": markup.ReplaceAllString(faces["html"], " "), "log": log.String(), "badge": r.Shortly(),
 		"junit": strings.Join(regexp.MustCompile(`message="[^"]*"`).FindAllString(faces["junit"], -1), "\n"),
 	}
-	runVerdictMentions := map[string]int{"text": 1, "md": 2, "html": 1} // how often it states the verdict of the run
+	runVerdictMentions := map[string]int{"text": 1, "md": 2, "html": 1} // how often each format states the verdict of the run
 	other := regexp.MustCompile(`(?i)\b(conformant|blocked|(?-i:unknown)|not met|(not |un)judged|undecided|skipped|left out|out of scope|excused)\b`)
 	for name, text := range shown {
 		text = strings.Replace(text, "non-conformant", "", runVerdictMentions[name])

@@ -22,7 +22,7 @@ type Invocation struct {
 	Cluster string `json:"cluster"`
 }
 
-// countResults returns a copy of parts whose Results add up to results. Only the count of the last invocation is changed.
+// countResults returns a copy of parts in which the last invocation's Results is set so that all Results add up to the given total.
 func countResults(parts []Invocation, results int) []Invocation {
 	parts = slices.Clone(parts)
 	for i := range parts {
@@ -34,13 +34,13 @@ func countResults(parts []Invocation, results int) []Invocation {
 	return parts
 }
 
-// Resume makes run the continuation of this report's run, and returns the results to keep: every complete pass and every
-// failure. It returns an error if the two runs differ, for example in cluster, binary or selection.
+// Resume sets up the given run to continue this report's run, and returns the results to keep: every complete pass and every failure. It
+// returns an error if the two runs differ, for example in cluster, binary or selection.
 func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	switch {
 	case r.Candidate.Tier != run.Candidate.Tier:
 		return nil, fmt.Errorf("it was a run of --tier %s", r.Candidate.Tier)
-	case r.Candidate.Implementation == "" && len(r.Parts) == 0: // it never reached a cluster, so there is no result to keep
+	case r.Candidate.Implementation == "" && len(r.Parts) == 0: // the earlier run never reached a cluster, so there is no result to keep
 		return nil, nil
 	case len(r.Parts) == 0 || len(run.Parts) == 0 || r.Selection == nil:
 		return nil, errors.New("its report does not identify one existing cluster: it is merged, of --cluster-command or of an older release")
@@ -73,8 +73,8 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	return kept, nil
 }
 
-// UnknownAttempts returns the attempts of the checks that are unknown, by check.DisplayName, for the run that repeats them. Their Go type is
-// not a stable API.
+// UnknownAttempts returns the attempts of the checks that are unknown, keyed by check.DisplayName, for the run that repeats them. Their Go
+// type is not a stable API.
 func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	all := map[string][]verdict.Attempt{}
 	for i := range r.Checks {

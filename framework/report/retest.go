@@ -21,17 +21,17 @@ func (f failure) dependsOnSeed() bool {
 	return f.Incidental || f.Varies && f.check.Suite != string(spec.Proxy)
 }
 
-// aboutAllocatedValue reports whether the failure is about a value that the API server allocated, which no seed can reproduce.
-func (f failure) aboutAllocatedValue() bool {
+// isAboutAllocatedValue reports whether the failure is about a value that the API server allocated, which no seed can reproduce.
+func (f failure) isAboutAllocatedValue() bool {
 	return f.Requirement == spec.AllocUpperBandFirst || f.Requirement == spec.AllocNodePortUpperBandFirst ||
 		slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.Observed == bug.Duplicate })
 }
 
-// foundByChance reports whether a check of another requirement happened to see a wrong allocation. Such a check allocates too few values
-// for a later pass to show a fix.
-func (f failure) foundByChance() bool { return f.Incidental && f.aboutAllocatedValue() }
+// foundByChance reports whether a check of another requirement happened to see a wrong allocation. That check allocates too few values for
+// a later pass to show a fix.
+func (f failure) foundByChance() bool { return f.Incidental && f.isAboutAllocatedValue() }
 
-// SampledFailures returns the requirements with a failure that a later pass of the same check may not clear, because the check only samples.
+// SampledFailures returns the requirements that failed in a sampling check, so that a later pass of that check may not prove a fix.
 func (r *Report) SampledFailures() (ids []spec.ID) {
 	for _, f := range r.failures() {
 		if f.knownDeviation() == nil && (f.foundByChance() || f.Varies && f.check.Suite == string(spec.Allocation)) {
@@ -45,8 +45,8 @@ func (r *Report) SampledFailures() (ids []spec.ID) {
 func (c *CheckVerdict) rerunFocus() []string {
 	patterns := []string{c.focus()}
 	for _, f := range c.failures() {
-		if f.aboutAllocatedValue() && c.Requirements[0] != f.Requirement {
-			patterns = append(patterns, string(f.Requirement)+":?*") // the requirement's own checks
+		if f.isAboutAllocatedValue() && c.Requirements[0] != f.Requirement {
+			patterns = append(patterns, string(f.Requirement)+":?*") // this pattern selects the checks dedicated to the requirement
 		}
 	}
 	return patterns
@@ -54,9 +54,9 @@ func (c *CheckVerdict) rerunFocus() []string {
 
 const notRepeatedReason = "the check did not run, or ended before that case"
 
-// whyNotTried explains why result c did not repeat the cases of failure f, or returns "" if it did. found describes the run that found f.
-func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) string {
-	if c == nil || !c.tested() {
+// whyNotTried explains why result c did not repeat the cases of failure f, or returns "" if it did. failedRun describes the run that found f.
+func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) string {
+	if c == nil || !c.passedOrFailed() {
 		return notRepeatedReason
 	}
 	outcomes, state := c.found().Recorded(), verdict.Held // a generated check has no outcome for a requirement that it never saw broken
@@ -66,13 +66,13 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) stri
 		state = verdict.NotReached
 	}
 	own := m.experiment()
-	own.Seed, found.Seed = cmp.Or(c.Seed, own.Seed), cmp.Or(f.check.Seed, found.Seed)
+	own.Seed, failedRun.Seed = cmp.Or(c.Seed, own.Seed), cmp.Or(f.check.Seed, failedRun.Seed)
 	switch {
 	case state != verdict.Held && state != verdict.Bounded && state != verdict.Violated:
 		return notRepeatedReason
-	case f.dependsOnSeed() && own.Seed != found.Seed:
-		return fmt.Sprintf("the cases that failed need --seed %d", found.Seed)
-	case f.dependsOnSeed() && !own.generatesCasesOf(found):
+	case f.dependsOnSeed() && own.Seed != failedRun.Seed:
+		return fmt.Sprintf("the cases that failed need --seed %d", failedRun.Seed)
+	case f.dependsOnSeed() && !own.generatesCasesOf(failedRun):
 		return "the check ran with smaller samples or on other Service CIDRs"
 	case state != verdict.Violated && (f.foundByChance() || f.Varies && state == verdict.Bounded) && !m.heldInFull(f.Requirement, c.ServiceCIDR):
 		return fmt.Sprintf("a sample can miss the bug; all of --focus %s must pass, which may take --slow", f.Requirement)
@@ -80,7 +80,7 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, found Experiment) stri
 	return ""
 }
 
-// heldInFull reports whether a requirement passed on more evidence than a small sample, and has no failure but known deviations.
+// heldInFull reports whether requirement id passed on more evidence than a small sample, and failed only as a known deviation, if at all.
 func (m *matcher) heldInFull(id spec.ID, cidr string) bool {
 	return !slices.ContainsFunc(m.outcomes, func(f failure) bool {
 		return f.Requirement == id && f.State == verdict.Violated && f.knownDeviation() == nil
@@ -114,8 +114,8 @@ func (m *matcher) whyNotCleared(f failure, other *matcher) string {
 	return m.whyNotTried(c, f, other.experiment())
 }
 
-// clearedByOwnChecks reports whether a requirement's own checks clear a failure that an unrelated check found by chance, which --focus
-// cannot select in advance. They clear it only if they also failed in the other run, and now pass in full.
+// clearedByOwnChecks reports whether the checks dedicated to f's requirement show that f is fixed. It applies if an unrelated check found f by
+// chance, because --focus cannot select that check in advance. The dedicated checks must have failed in the other run, and now pass in full.
 func (m *matcher) clearedByOwnChecks(f failure, other *matcher) bool {
 	if !f.foundByChance() || f.check.Requirements[0] == f.Requirement || !m.heldInFull(f.Requirement, f.check.ServiceCIDR) {
 		return false
@@ -133,7 +133,7 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 		return !slices.ContainsFunc(earlier, func(f failure) bool { return f.showsBug(b) })
 	})
 	for _, f := range failures {
-		if failsIn(earlier, f.Requirement) || slices.ContainsFunc(bugs, f.showsBug) {
+		if hasFailureOf(earlier, f.Requirement) || slices.ContainsFunc(bugs, f.showsBug) {
 			regressed = append(regressed, f.Requirement)
 		} else {
 			untried = append(untried, f.Requirement)
@@ -142,9 +142,9 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 	return union(regressed), slices.DeleteFunc(union(untried), func(id spec.ID) bool { return slices.Contains(regressed, id) })
 }
 
-// retested reports whether the run tried the cases that an expectations entry covers. These are the cases of the baseline's run if the
+// retestedCasesOf reports whether the run tried the cases that an expectations entry covers. These are the cases of the baseline's run if the
 // file records that run, and otherwise the cases of every check that can fail the requirement.
-func (m *matcher) retested(x *Expectation) bool {
+func (m *matcher) retestedCasesOf(x *Expectation) bool {
 	concerned := func(name string) bool { return x.appliesTo(name, &m.Candidate) }
 	if slices.ContainsFunc(m.unfinishedChecks()[x.Requirement], concerned) {
 		return false
@@ -169,15 +169,15 @@ func (m *matcher) retested(x *Expectation) bool {
 // bugIsFixed reports whether the run shows that the bug of entry x is fixed. It returns false while any failure remains that may be the same bug, because
 // one bug can have several entries, and which of them a generated check matches depends on the rest of the file.
 func (m *matcher) bugIsFixed(x *Expectation) bool {
-	if !m.held[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
-		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retested(x) {
+	if !m.passedIDs[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
+		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retestedCasesOf(x) {
 		return false
 	}
 	for i, f := range m.outcomes {
 		if f.State != verdict.Violated || !x.appliesTo(f.check.Check, &m.Candidate) {
 			continue
 		}
-		named := slices.ContainsFunc(m.brokenIDs[i], x.bug().Names)
+		named := slices.ContainsFunc(m.brokenRequirements[i], x.bug().Names)
 		sameResult := slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.From != "" && x.Observed.Has(c.Observed) })
 		if named && sameResult || (named || sameResult && f.Incidental) && m.evidence().Passing(x.Pattern) == 0 {
 			return false

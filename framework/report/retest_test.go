@@ -12,16 +12,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-const upperBand = spec.AllocUpperBandFirst
+const upperBandID = spec.AllocUpperBandFirst
 
-// allocationResult returns the result of an allocation check for id. If state is not empty, the result has an outcome with that state for upperBand.
+// allocationResult returns the result of an allocation check for id. If state is not empty, the result has an outcome with that state for upperBandID.
 func allocationResult(id spec.ID, state verdict.State) check.Result {
 	var outcomes []check.Outcome
-	if id != upperBand {
+	if id != upperBandID {
 		outcomes = append(outcomes, check.Outcome{Requirement: id, State: verdict.Held})
 	}
 	if state != "" {
-		o := check.Outcome{Requirement: upperBand, State: state, Evidence: "why"}
+		o := check.Outcome{Requirement: upperBandID, State: state, Evidence: "why"}
 		o.Varies, o.Incidental = state == verdict.Violated, state == verdict.Violated && id == spec.AllocDuplicateRefused
 		outcomes = append(outcomes, o)
 	}
@@ -40,7 +40,7 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 	type results = []check.Result
 	chance, lucky := allocationResult(spec.AllocDuplicateRefused, verdict.Violated), allocationResult(spec.AllocDuplicateRefused, "")
 	failedSample, sample := allocationResult(spec.AllocDynamicRandom, verdict.Violated), allocationResult(spec.AllocDynamicRandom, verdict.Bounded)
-	fill, drawn := allocationResult(upperBand, verdict.Held), results{generatedCheckResult(localDrops, remoteAnswerOverUDP)}
+	fill, drawn := allocationResult(upperBandID, verdict.Held), results{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}
 	for name, c := range map[string]struct {
 		first, second results
 		change        func(first, second *Run)
@@ -52,10 +52,10 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 		"a sample that showed it too": {results{chance, failedSample}, results{sample, fill}, nil, true},
 		"a fill that never showed it": {results{chance, fill}, results{fill}, nil, false},
 		"a fill alone":                {results{chance, failedSample}, results{fill}, nil, false},
-		"the same scenarios":          {drawn, results{generatedCheckResult(localDrops)}, nil, true},
-		"other scenarios":             {drawn, results{generatedCheckResult(localDrops)}, func(_, b *Run) { b.Seed++ }, false},
-		"fewer scenarios":             {drawn, results{generatedCheckResult(localDrops)}, func(a, _ *Run) { a.Selection.Slow = true }, false},
-		"more scenarios":              {drawn, results{generatedCheckResult(localDrops)}, func(_, b *Run) { b.Selection.Slow = true }, true},
+		"the same scenarios":          {drawn, results{generatedCheckResult(localDropsID)}, nil, true},
+		"other scenarios":             {drawn, results{generatedCheckResult(localDropsID)}, func(_, b *Run) { b.Seed++ }, false},
+		"fewer scenarios":             {drawn, results{generatedCheckResult(localDropsID)}, func(a, _ *Run) { a.Selection.Slow = true }, false},
+		"more scenarios":              {drawn, results{generatedCheckResult(localDropsID)}, func(_, b *Run) { b.Selection.Slow = true }, true},
 	} {
 		a, b := runStartedAt(1), runStartedAt(2)
 		if c.change != nil {
@@ -75,24 +75,24 @@ func TestAMergeAndADiffClearTheSameFailures(t *testing.T) {
 
 func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 	const isNew, isUntried = "1 new bug, 0 fixed bugs, 0 requirements no longer tested", "0 new bugs, 0 fixed bugs, 0 requirements no longer tested, 1 failure"
-	old := Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDrops, "a"), generatedCheckResult(localDrops)})
+	old := Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDropsID, "a"), generatedCheckResult(localDropsID)})
 	for name, c := range map[string]struct {
 		results []check.Result
 		seed    int64
 		want    string
 	}{
-		"a check that passed": {[]check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}, 2, isNew},
-		"another check":       {[]check.Result{resultWithFailedCases(localDrops, "b", remoteAnswerOverUDP)}, 1, isUntried},
-		"both":                {[]check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP)}, 1, isNew},
-		"the same scenarios":  {[]check.Result{generatedCheckResult(localDrops, remoteAnswerOverUDP)}, 1, isNew},
-		"other scenarios":     {[]check.Result{generatedCheckResult(localDrops, remoteAnswerOverUDP)}, 2, isUntried},
+		"a check that passed": {[]check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}, 2, isNew},
+		"another check":       {[]check.Result{resultWithFailedCases(localDropsID, "b", remoteAnswerOverUDP)}, 1, isUntried},
+		"both":                {[]check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyEveryWay, "b", remoteAnswerOverUDP)}, 1, isNew},
+		"the same scenarios":  {[]check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 1, isNew},
+		"other scenarios":     {[]check.Result{generatedCheckResult(localDropsID, remoteAnswerOverUDP)}, 2, isUntried},
 	} {
 		run := runStartedAt(2)
 		run.Seed = c.seed
-		if changes := Changes(old, Build(run, c.results)); !Regressed(changes) || !strings.HasPrefix(countBugs(changes), c.want) {
-			t.Errorf("%s: the diff has %s", name, countBugs(changes))
+		if changes := Changes(old, Build(run, c.results)); !Regressed(changes) || !strings.HasPrefix(summarizeBugCounts(changes), c.want) {
+			t.Errorf("%s: the diff has %s", name, summarizeBugCounts(changes))
 		}
-		run.Selection.Baseline = &BaselineRun{Experiment{Seed: 1}, []string{string(localDrops) + ": b", string(spec.ProxyEveryWay) + ": b"}}
+		run.Selection.Baseline = &BaselineRun{Experiment{Seed: 1}, []string{string(localDropsID) + ": b", string(spec.ProxyEveryWay) + ": b"}}
 		for i, name := range run.Selection.Baseline.Untried {
 			run.Selection.Baseline.Untried[i] = spec.DefaultCheckNames().ID(name)
 		}
@@ -104,9 +104,9 @@ func TestANewBugNeedsAnEarlierPass(t *testing.T) {
 }
 
 func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
-	passed, silent := resultWithPassedCases(localDrops, "a", remoteAnswerOverUDP), remoteAnswerOverTCP
+	passed, silent := resultWithPassedCases(localDropsID, "a", remoteAnswerOverUDP), remoteAnswerOverTCP
 	silent.Observed = bug.NoAnswer
-	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDrops, State: verdict.Inconclusive, Evidence: "why"}})
+	stopped := resultWithFailedCases(spec.ProxyHairpin, "b").WithOutcomes([]check.Outcome{{Requirement: localDropsID, State: verdict.Inconclusive, Evidence: "why"}})
 	for name, c := range map[string]struct {
 		run       string
 		selection Selection
@@ -114,16 +114,16 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 		unused    bool
 	}{
 		"the same run":             {"{seed: 1, quick: true}", Selection{Quick: true}, nil, true},
-		"another suite":            {"{seed: 1}", Selection{Suites: []string{"allocation"}, Unasked: []spec.ID{localDrops}}, nil, false},
+		"another suite":            {"{seed: 1}", Selection{Suites: []string{"allocation"}, Unasked: []spec.ID{localDropsID}}, nil, false},
 		"a wider run":              {"{seed: 1, quick: true}", Selection{}, nil, true},
 		"a narrower run":           {"{seed: 1, quick: true}", Selection{Quick: true, Smoke: true}, nil, false},
 		"another seed":             {"{seed: 2}", Selection{}, nil, false},
 		"without the slow checks":  {"{seed: 1, slow: true}", Selection{}, nil, false},
 		"no record, a full run":    {"null", Selection{}, nil, true},
-		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDrops}}, nil, false},
+		"no record, a partial run": {"null", Selection{Focus: []string{"a"}, Unasked: []spec.ID{localDropsID}}, nil, false},
 		"an inconclusive check":    {"{seed: 1}", Selection{}, []check.Result{stopped}, false},
-		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDrops, remoteAnswerOverTCP)}, false},
-		"another bug":              {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDrops, silent)}, true},
+		"the bug in another case":  {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDropsID, remoteAnswerOverTCP)}, false},
+		"another bug":              {"{seed: 1}", Selection{}, []check.Result{generatedCheckResult(localDropsID, silent)}, true},
 	} {
 		file := remoteAnswerYAML + "run: " + c.run + "\n"
 		run := Run{Seed: 1, Selection: &c.selection, Expectations: parseUserExpectations(t, file)}
@@ -140,7 +140,7 @@ func TestAnEntryIsUnusedOnlyInTheExperimentOfItsBaseline(t *testing.T) {
 }
 
 func TestABaselineRecordsItsWidestRun(t *testing.T) {
-	known, other := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)
+	known, other := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP), resultWithFailedCases(spec.ProxyUDPForwarded, "c", noAnswerOverUDP)
 	quick, proxy := Selection{Quick: true}, Selection{Quick: true, Suites: []string{"proxy"}}
 	for name, c := range map[string]struct {
 		file         string
@@ -180,7 +180,7 @@ func TestAMalformedRunIsRefused(t *testing.T) {
 }
 
 func TestARetryIsFlakyInJUnit(t *testing.T) {
-	r, err := MergeRuns(Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)}), Build(runStartedAt(2), []check.Result{resultWithFailedCases(localDrops, "a")}))
+	r, err := MergeRuns(Build(runStartedAt(1), []check.Result{resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)}), Build(runStartedAt(2), []check.Result{resultWithFailedCases(localDropsID, "a")}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,14 +191,14 @@ func TestARetryIsFlakyInJUnit(t *testing.T) {
 		data, err := c.render(r)
 		text := string(data)
 		if got := [2]int{strings.Count(text, "<flakyFailure "), strings.Count(text, "<failure ")}; err != nil || got != c.want ||
-			name == "prow" && strings.Count(text, `<testcase name="`+string(localDrops)) != 2 {
+			name == "prow" && strings.Count(text, `<testcase name="`+string(localDropsID)) != 2 {
 			t.Errorf("%s: %v flaky and plain failures, error %v", name, got, err)
 		}
 	}
 }
 
 func TestARequirementThatAKnownBugNoLongerBlocksIsNotFixed(t *testing.T) {
-	stopped := resultWithFailedCases(localDrops, "a", remoteAnswerOverUDP)
+	stopped := resultWithFailedCases(localDropsID, "a", remoteAnswerOverUDP)
 	stopped = stopped.WithOutcomes(append(stopped.Outcomes, check.Outcome{Requirement: spec.ProxyHairpin, State: verdict.NotReached}))
 	results, job := []check.Result{stopped, resultWithFailedCases(spec.ProxyHairpin, "b")}, runStartedAt(2)
 	job.Expectations = parseUserExpectations(t, remoteAnswerYAML)

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// MergeRuns adds the results of a later run to an earlier report of the same implementation and claim. A replaced failure is kept
-// as an attempt. The merged report counts as partial, so it is never a certificate.
+// MergeRuns adds the results of a later run to an earlier report of the same implementation and claimed features. A replaced failure is
+// kept as an attempt. The merged report counts as partial, so it is never a certificate.
 func MergeRuns(earlier, later *Report) (*Report, error) {
 	if err := checkMergeable(earlier, later); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		results[c.Check]++
 	}
 	r.Checks = slices.Clone(later.Checks)
-	m, first := later.matcher(), earlier.matcher()
+	m, first := later.newMatcher(), earlier.newMatcher()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
 		// On kind, a check that runs once has the Service CIDR of whichever cluster ran it, or none if there was only one cluster.
@@ -140,8 +140,8 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 	sortChecks(r.Checks)
 }
 
-// whyNotReplaced explains why the later result c does not replace the earlier result old, or returns "" if it does. The merged report determines an
-// exit code, so a failure is cleared only by a run with the same seed, even if its cases do not seem to depend on the seed.
+// whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. The merged report
+// determines an exit code, so a failure is cleared only by a run with the same seed, even if its cases do not seem to depend on the seed.
 func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
@@ -153,14 +153,14 @@ func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun b
 				return why
 			}
 		}
-	case (c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable) && (!rerun || old.tested()):
+	case (c.Verdict == check.NotJudged || c.Verdict == check.NotApplicable) && (!rerun || old.passedOrFailed()):
 		return "the later run did not test it"
 	}
 	return ""
 }
 
-// withoutClearedFailures returns old, the earlier result of a check that this run did not repeat. It removes old's failures if the check ran to its
-// end, found them all while testing other requirements, and the checks dedicated to the failed requirements have since passed.
+// withoutClearedFailures returns the earlier result of a check that this run did not repeat. It removes the result's failures if the check
+// ran to its end, found them all while testing other requirements, and the checks dedicated to the failed requirements have since passed.
 func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
@@ -182,7 +182,7 @@ func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) Check
 	return c
 }
 
-// inheritAttempts records the replaced result old, and its own earlier attempts, as attempts of c.
+// inheritAttempts adds the result that c replaces, and that result's earlier attempts, to c.Attempts.
 func (c *CheckVerdict) inheritAttempts(old *CheckVerdict) {
 	attempts := old.Attempts
 	switch {

@@ -19,8 +19,8 @@ type Root struct {
 	Blocks int `json:"blocks"`
 }
 
-// VerdictOn returns the check's verdict on one of its requirements, which may be blocked. A requirement that the check did
-// not reach because it stopped at a known deviation is not tested, rather than unknown, since other checks may decide it.
+// VerdictOn returns the check's verdict on one of its requirements, which may be blocked. A requirement that the check did not reach
+// because it stopped at a known deviation is not tested, rather than unknown, since other checks may still test it.
 func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 	if len(c.BlockedBy[id]) > 0 {
 		return check.Blocked
@@ -59,7 +59,7 @@ func (c *CheckVerdict) endedAtKnownDeviation() bool {
 	return c.KnownDeviation != nil && c.Result.Verdict == check.NonConformant
 }
 
-// onMusts returns the check's worst verdict on MUST requirements, ignoring known deviations, or not applicable if it has none.
+// onMusts returns the check's worst verdict on a MUST requirement, ignoring known deviations. It is NotApplicable if the check tests no MUST.
 func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	worst := check.NotApplicable
 	for _, id := range c.Requirements {
@@ -77,7 +77,7 @@ func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	})
 }
 
-// found returns the result as the check itself reported it, with the verdict "blocked" changed back to non-conformant or unknown.
+// found returns the check's original result: a verdict of "blocked" is changed back to non-conformant or unknown.
 func (c *CheckVerdict) found() *check.Result {
 	r := c.Result
 	switch {
@@ -90,7 +90,7 @@ func (c *CheckVerdict) found() *check.Result {
 	return &r
 }
 
-var levelWeight = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
+var weightByLevel = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
 
 // findRoots sets r.Roots and the BlockedBy field of each requirement. The verdicts of the requirements must already be set.
 func (r *Report) findRoots() {

@@ -136,7 +136,7 @@ func TestACheckOfSeveralRequirementsIsBlockedInSomeOfThem(t *testing.T) {
 	if x.Verdict != check.NonConformant || x.Violates("alloc-b") || !x.Violates("alloc-c") {
 		t.Errorf("%+v", x)
 	}
-	// A requirement that the check did not reach, because its first assertion failed, is blocked by the same root.
+	// If a check stops at a failed assertion, a requirement that it did not reach is blocked by the same root cause as that failure.
 	both.Failure.Violated, both.Failure.Undecided = []spec.ID{"alloc-b"}, []spec.ID{"alloc-c"}
 	r = build(c, Run{}, []check.Result{result("alloc-a", "x", check.NonConformant), both})
 	if got := verdictsByRequirement(r); got["alloc-c"] != check.Blocked || len(r.Roots) != 1 || r.Roots[0] != (Root{"alloc-a", 2}) {
@@ -262,8 +262,8 @@ func TestBlockingNeverMakesARunLookBetter(t *testing.T) {
 	}
 }
 
-// A check fails alloc-b before it reaches alloc-a, which alloc-b builds on and which is blocked elsewhere. Finding the root
-// must not loop between the two.
+// A check fails alloc-b before it reaches alloc-a. alloc-b depends on alloc-a, which is blocked in another check. The search for the root
+// cause must not loop between the two requirements.
 func TestWhatACheckDidNotComeToDoesNotGoBackToItself(t *testing.T) {
 	c := newTestCatalogue(t, map[spec.ID]spec.Level{"alloc-a": spec.Must, "alloc-b": spec.Must, "alloc-x": spec.Must},
 		"- {because: x, requirements: [alloc-b], upon: [alloc-a]}\n- {because: x, requirements: [alloc-a], upon: [alloc-x]}\n")

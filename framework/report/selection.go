@@ -38,7 +38,7 @@ type Selection struct {
 	MaxWaitSeconds float64 `json:"maxWaitSeconds,omitempty"`
 	// Expectations is the list of known deviations: "published", "none", or the file that was named.
 	Expectations string `json:"expectations"`
-	// ExpectationsDigest identifies the content of that file, and Baseline is the run that it records, if any.
+	// ExpectationsDigest is a hash of the expectations file, and Baseline is the run that the file records, if any.
 	ExpectationsDigest string       `json:"expectationsDigest,omitempty"`
 	Baseline           *BaselineRun `json:"baseline,omitempty"`
 	// Arguments are the command-line arguments.
@@ -47,7 +47,7 @@ type Selection struct {
 	RerunFlags []string `json:"rerunFlags,omitempty"`
 	// JUnitProperties are the user's own properties for the JUnit file, as KEY=VALUE.
 	JUnitProperties []string `json:"junitProperties,omitempty"`
-	// LeftOut lists the requirements with checks that were skipped because they need other Service CIDRs than the run named.
+	// LeftOut lists the requirements with checks that were skipped because they need a Service CIDR that the run did not select.
 	LeftOut []spec.ID `json:"leftOut,omitempty"`
 	// Unasked lists the claimed requirements for which no check was selected.
 	Unasked []spec.ID `json:"unasked,omitempty"`
@@ -69,7 +69,7 @@ func (s *Selection) Partial() bool {
 	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
 }
 
-// names reports whether a profile or feature is claimed explicitly, rather than by default.
+// names reports whether the selection explicitly claims the given profile or feature, rather than including it by default.
 func (s *Selection) names(name string) bool {
 	return s != nil && (slices.Contains(s.Profiles, spec.Profile(name)) || slices.Contains(s.Features, name))
 }
@@ -108,7 +108,7 @@ const (
 	Unlisted check.Verdict = "unexpected-pass"
 )
 
-// ownExcuses counts the failed requirements that the user's own known deviations cover.
+// ownExcuses returns the number of failed requirements that are covered by entries of the user's expectations file.
 func (r *Report) ownExcuses() int {
 	ids := map[spec.ID]bool{}
 	for _, c := range r.Checks {
@@ -129,7 +129,7 @@ func (r *Report) list() string {
 	return r.Selection.Expectations
 }
 
-// judged returns a phrase that says how many requirements were tested, out of how many if the report records the total.
+// judged returns a phrase such as "5 of 7 requirements tested". It omits the total if the report does not record one.
 func (r *Report) judged() string {
 	n := r.Summary.Requirements
 	switch {

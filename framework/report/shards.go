@@ -108,7 +108,6 @@ func (s ShardReport) validate() error {
 	return nil
 }
 
-// checkSameRun returns an error if the two shards are not from the same run.
 func (s ShardReport) checkSameRun(o ShardReport) error {
 	a, b := o.Selection.Shard, s.Selection.Shard
 	if a.Of != b.Of || a.Checks != b.Checks {
@@ -121,7 +120,7 @@ func (s ShardReport) checkSameRun(o ShardReport) error {
 		return fmt.Errorf("%s and %s are from different runs: %w", o.Path, s.Path, err)
 	}
 	first, second := o.sharedFields(), s.sharedFields()
-	if a.Plan != "" { // the shards had different clusters, and some may not have seen the proxy
+	if a.Plan != "" { // the shards had different clusters, and some of those clusters may have had no proxy
 		differs := func(name string, _ json.RawMessage) bool {
 			switch name {
 			case "candidate.implementation", "candidate.version", "candidate.tier":
@@ -182,7 +181,7 @@ func firstDifference(a, b map[string]json.RawMessage) (name, x, y string) {
 	return "", "", ""
 }
 
-// diffExcerpt formats a value for a message that compares it with other. A long value is cut to the part where the two start to differ.
+// diffExcerpt formats a value for a message that compares it with another value. A long value is cut to the part where the two start to differ.
 func diffExcerpt(value, other json.RawMessage) string {
 	const short, before = 60, 20
 	text, lead, trail := string(value), "", ""

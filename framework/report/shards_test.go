@@ -19,10 +19,10 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// shardsOf returns the reports of n shards of a run, as if read from files. in assigns each result to a shard.
-func shardsOf(t fatalReporter, run Run, results []check.Result, n int, in func(check.Result) int) (shards []ShardReport) {
+// shardsOf returns the reports of n shards of a run, as if read from files. shardOf assigns each result to a shard.
+func shardsOf(t fatalReporter, run Run, results []check.Result, n int, shardOf func(check.Result) int) (shards []ShardReport) {
 	for i := range n {
-		mine := slices.DeleteFunc(slices.Clone(results), func(r check.Result) bool { return in(r) != i })
+		mine := slices.DeleteFunc(slices.Clone(results), func(r check.Result) bool { return shardOf(r) != i })
 		part := run
 		part.Planned = len(mine)
 		selection := *run.Selection
@@ -93,7 +93,7 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 	}, results
 }
 
-// With a random seed, the 20 inputs of -short can lack a kind of run that a test requires. -rapid.seed overrides this.
+// With a random seed, the 20 inputs that -short generates may miss a kind of run that a test requires. -rapid.seed overrides this seed.
 func init() { _ = flag.Set("rapid.seed", "1") }
 
 // The merged report must equal, byte for byte, what one process would have written. Blocking, known deviations, unexpected

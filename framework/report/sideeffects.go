@@ -23,7 +23,7 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 		return false
 	case q.ID == spec.AllocBandOffsetFormula && r.provesOffsetWrong(), q.Verdict != verdict.Blocked:
 		return true
-	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // those checks assume that the offset is right
+	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // the checks of the band order assume that the band offset is right
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
@@ -32,8 +32,8 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 	})
 }
 
-// failsOnlyIndirectly reports whether the failures of id are probably side effects: none of them is direct evidence against id's behavior, and
-// another behavior has a failure that is direct evidence against it.
+// failsOnlyIndirectly reports whether the failures of requirement id are probably side effects. That is so if none of them is direct
+// evidence against id's behavior, while some other behavior has a failure that is direct evidence.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
 		switch behavior := spec.BehaviorOf(f.Requirement); {

@@ -28,10 +28,10 @@ type summaryItem struct {
 
 // Limits on the summary. The report files have the rest.
 const (
-	maxSummaryItems          = 5   // items in most rows
-	maxSummaryFailures       = 10  // items in the row of failures
-	maxSummaryIDs            = 3   // requirement IDs in one item
-	maxSummarySentenceLength = 240 // length of the sentence about one failure
+	maxSummaryItems          = 5   // the maximum number of items in most rows
+	maxSummaryFailures       = 10  // the maximum number of items in the row of failures
+	maxSummaryIDs            = 3   // the maximum number of requirement IDs in one item
+	maxSummarySentenceLength = 240 // the maximum length of the sentence about one failure
 	maxSummaryTextLength     = 600
 )
 
@@ -94,10 +94,10 @@ func (r *Report) failedItems() (items []summaryItem) {
 	reported := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.shortSentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // the failure itself has the details
+		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // the details are printed with the full failure instead
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
-		item := summaryItem{Text: words.Say("labelled", withLevel(id), sentence), Anchor: "failure-" + string(id)}
+		item := summaryItem{Text: words.Say("labelled", idWithLevel(id), sentence), Anchor: "failure-" + string(id)}
 		if len(v.Also) > 0 {
 			item.Text = words.Say("aside", item.Text, words.Say("fail-with-it", len(v.Also)))
 		}
@@ -108,7 +108,7 @@ func (r *Report) failedItems() (items []summaryItem) {
 	}
 	for _, v := range r.Results() {
 		if v.Verdict == check.NonConformant && !v.KnownDeviation && !reported[v.ID] {
-			items = append(items, summaryItem{Text: withLevel(v.ID), Anchor: string(v.ID)})
+			items = append(items, summaryItem{Text: idWithLevel(v.ID), Anchor: string(v.ID)})
 		}
 	}
 	items = truncateItems(maxSummaryFailures, items)
@@ -118,8 +118,8 @@ func (r *Report) failedItems() (items []summaryItem) {
 	return items
 }
 
-// withLevel returns the ID of a failed requirement with its level. Below MUST, it adds that the failure does not fail the run.
-func withLevel(id spec.ID) words.Phrase {
+// idWithLevel returns the ID and level of a failed requirement. Below MUST level, the phrase also says that the run does not fail.
+func idWithLevel(id spec.ID) words.Phrase {
 	q := spec.Default().Get(id)
 	switch {
 	case q == nil:
@@ -130,17 +130,17 @@ func withLevel(id spec.ID) words.Phrase {
 	return words.Say("aside", id, words.Say("optional-level", q.Level))
 }
 
-// blockedItems returns one summary item for each failure that left other requirements inconclusive, with their number.
+// blockedItems returns one summary item for each failure that left other requirements inconclusive, with the number of those requirements.
 func (r *Report) blockedItems() (items []summaryItem) {
 	blocked := slices.DeleteFunc(r.Results(), func(v RequirementVerdict) bool { return v.Verdict != check.Unknown || len(v.BlockedBy) == 0 })
 	cause := func(v RequirementVerdict) string { return formatIDList(v.BlockedBy) }
-	for _, g := range largestFirst(groupBy(blocked, cause)) {
+	for _, g := range sortLargestFirst(groupBy(blocked, cause)) {
 		items = append(items, summaryItem{Text: words.Say("list", words.Count("n-requirements", len(g)), words.Say("because-of", cause(g[0])))})
 	}
 	return truncateItems(maxSummaryItems, items)
 }
 
-// inconclusiveItems describes what went wrong with the run, and then groups the undecided requirements by reason.
+// inconclusiveItems describes what went wrong with the run, and then groups the inconclusive requirements by reason.
 func (r *Report) inconclusiveItems() []summaryItem {
 	var ended, undecided []summaryItem
 	for _, e := range r.Ended {
@@ -157,7 +157,7 @@ func (r *Report) inconclusiveItems() []summaryItem {
 	if n := r.CutOff(); n > 0 {
 		ended = append(ended, summaryItem{Text: words.Say("did-not-run", words.Count("n-checks", n))})
 	}
-	for _, ids := range largestFirst(groupBy(r.idsWithVerdict(check.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
+	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(check.Unknown), func(id spec.ID) string { return normalizeReason(r.whyInconclusive(id)) })) {
 		undecided = append(undecided, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(r.whyInconclusive(ids[0]))), Anchor: string(ids[0])})
 	}
 	return slices.Concat(ended, truncateItems(maxSummaryItems, undecided), r.blockedItems())
@@ -181,7 +181,7 @@ func (r *Report) notApplicableItems() (items []summaryItem) {
 		return nil
 	}
 	why := func(id spec.ID) string { return cmp.Or(r.whyNotApplicable(id), "not claimed") }
-	for _, ids := range largestFirst(groupBy(r.idsWithVerdict(check.NotApplicable), why)) {
+	for _, ids := range sortLargestFirst(groupBy(r.idsWithVerdict(check.NotApplicable), why)) {
 		items = append(items, summaryItem{Text: words.Say("labelled", formatIDList(ids), verbatim(why(ids[0])))})
 	}
 	return truncateItems(maxSummaryItems, items)
@@ -209,7 +209,7 @@ func (r *Report) countItems() []summaryItem {
 func (r *Report) profileItems() (items []summaryItem) {
 	for _, v := range []check.Verdict{check.NonConformant, check.Blocked, check.Unknown, AsExpected, check.NotJudged, InPart, check.Conformant} {
 		if v == check.NotJudged && r.Selection != nil && r.Selection.Partial() {
-			continue // the user did not select them
+			continue // the user did not select the untested profiles
 		}
 		var names []words.Phrase
 		for _, p := range r.ProfileStandings() {
@@ -267,7 +267,7 @@ func (r *Report) runItems() []summaryItem {
 	return itemsOf(joinPhrases(all))
 }
 
-// deviationKindKeys are the translation keys of the kinds of known deviation. A requirement with several kinds counts under the first.
+// deviationKindKeys are the translation keys of the kinds of known deviation. If a requirement has several kinds, the first listed counts.
 var deviationKindKeys = []string{"n-own-excuses", "n-known-bugs", "n-intended", "n-undocumented", "n-known-deviations"}
 
 func deviationKind(x *Expectation) int {
@@ -322,7 +322,7 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 	return items
 }
 
-// joinPhrases joins phrases into a list. all must not be empty.
+// joinPhrases joins one or more phrases into a list.
 func joinPhrases(all []words.Phrase) words.Phrase {
 	if len(all) == 1 {
 		return all[0]
@@ -343,7 +343,7 @@ func groupBy[T any, K comparable](items []T, key func(T) K) (groups [][]T) {
 	return groups
 }
 
-func largestFirst[T any](groups [][]T) [][]T {
+func sortLargestFirst[T any](groups [][]T) [][]T {
 	slices.SortStableFunc(groups, func(a, b []T) int { return len(b) - len(a) })
 	return groups
 }

@@ -37,11 +37,11 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untestedGroups() {
 		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
-			continue // listing it would suggest that the certificate needs it
+			continue // listing this group would suggest that the certificate requires testing it
 		}
 		heading := verbatim(u.reason)
 		if u.remedy != "" {
-			heading = words.Say("needs", verbatim(remedy(u.remedy)))
+			heading = words.Say("needs", verbatim(remedyText(u.remedy)))
 		}
 		var parts []words.Phrase
 		if len(u.whole) > maxNamedUntested {
@@ -101,7 +101,7 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].tested() && o.TestedBy != check.ByUnrestricted { // restrictedItems lists those
+			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // restrictedItems lists the paths that the cluster forbids
 				group(o.TestedBy, o.Reason).paths[o.Path]++
 			}
 		}
@@ -119,7 +119,7 @@ func (r *Report) partlyTestedOutcomes() (all []check.Outcome) {
 		exact[o.Requirement] = true
 	}
 	for _, o := range slices.Concat(r.outcomesIn(verdict.Bounded), r.outcomesIn(verdict.LeftOut)) {
-		superseded := o.State == verdict.Bounded && exact[o.Requirement] // another check has shown more than the sample
+		superseded := o.State == verdict.Bounded && exact[o.Requirement] // another check has fully tested what this check only sampled
 		if v := left[o.Requirement]; v.InPart && v.Level == spec.Must && o.check.OutOfScope == "" && !superseded {
 			delete(left, o.Requirement)
 			all = append(all, *o.Outcome)

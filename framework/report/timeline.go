@@ -53,17 +53,17 @@ type legendEntry struct{ Letter, Name, Class string }
 
 // Dimensions of a timeline, in pixels unless noted.
 const (
-	laneHeight       = 38
-	laneTextHeight   = 13
-	columnGap        = 0.8  // percent, of which half is on each side
-	minBoxWidth      = 3.2  // percent
-	backendColours   = 6    // the number of backend colors in the style sheet
-	maxDrawnSegments = 900  // segments on one page, at less than 300 bytes each
-	minTimeSpan      = 1e-4 // seconds; a shorter span counts as an instant
+	laneHeight        = 38
+	laneTextHeight    = 13
+	columnGap         = 0.8  // gap between columns in percent, half on each side
+	minBoxWidth       = 3.2  // in percent of the picture's width
+	backendColorCount = 6    // the number of backend colors in the style sheet
+	maxDrawnSegments  = 900  // the limit for one page; a segment takes less than 300 bytes
+	minTimeSpan       = 1e-4 // seconds; a shorter span counts as an instant
 )
 
-// timelineOf lays out a timeline, which must be valid.
-func timelineOf(t *check.Timeline) *timelinePicture {
+// newTimelinePicture lays out a timeline, which must be valid.
+func newTimelinePicture(t *check.Timeline) *timelinePicture {
 	marks := t.Marks
 	if len(marks) == 0 {
 		marks = []check.Mark{{What: "–"}}
@@ -154,7 +154,7 @@ func legendOf(lanes []check.Lane) map[probeResult]legendEntry {
 		if backends < 26 {
 			letter = string(rune('A' + backends))
 		}
-		legend[k] = legendEntry{Letter: letter, Name: k.name, Class: fmt.Sprint("b", backends%backendColours)}
+		legend[k] = legendEntry{Letter: letter, Name: k.name, Class: fmt.Sprint("b", backends%backendColorCount)}
 		backends++
 	}
 	return legend
@@ -266,7 +266,7 @@ func drawTimelines(requirements []requirementView) {
 					continue
 				}
 				drawn += segments
-				c.Timelines = append(c.Timelines, timelineOf(e.Timeline))
+				c.Timelines = append(c.Timelines, newTimelinePicture(e.Timeline))
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// largestTimeline has as many lanes, marks and segments as a run keeps.
+// largestTimeline returns a timeline with the maximum number of lanes, marks and segments that a run records.
 func largestTimeline() *check.Timeline {
 	t := &check.Timeline{LanesLeftOut: 8}
 	for i := range 12 {
@@ -46,7 +46,7 @@ func policyChangeTimeline() *check.Timeline {
 }
 
 func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
-	p := timelineOf(policyChangeTimeline())
+	p := newTimelinePicture(policyChangeTimeline())
 	if p.To != "10.96.0.7:80/TCP" || p.Lanes[0].To != "" || len(p.Columns) != 2 {
 		t.Errorf("%+v", p)
 	}
@@ -83,7 +83,7 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 // Whatever a timeline holds, no box leaves its column, covers another one, or is too narrow to be seen.
 func TestBoxesStayInTheirColumn(t *testing.T) {
 	for _, timeline := range []*check.Timeline{policyChangeTimeline(), largestTimeline(), crowdedTimeline(0), crowdedTimeline(1e-9), crowdedTimeline(1e9)} {
-		p := timelineOf(timeline)
+		p := newTimelinePicture(timeline)
 		width := 100 / float64(len(p.Columns))
 		for i, l := range p.Lanes {
 			at, column := 0.0, -1

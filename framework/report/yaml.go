@@ -100,7 +100,7 @@ func (s *profileResult) add(v *RequirementVerdict) {
 		s.OutOfScope = append(s.OutOfScope, v.ID)
 	case v.Level == spec.Must && v.Verdict == check.NotJudged:
 		s.NotJudged = append(s.NotJudged, v.ID)
-	case v.Level != spec.Must || v.untestedOrInapplicable() || v.KnownDeviation:
+	case v.Level != spec.Must || v.isUntestedOrInapplicable() || v.KnownDeviation:
 		s.Statistics.Skipped++
 	case v.Verdict == check.Conformant:
 		s.Statistics.Passed++
@@ -112,7 +112,7 @@ func (s *profileResult) add(v *RequirementVerdict) {
 	}
 }
 
-// conclude sets Result to "failure" if a MUST failed, "partial" if one is inconclusive or untested or if none passed, and otherwise "success".
+// conclude sets Result to "failure" if a MUST failed, "partial" if a MUST is inconclusive or untested or none passed, and otherwise "success".
 func (s *profileResult) conclude() {
 	switch {
 	case s.Statistics.Failed > 0:
