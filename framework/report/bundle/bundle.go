@@ -131,13 +131,13 @@ type Suite struct {
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify takes them from the catalogue.
+	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify reads that set from the catalogue.
 	Claimed func(c Claim) map[spec.ID]bool
-	// Checks returns the names of the checks that a run with the given selection has results for. Verify only tests whether it is nil.
+	// Checks returns the names of the checks that a run with the given selection has results for. Verify only tests whether the field is nil.
 	Checks func(*report.Selection) []string
 }
 
-// Unseal turns an unchanged bundle into a report directory again.
+// Unseal removes the manifest, checksums and signature from an unmodified bundle, which turns it back into a report directory.
 func Unseal(dir string) error {
 	files, err := readDirectory(dir)
 	if err == nil {

@@ -1,5 +1,5 @@
-// Package bundle writes and verifies what a vendor submits: the report of a run of an implementation's whole claim, with its rendered
-// files, logs and checksums. Start with Seal, which writes a bundle, and Verify, which treats every byte of one as untrusted.
+// Package bundle writes and verifies what a vendor submits: the report of a run that tested everything an implementation claims, with its
+// rendered files, logs and checksums. Start with Seal, which writes a bundle, and Verify, which treats every byte of one as untrusted.
 package bundle
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Limits on a bundle that is read. They are about ten times what the largest run writes.
+// Size limits for reading a bundle. They are about ten times what the largest run writes.
 const (
 	maxFiles     = 2000
 	maxFileSize  = 64 << 20
@@ -29,11 +29,11 @@ const (
 	maxNameLength  = 1024
 )
 
-// Files are the files of a bundle by their slash-separated paths.
+// Files maps the slash-separated path of each file in a bundle to the file's content.
 type Files map[string][]byte
 
-// Open reads a bundle, a directory or a .tar.gz of one, into memory. It rejects oversized content, links, and paths outside
-// the directory. The error is one line.
+// Open reads a bundle (a directory or a .tar.gz archive) into memory. It rejects oversized content, links, and paths outside the directory.
+// The error is one line.
 func Open(name string) (Files, error) {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -168,7 +168,7 @@ func (files Files) names() (names []string) {
 }
 
 // archive returns a .tar.gz with the files in the named directory. The same files always give the same bytes.
-func (files Files) archive(folder string) ([]byte, error) {
+func (files Files) archive(dirName string) ([]byte, error) {
 	var out bytes.Buffer
 	zipped, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
 	if err != nil {
@@ -176,7 +176,7 @@ func (files Files) archive(folder string) ([]byte, error) {
 	}
 	archive := tar.NewWriter(zipped)
 	for _, name := range files.names() {
-		header := &tar.Header{Typeflag: tar.TypeReg, Name: path.Join(folder, name), Mode: 0o644, Size: int64(len(files[name])), Format: tar.FormatPAX}
+		header := &tar.Header{Typeflag: tar.TypeReg, Name: path.Join(dirName, name), Mode: 0o644, Size: int64(len(files[name])), Format: tar.FormatPAX}
 		if err := archive.WriteHeader(header); err != nil {
 			return nil, err
 		}

@@ -12,58 +12,58 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// This file has the frozen rules by which old bundles are verified. They need the types of a report, which package legacy cannot import.
+// This file holds the frozen rules for verifying old bundles. The rules need package report, which package legacy cannot import.
 
 func formatOf(r *report.Report) legacy.Format { return legacy.Of(r.SchemaVersion, r.Revision) }
 
 // legacyReasons lists the texts for "not applicable" in reports below revision 4, each with the condition under which it is true. The list
 // is frozen: later reports have a reason code.
-var legacyReasons = []reason{
-	newReason(skippedCheck.otherVersion, "applies to Kubernetes %s, not to %s"),
-	newReason(skippedCheck.featureUnclaimedText, "feature %s is not claimed"),
-	newReason(skippedCheck.profileUnclaimedText, "profile %s is not claimed"),
-	newReason(skippedCheck.featureRejected, "admission control rejects the feature %s: %s",
+var legacyReasons = []legacyReason{
+	newLegacyReason(skippedCheck.isForOtherVersion, "applies to Kubernetes %s, not to %s"),
+	newLegacyReason(skippedCheck.isLegacyFeatureUnclaimed, "feature %s is not claimed"),
+	newLegacyReason(skippedCheck.isLegacyProfileUnclaimed, "profile %s is not claimed"),
+	newLegacyReason(skippedCheck.isFeatureRejected, "admission control rejects the feature %s: %s",
 		"the admission of this candidate refuses the feature %s: %s"),
-	newReason(skippedCheck.usesRejected, "it uses %s, which admission control rejects: %s",
+	newLegacyReason(skippedCheck.usesRejectedFeature, "it uses %s, which admission control rejects: %s",
 		"it uses %s, which the admission of this candidate refuses: %s"),
-	newReason(skippedCheck.usesUnclaimed, "it uses %s, which is not claimed or declared"),
-	newReason(skippedCheck.lacksCapabilityText, "%s does not offer the capability %s"),
-	newReason(skippedCheck.declaredOtherwiseText, "it applies only if %s is declared as %q, but the implementation declares %q",
+	newLegacyReason(skippedCheck.usesUnclaimedFeature, "it uses %s, which is not claimed or declared"),
+	newLegacyReason(skippedCheck.lacksLegacyCapability, "%s does not offer the capability %s"),
+	newLegacyReason(skippedCheck.isLegacyDeclaredOtherwise, "it applies only if %s is declared as %q, but the implementation declares %q",
 		"it is judged where %s is declared to be %q; here it is %q"),
-	newReason(skippedCheck.noLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
+	newLegacyReason(skippedCheck.declaresNoLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
 		"nobody makes load balancers here (load-balancers)"),
-	newReason(skippedCheck.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
-	newReason(skippedCheck.unusableCIDR,
+	newLegacyReason(skippedCheck.hasLoadBalancerClass, "applies to the default load balancer implementation, not to that of class %s"),
+	newLegacyReason(skippedCheck.hasUnusableCIDR,
 		"kube-apiserver requires at least %d addresses in the primary Service CIDR, so it rejects %s",
 		"kube-apiserver takes no primary Service CIDR of fewer than %d addresses such as %s",
 		"kube-apiserver requires an IPv6 prefix of at least 64 bits, so it cannot allocate from %s",
 		"kube-apiserver allocates from no IPv6 Service CIDR with a prefix shorter than 64 bits such as %s",
 		"kube-apiserver %s allows at most 2^20 addresses in a Service CIDR, so it rejects %s",
 		"kube-apiserver %s takes no Service CIDR of more than 2^20 addresses such as %s"),
-	newReason(skippedCheck.invalidCIDRs,
+	newLegacyReason(skippedCheck.hasInvalidCIDRs,
 		"kube-apiserver requires two Service CIDRs to be of different IP families, so it rejects %s and %s",
 		"kube-apiserver takes two Service CIDRs only if they are of different families, not %s and %s",
 		"kube-apiserver accepts at most two Service CIDRs, not %d",
 		"kube-apiserver takes at most two Service CIDRs, not %d"),
-	newReason(skippedCheck.noBands, "the Service CIDR %s is too small to be split into bands",
+	newLegacyReason(skippedCheck.cidrHasNoBands, "the Service CIDR %s is too small to be split into bands",
 		"the range %s has no bands"),
-	newReason(acceptForCheckPrefix("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
+	newLegacyReason(acceptForCheckPrefix("alloc-node-port-"), "the node port range %d-%d is too small to be split into bands",
 		"the node-port range %d-%d has no bands"),
-	newReason(acceptForCheckPrefix("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
+	newLegacyReason(acceptForCheckPrefix("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
 		"numbers are stated of %s, and the check of these fills it"),
-	newReason(skippedCheck.gatesUnsupported, "kube-apiserver %s does not start with the feature gates %v"),
-	newReason(acceptForCheckPrefix("proxy-loadbalancer-node-"),
+	newLegacyReason(skippedCheck.mayNeedUnsupportedGates, "kube-apiserver %s does not start with the feature gates %v"),
+	newLegacyReason(acceptForCheckPrefix("proxy-loadbalancer-node-"),
 		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
 		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
 }
 
-type reason struct {
+type legacyReason struct {
 	holds    func(skippedCheck) bool
 	patterns func() []*regexp.Regexp
 }
 
-func newReason(holds func(skippedCheck) bool, formats ...string) reason {
-	return reason{holds, sync.OnceValue(func() (all []*regexp.Regexp) {
+func newLegacyReason(holds func(skippedCheck) bool, formats ...string) legacyReason {
+	return legacyReason{holds, sync.OnceValue(func() (all []*regexp.Regexp) {
 		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
 		for _, format := range formats {
 			all = append(all, regexp.MustCompile("(?s)^"+verbs.Replace(regexp.QuoteMeta(format))+"$"))
@@ -75,7 +75,7 @@ func newReason(holds func(skippedCheck) bool, formats ...string) reason {
 // maxReasonLength limits the length of the untrusted text that the patterns are matched against.
 const maxReasonLength = 16 << 10
 
-// justifiedByText is like justified, for an old result that has a reason text but no reason code.
+// justifiedByText is like isSkipJustified, but for an old result that has a reason text and no reason code.
 func (a *resultVerifier) justifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if len(c.Reason) > maxReasonLength {
 		return false
@@ -87,36 +87,36 @@ func (a *resultVerifier) justifiedByText(c *report.CheckVerdict, d *catalogues.C
 			}
 		}
 	}
-	// Schema 1 also uses "not applicable" for whatever a run could not test, so such a report is at best conformant in part.
-	return a.countUnverifiable(formatOf(a.Report).NoUntested)
+	// Schema 1 also uses "not applicable" for whatever a run could not test, so a schema 1 report is at best conformant in part.
+	return a.acceptUnverified(formatOf(a.Report).NoUntested)
 }
 
 // Below revision 3, any unclaimed requirement made its whole check not applicable.
-func (s skippedCheck) featureUnclaimedText() bool {
-	return s.featureUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutFeature()
+func (s skippedCheck) isLegacyFeatureUnclaimed() bool {
+	return s.isFeatureUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutFeature()
 }
 
-func (s skippedCheck) profileUnclaimedText() bool {
-	return s.profileUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutProfile()
+func (s skippedCheck) isLegacyProfileUnclaimed() bool {
+	return s.isProfileUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutProfile()
 }
 
-func (s skippedCheck) lacksCapabilityText() bool {
-	if missing := spec.Capability(s.values[1]); formatOf(s.Report).NoUntested {
-		return s.countUnverifiable(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
+func (s skippedCheck) lacksLegacyCapability() bool {
+	if missing := spec.Capability(s.reasonArgs[1]); formatOf(s.Report).NoUntested {
+		return s.acceptUnverified(slices.Contains(s.check.Needs, missing) || missing == spec.ChosenServiceCIDR)
 	}
 	return s.lacksCapability()
 }
 
 // Below revision 3, no profile overrode a declaration. In schema 1, a missing declaration also made a check not applicable.
-func (s skippedCheck) declaredOtherwiseText() bool {
+func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
 	if f := formatOf(s.Report); f.NoSymptoms {
-		return s.countUnverifiable(s.declaresAnotherValue() && (s.values[2] != "" || f.NoUntested))
+		return s.acceptUnverified(s.declaresAnotherValue() && (s.reasonArgs[2] != "" || f.NoUntested))
 	}
-	return s.declaredOtherwise()
+	return s.isDeclaredOtherwise()
 }
 
-// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check, in a report below revision 3. Such a
-// result names only one known deviation, but each requirement that it diagnosed as failed must have one.
+// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check, in a report below revision
+// 3. A result in that format names only one known deviation, but each requirement diagnosed as failed needs its own.
 func (a *resultVerifier) kubernetesFailsByDefault(c *report.CheckVerdict) bool {
 	if formatOf(a.Report).NoScope || c.KnownDeviation == nil {
 		return false

@@ -16,37 +16,37 @@ import (
 // skippedCheck is a "not applicable" result that is being verified. values holds the arguments parsed from its reason text.
 type skippedCheck struct {
 	*resultVerifier
-	result *report.CheckVerdict
-	check  *catalogues.Check
-	values []string
+	result     *report.CheckVerdict
+	check      *catalogues.Check
+	reasonArgs []string
 }
 
-// justified reports whether the reason that c gives for being not applicable is true, given the check's definition d and the claim.
-func (a *resultVerifier) justified(c *report.CheckVerdict, d *catalogues.Check) bool {
+// isSkipJustified reports whether c's reason for being "not applicable" is true, given the check's definition d and the claimed features.
+func (a *resultVerifier) isSkipJustified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if code := c.Recorded()[0].Reason; code != "" && !formatOf(a.Report).NoReasons {
 		return skippedCheck{a, c, d, nil}.reasonCodeHolds(code)
 	}
 	return a.justifiedByText(c, d)
 }
 
-// reasonCodeHolds reports whether code is true of the check and the claim, for any version, feature or CIDR that it could refer to.
+// reasonCodeHolds reports whether the "not applicable" reason code is true for some version, feature or CIDR that it could refer to.
 func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
-	try := func(condition func(skippedCheck) bool, values ...string) bool {
-		s.values = values
+	try := func(condition func(skippedCheck) bool, reasonArgs ...string) bool {
+		s.reasonArgs = reasonArgs
 		return condition(s)
 	}
 	switch code {
 	case verdict.OtherVersion:
-		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skippedCheck.otherVersion, v, s.Candidate.Version) })
+		return slices.ContainsFunc(s.check.Versions, func(v string) bool { return try(skippedCheck.isForOtherVersion, v, s.Candidate.Version) })
 	case verdict.Unclaimed:
 		return slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool {
 			q := s.index.Requirements.Get(id)
-			return try(skippedCheck.featureUnclaimed, q.Feature) || try(skippedCheck.profileUnclaimed, string(q.Profile)) || try(skippedCheck.featureRejected, q.Feature)
+			return try(skippedCheck.isFeatureUnclaimed, q.Feature) || try(skippedCheck.isProfileUnclaimed, string(q.Profile)) || try(skippedCheck.isFeatureRejected, q.Feature)
 		})
 	case verdict.UsesUnclaimed:
-		return try(skippedCheck.usesUnclaimed, string(spec.HostAccess)) || try(skippedCheck.usesUnclaimed, string(spec.Hairpin)) ||
+		return try(skippedCheck.usesUnclaimedFeature, string(spec.HostAccess)) || try(skippedCheck.usesUnclaimedFeature, string(spec.Hairpin)) ||
 			slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool {
-				return try(skippedCheck.usesRejected, q.Feature) || try(skippedCheck.usesUnclaimed, q.Feature)
+				return try(skippedCheck.usesRejectedFeature, q.Feature) || try(skippedCheck.usesUnclaimedFeature, q.Feature)
 			})
 	case verdict.NoCapability:
 		return slices.ContainsFunc(s.check.Needs, func(n spec.Capability) bool {
@@ -55,7 +55,7 @@ func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
 	case verdict.Unsupported:
 		for d := range requirementPrefixByDeclaration {
 			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
-				return try(skippedCheck.declaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
+				return try(skippedCheck.isDeclaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
 			}) {
 				return true
 			}
@@ -64,16 +64,18 @@ func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
 		if shared := s.Candidate.Shared; shared != nil && s.result.ServiceCIDR == "" {
 			cidrs = strings.Split(shared.ServiceCIDRs, ",")
 		}
-		return slices.ContainsFunc(cidrs, func(cidr string) bool { return try(skippedCheck.unusableCIDR, cidr) || try(skippedCheck.noBands, cidr) }) ||
-			s.invalidCIDRs() || s.noLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.noSingleAddressPool() || s.gatesUnsupported() ||
+		return slices.ContainsFunc(cidrs, func(cidr string) bool {
+			return try(skippedCheck.hasUnusableCIDR, cidr) || try(skippedCheck.cidrHasNoBands, cidr)
+		}) ||
+			s.hasInvalidCIDRs() || s.declaresNoLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.lacksSingleAddressPool() || s.mayNeedUnsupportedGates() ||
 			try(acceptForCheckPrefix("alloc-node-port-")) || try(acceptForCheckPrefix("alloc-upper-band-first")) || try(acceptForCheckPrefix("proxy-loadbalancer-node-"))
 	default:
 		return false
 	}
 }
 
-// countUnverifiable returns plausible. If that is true, it also counts the result as one that only repeating the run could confirm.
-func (a *resultVerifier) countUnverifiable(plausible bool) bool {
+// acceptUnverified returns its argument. If that is true, it also counts the result among those that only repeating the run could confirm.
+func (a *resultVerifier) acceptUnverified(plausible bool) bool {
 	if plausible {
 		a.unverifiableCount++
 	}
@@ -88,82 +90,82 @@ func (a *resultVerifier) rejectionMessage(feature string) string {
 	return a.Candidate.Admission.Refused[feature]
 }
 
-func (a *resultVerifier) claims(feature string) bool {
+func (a *resultVerifier) claimsFeature(feature string) bool {
 	return a.scope.Allows(feature, a.index.Requirements) && !slices.Contains(a.scope.Unserved, feature)
 }
 
-func (a *resultVerifier) includes(id spec.ID) bool {
+func (a *resultVerifier) claimsRequirement(id spec.ID) bool {
 	return a.scope.Includes(a.index.Requirements.Get(id))
 }
 
 // firstUnclaimedRequirement returns the first requirement of a check that is outside the claim, or nil.
 func (a *resultVerifier) firstUnclaimedRequirement(c *report.CheckVerdict) *spec.Requirement {
 	for _, id := range c.Requirements {
-		if !a.includes(id) {
+		if !a.claimsRequirement(id) {
 			return a.index.Requirements.Get(id)
 		}
 	}
 	return nil
 }
 
-func (s skippedCheck) otherVersion() bool {
-	admits, err := spec.ParseVersions(s.values[0])
-	return err == nil && slices.Contains(s.check.Versions, s.values[0]) && s.values[1] == s.Candidate.Version && !admits(s.values[1])
+func (s skippedCheck) isForOtherVersion() bool {
+	admits, err := spec.ParseVersions(s.reasonArgs[0])
+	return err == nil && slices.Contains(s.check.Versions, s.reasonArgs[0]) && s.reasonArgs[1] == s.Candidate.Version && !admits(s.reasonArgs[1])
 }
 
 func (s skippedCheck) leavesOutFeature() bool {
 	q := s.firstUnclaimedRequirement(s.result)
-	return q != nil && q.Feature == s.values[0] && !s.claims(q.Feature)
+	return q != nil && q.Feature == s.reasonArgs[0] && !s.claimsFeature(q.Feature)
 }
 
 func (s skippedCheck) leavesOutProfile() bool {
 	q := s.firstUnclaimedRequirement(s.result)
-	return q != nil && string(q.Profile) == s.values[0] && s.claims(q.Feature)
+	return q != nil && string(q.Profile) == s.reasonArgs[0] && s.claimsFeature(q.Feature)
 }
 
-func (s skippedCheck) featureUnclaimed() bool {
-	return s.leavesOutFeature() && !s.includes(s.result.Requirements[0])
+func (s skippedCheck) isFeatureUnclaimed() bool {
+	return s.leavesOutFeature() && !s.claimsRequirement(s.result.Requirements[0])
 }
 
-func (s skippedCheck) profileUnclaimed() bool {
-	return s.leavesOutProfile() && !slices.ContainsFunc(s.result.Requirements, s.includes)
+func (s skippedCheck) isProfileUnclaimed() bool {
+	return s.leavesOutProfile() && !slices.ContainsFunc(s.result.Requirements, s.claimsRequirement)
 }
 
-func (s skippedCheck) featureRejected() bool {
-	return s.rejectionMessage(s.values[0]) != "" &&
-		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.values[0] })
+func (s skippedCheck) isFeatureRejected() bool {
+	return s.rejectionMessage(s.reasonArgs[0]) != "" &&
+		slices.ContainsFunc(s.check.Requirements, func(id spec.ID) bool { return s.index.Requirements.Get(id).Feature == s.reasonArgs[0] })
 }
 
-func (s skippedCheck) usesRejected() bool {
-	return s.countUnverifiable(s.rejectionMessage(s.values[0]) != "")
+func (s skippedCheck) usesRejectedFeature() bool {
+	return s.acceptUnverified(s.rejectionMessage(s.reasonArgs[0]) != "")
 }
 
-// usesUnclaimed reports whether the features in the reason are unclaimed. It cannot verify that the check uses them, which only a run shows.
-func (s skippedCheck) usesUnclaimed() bool {
+// usesUnclaimedFeature reports whether the features named in the skip reason are unclaimed. Only a run could show that the check really uses them.
+func (s skippedCheck) usesUnclaimedFeature() bool {
 	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.scope.Profiles, q.AlsoIn) {
-		return false // that profile requires hairpin traffic, whatever the implementation declares
+		return false // a claimed profile requires hairpin traffic, whatever the implementation declares
 	}
 	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
-	for name := range strings.SplitSeq(s.values[0], ", ") {
+	for name := range strings.SplitSeq(s.reasonArgs[0], ", ") {
 		if value, ok := everywhere[spec.Declarable(name)]; ok {
 			if s.Candidate.Declarations[spec.Declarable(name)] == value || !slices.Contains(s.check.Needs, spec.DataPlane) {
 				return false
 			}
-		} else if s.claims(name) || !slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool { return q.Feature == name }) {
+		} else if s.claimsFeature(name) || !slices.ContainsFunc(s.index.Requirements.Requirements, func(q spec.Requirement) bool { return q.Feature == name }) {
 			return false
 		}
 	}
-	return s.countUnverifiable(slices.ContainsFunc(s.result.Requirements, s.includes))
+	return s.acceptUnverified(slices.ContainsFunc(s.result.Requirements, s.claimsRequirement))
 }
 
 func (s skippedCheck) lacksCapability() bool {
-	c, missing := &s.Candidate, spec.Capability(s.values[1])
-	if s.values[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
+	c, missing := &s.Candidate, spec.Capability(s.reasonArgs[1])
+	if s.reasonArgs[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
 		return false
 	}
-	// A run on several clusters reports the capabilities of all. A cluster without nodes has none of kube-proxy's capabilities.
-	if c.Has(missing) && len(s.cidrs[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
-		return s.countUnverifiable(check.NotApplicableWithout(&candidate.Description{}, missing))
+	// A run on several clusters reports their combined capabilities, but a cluster without nodes has none of kube-proxy's capabilities.
+	if c.Has(missing) && len(s.cidrsByCheck[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
+		return s.acceptUnverified(check.NotApplicableWithout(&candidate.Description{}, missing))
 	}
 	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
 }
@@ -173,60 +175,60 @@ var requirementPrefixByDeclaration = map[spec.Declarable]string{
 	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
 }
 
-func (s skippedCheck) declared(d spec.Declarable, value string) bool {
+func (s skippedCheck) declaresValue(d spec.Declarable, value string) bool {
 	prefix, ok := requirementPrefixByDeclaration[d]
 	return ok && strings.HasPrefix(s.check.Name, prefix) && s.Candidate.Declarations[d] == value
 }
 
 func (s skippedCheck) declaresAnotherValue() bool {
-	d, needed, value := spec.Declarable(s.values[0]), s.values[1], s.values[2]
-	return s.declared(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed)
+	d, needed, value := spec.Declarable(s.reasonArgs[0]), s.reasonArgs[1], s.reasonArgs[2]
+	return s.declaresValue(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed)
 }
 
-func (s skippedCheck) declaredOtherwise() bool {
-	return s.countUnverifiable(spec.RequiredBy(s.scope.Profiles, spec.Declarable(s.values[0])) == "" && s.values[2] != "" && s.declaresAnotherValue())
+func (s skippedCheck) isDeclaredOtherwise() bool {
+	return s.acceptUnverified(spec.RequiredBy(s.scope.Profiles, spec.Declarable(s.reasonArgs[0])) == "" && s.reasonArgs[2] != "" && s.declaresAnotherValue())
 }
 
-func (s skippedCheck) noLoadBalancers() bool {
-	return s.countUnverifiable(s.declared(spec.LoadBalancers, "none"))
+func (s skippedCheck) declaresNoLoadBalancers() bool {
+	return s.acceptUnverified(s.declaresValue(spec.LoadBalancers, "none"))
 }
 
-func (s skippedCheck) noSingleAddressPool() bool {
+func (s skippedCheck) lacksSingleAddressPool() bool {
 	return len(s.Candidate.LoadBalancer.SingleAddressPool) == 0 && s.check.Stable == "proxy-loadbalancer-created-8"
 }
 
 func (s skippedCheck) hasLoadBalancerClass() bool {
-	return s.values[0] != "" && s.values[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
+	return s.reasonArgs[0] != "" && s.reasonArgs[0] == s.Candidate.LoadBalancer.Class && strings.HasPrefix(s.check.Name, "proxy-loadbalancer-class-")
 }
 
-// cidrInReason returns the Service CIDR that ends the reason, if the check could have run on it.
+// cidrInReason returns the Service CIDR at the end of the skip reason, and whether the check could have run on that CIDR.
 func (s skippedCheck) cidrInReason() (netip.Prefix, bool) {
-	p, err := netip.ParsePrefix(s.values[len(s.values)-1])
+	p, err := netip.ParsePrefix(s.reasonArgs[len(s.reasonArgs)-1])
 	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
 }
 
-// unusableCIDR reports whether the CIDR is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
-func (s skippedCheck) unusableCIDR() bool {
+// hasUnusableCIDR reports whether the CIDR is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
+func (s skippedCheck) hasUnusableCIDR() bool {
 	p, ok := s.cidrInReason()
 	hostBits := p.Addr().BitLen() - p.Bits()
 	return ok && s.result.ServiceCIDR != "" && (hostBits < 3 || hostBits > 20)
 }
 
-func (s skippedCheck) invalidCIDRs() bool {
+func (s skippedCheck) hasInvalidCIDRs() bool {
 	_, err := spec.ParseServiceCIDRs(s.result.ServiceCIDR)
 	return err != nil && slices.Contains(s.check.ServiceCIDRs, s.result.ServiceCIDR)
 }
 
-func (s skippedCheck) noBands() bool {
+func (s skippedCheck) cidrHasNoBands() bool {
 	p, ok := s.cidrInReason()
-	return s.countUnverifiable(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
+	return s.acceptUnverified(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
 }
 
-func (s skippedCheck) gatesUnsupported() bool {
-	return s.countUnverifiable(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
+func (s skippedCheck) mayNeedUnsupportedGates() bool {
+	return s.acceptUnverified(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
 }
 
-// acceptForCheckPrefix returns a condition that accepts the reason from any check whose name has the prefix.
+// acceptForCheckPrefix returns a condition that accepts a skip reason if the check's name starts with prefix.
 func acceptForCheckPrefix(prefix string) func(skippedCheck) bool {
-	return func(s skippedCheck) bool { return s.countUnverifiable(strings.HasPrefix(s.check.Name, prefix)) }
+	return func(s skippedCheck) bool { return s.acceptUnverified(strings.HasPrefix(s.check.Name, prefix)) }
 }

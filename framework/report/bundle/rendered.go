@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// verdictPatterns has, for each rendered file, a pattern that extracts the overall verdict in every release's layout.
+// verdictPatterns maps each rendered file to a pattern that extracts the overall verdict, whichever release wrote the file.
 var verdictPatterns = map[string]*regexp.Regexp{
 	report.HTMLFile:         regexp.MustCompile(`<p class="verdict \w*"><strong[^>]*>([^<]*)<`),
 	report.MarkdownFile:     regexp.MustCompile(`\A# .*: (.*)`),
@@ -44,8 +44,8 @@ func verifyRenderedByOtherBuild(files Files, r *report.Report) (findings []strin
 	return findings
 }
 
-// compareJUnit compares the outcome of each check, and its reason for not applying, with the test case at its position.
-// Test cases are cut out one at a time, without their output, which bounds what the XML decoder is given.
+// compareJUnit compares each check's outcome and skip reason with the JUnit test case at the same position. It decodes one test case at a
+// time, without its output, to bound the input of the XML decoder.
 func compareJUnit(data []byte, r *report.Report) error {
 	const start, maxCase = "<testcase ", 1 << 20
 	_, rest, _ := bytes.Cut(data, []byte(start))
@@ -55,7 +55,7 @@ func compareJUnit(data []byte, r *report.Report) error {
 		text, rest, _ = bytes.Cut(rest, []byte(start))
 		text, _, _ = bytes.Cut(text, []byte("<system-out>"))
 		var got struct {
-			Properties struct{} `xml:"properties"` // in some schema 1 reports
+			Properties struct{} `xml:"properties"` // only some schema 1 reports have this element
 			Name       string   `xml:"name,attr"`
 			Outcome    *struct {
 				Message string `xml:"message,attr"`

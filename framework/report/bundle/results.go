@@ -24,8 +24,8 @@ type resultVerifier struct {
 	// unverifiableCount counts the "not applicable" results whose reason can be confirmed only by repeating the run.
 	unverifiableCount int
 	findings          []string
-	// cidrs are the Service CIDRs of the results of each check.
-	cidrs map[string][]string
+	// cidrs maps each check's name to the Service CIDRs of its results.
+	cidrsByCheck map[string][]string
 }
 
 func (a *resultVerifier) addFinding(format string, args ...any) {
@@ -35,10 +35,10 @@ func (a *resultVerifier) addFinding(format string, args ...any) {
 // VerifyResults verifies a decoded report against its catalogue: every check exists and tests the right requirements,
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
 func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
-	a := &resultVerifier{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrs: map[string][]string{}}
+	a := &resultVerifier{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrsByCheck: map[string][]string{}}
 	a.scope = verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features, Unserved: r.Candidate.Unserved}
 	for _, c := range r.Checks {
-		a.cidrs[c.Check] = append(a.cidrs[c.Check], c.ServiceCIDR)
+		a.cidrsByCheck[c.Check] = append(a.cidrsByCheck[c.Check], c.ServiceCIDR)
 	}
 	var declared []catalogues.Check
 	if r.Catalogue == spec.Digest() && suite.Checks != nil {
@@ -80,15 +80,15 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 		a.addFinding("check %q is not in the catalogue", c.Check)
 	case len(matching) == 0:
 		a.addFinding("check %q has a different suite or different requirements in the catalogue", c.Check)
-	case !includes(a.claim.ClaimedSuites, c.Suite):
+	case !listAllows(a.claim.ClaimedSuites, c.Suite):
 		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
 	case c.Verdict == check.NotApplicable:
-		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.justified(c, &d) }) {
+		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.isSkipJustified(c, &d) }) {
 			a.addFinding("check %q is not applicable for a reason that does not follow from the claim: %s", c.DisplayName(), c.Reason)
 		}
-	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.includes):
+	case c.Verdict == check.Conformant && !slices.ContainsFunc(c.Requirements, a.claimsRequirement):
 		a.addFinding("check %q passed, but the claim excludes it", c.DisplayName())
-	case c.Failure == nil && slices.ContainsFunc(c.Outcomes, a.wronglyInapplicable):
+	case c.Failure == nil && slices.ContainsFunc(c.Outcomes, a.isWronglyInapplicable):
 		a.addFinding("check %q calls a claimed requirement not applicable", c.DisplayName())
 	case c.Failure != nil && len(c.Failure.Violated) > 0 && !slices.ContainsFunc(c.Failure.Violated, func(id spec.ID) bool { return slices.Contains(c.Requirements, id) }):
 		a.addFinding("check %q failed without violating any of its requirements", c.DisplayName())
@@ -103,13 +103,12 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 	}
 }
 
-// wronglyInapplicable reports whether an outcome calls a claimed requirement not applicable, although its check ran.
-func (a *resultVerifier) wronglyInapplicable(o check.Outcome) bool {
-	return o.State == verdict.Inapplicable && a.includes(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
+// isWronglyInapplicable reports whether an outcome calls a claimed requirement not applicable, although its check ran.
+func (a *resultVerifier) isWronglyInapplicable(o check.Outcome) bool {
+	return o.State == verdict.Inapplicable && a.claimsRequirement(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
-// sameRequirements reports whether a result has the declared requirements, followed only by those that it diagnosed
-// as failed or unknown.
+// sameRequirements reports whether c lists the declared requirements, followed only by requirements that it diagnosed as failed or unknown.
 func (a *resultVerifier) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
@@ -118,8 +117,8 @@ func (a *resultVerifier) sameRequirements(declared []spec.ID, c *report.CheckVer
 	})
 }
 
-// includes reports whether a claim includes a name. An empty claim includes everything.
-func includes[T comparable](claim []T, name T) bool {
+// listAllows reports whether the claimed list contains name. An empty list allows every name.
+func listAllows[T comparable](claim []T, name T) bool {
 	return len(claim) == 0 || slices.Contains(claim, name)
 }
 
@@ -154,16 +153,16 @@ func (a *resultVerifier) verifyCompleteness() {
 			}
 		}
 	}
-	// On other tiers, and with --service-cidr, the clusters' Service CIDRs replace the checks' own.
+	// On tiers other than lab and reference, and with --service-cidr, checks use the cluster's Service CIDRs instead of the ones they declare.
 	ownCIDRs := len(a.claim.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
 	for _, name := range slices.Sorted(maps.Keys(a.index.Checks)) {
 		definitions := a.index.Checks[name]
 		covered := func(d catalogues.Check) bool {
-			return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return !slices.Contains(a.cidrs[name], cidr) })
+			return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return !slices.Contains(a.cidrsByCheck[name], cidr) })
 		}
 		switch {
-		case !includes(a.claim.ClaimedSuites, definitions[0].Suite):
-		case len(a.cidrs[name]) == 0:
+		case !listAllows(a.claim.ClaimedSuites, definitions[0].Suite):
+		case len(a.cidrsByCheck[name]) == 0:
 			a.addFinding("check %q has no result", name)
 		case ownCIDRs && !slices.ContainsFunc(definitions, covered):
 			a.addFinding("check %q needs a result for each of %v", name, definitions[0].ServiceCIDRs)

@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Verify returns a one-line finding for each problem of a bundle, and its report, or nil if that cannot be read. The verdict
-// is not a finding: a non-conformant implementation can have a valid bundle. A catalogue that this binary does not know is a
-// finding. The notes list what could not be confirmed.
+// Verify returns the bundle's report (nil if it is unreadable) and a one-line finding for each problem. The verdict is not a finding: a
+// non-conformant implementation can have a valid bundle. A catalogue that this binary does not know is a finding. The notes list what could
+// not be confirmed.
 func Verify(files Files, suite Suite) (r *report.Report, findings, notes []string) {
 	addFinding := func(format string, args ...any) {
 		findings = append(findings, plaintext.Line(fmt.Sprintf(format, args...)))
@@ -177,8 +177,8 @@ func verifyDeviations(r *report.Report) (findings []string) {
 	return truncateFindings(findings)
 }
 
-// Uncovered returns a line for each claimed profile that is not certified: a MUST in scope was not tested, or the profile is
-// claimed by name and nothing essential to it was tested.
+// Uncovered returns a line for each claimed profile that is not certified: a MUST in scope was not tested, or the profile is claimed by
+// name and its essential requirements were not tested.
 func Uncovered(r *report.Report) (lines []string) {
 	untested := r.UntestedClaims()
 	for _, p := range r.Profiles {
@@ -186,7 +186,7 @@ func Uncovered(r *report.Report) (lines []string) {
 			return slices.Contains(p.Profile.Parts(), part.Profile) && part.MustsOwed() > 0
 		})
 		if n := p.MustsOwed(); n > 0 && !reportedByPart {
-			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, n, firstUntestedMust(r, p.Profile)))
+			lines = append(lines, fmt.Sprintf("profile %s is claimed, but %d of its MUST requirements were not tested%s", p.Profile, n, describeUntestedMust(r, p.Profile)))
 			untested = slices.DeleteFunc(untested, func(name spec.Profile) bool { return name == p.Profile })
 		}
 	}
@@ -196,8 +196,8 @@ func Uncovered(r *report.Report) (lines []string) {
 	return lines
 }
 
-// firstUntestedMust names an untested MUST of the profile, with the reason and what a run needs to test it.
-func firstUntestedMust(r *report.Report, profile spec.Profile) string {
+// describeUntestedMust returns a message suffix that names an untested MUST requirement of the profile, why it is untested, and what it needs.
+func describeUntestedMust(r *report.Report, profile spec.Profile) string {
 	for _, u := range r.NotJudged() {
 		q := spec.Default().Get(u.ID)
 		if !profile.Covers(q) || q.Level != spec.Must || u.OutOfScope {

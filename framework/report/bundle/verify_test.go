@@ -19,34 +19,34 @@ import (
 
 var rounds = flag.Int("rounds", 1, "how many random changes of each kind to try on each published bundle")
 
-var verdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable, report.InPart}
+var allVerdicts = []check.Verdict{check.Conformant, check.NonConformant, check.Unknown, check.Blocked, check.NotJudged, check.NotApplicable, report.InPart}
 
-func pick[T any](rnd *rand.Rand, from []T) *T { return &from[rnd.IntN(len(from))] }
+func pickRandom[T any](rnd *rand.Rand, from []T) *T { return &from[rnd.IntN(len(from))] }
 
 func changeVerdict(rnd *rand.Rand, v *check.Verdict) {
 	for old := *v; *v == old; {
-		*v = *pick(rnd, verdicts)
+		*v = *pickRandom(rnd, allVerdicts)
 	}
 }
 
 func changeCount(rnd *rand.Rand, c *report.Counts, more ...*int) {
-	**pick(rnd, append(more, &c.Conformant, &c.NonConformant, &c.KnownDeviations, &c.Blocked, &c.Unknown, &c.NotJudged, &c.NotApplicable)) += 1 - 2*rnd.IntN(2)
+	**pickRandom(rnd, append(more, &c.Conformant, &c.NonConformant, &c.KnownDeviations, &c.Blocked, &c.Unknown, &c.NotJudged, &c.NotApplicable)) += 1 - 2*rnd.IntN(2)
 }
 
 // reportMutations holds functions that each tamper with one part of a report.
 var reportMutations = map[string]func(*rand.Rand, *report.Report){
 	"run verdict":         func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &r.Verdict) },
-	"profile verdict":     func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Profiles).Verdict) },
-	"requirement verdict": func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Requirements).Verdict) },
-	"check verdict":       func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pick(rnd, r.Checks).Verdict) },
+	"profile verdict":     func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pickRandom(rnd, r.Profiles).Verdict) },
+	"requirement verdict": func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pickRandom(rnd, r.Requirements).Verdict) },
+	"check verdict":       func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pickRandom(rnd, r.Checks).Verdict) },
 	"check count": func(rnd *rand.Rand, r *report.Report) {
-		changeCount(rnd, &r.Summary.Checks, &pick(rnd, r.Requirements).Checks)
+		changeCount(rnd, &r.Summary.Checks, &pickRandom(rnd, r.Requirements).Checks)
 	},
 	"requirement count": func(rnd *rand.Rand, r *report.Report) {
 		changeCount(rnd, &r.Summary.Requirements, &r.Selection.Claimed)
 	},
 	"profile count": func(rnd *rand.Rand, r *report.Report) {
-		p := pick(rnd, r.Profiles)
+		p := pickRandom(rnd, r.Profiles)
 		changeCount(rnd, &p.Requirements, &p.MustsNotJudged)
 	},
 	"reason": func(rnd *rand.Rand, r *report.Report) {
@@ -56,7 +56,7 @@ var reportMutations = map[string]func(*rand.Rand, *report.Report){
 				texts = append(texts, &r.Checks[i].Reason)
 			}
 		}
-		if to, from := *pick(rnd, texts), *pick(rnd, texts); *to != *from {
+		if to, from := *pickRandom(rnd, texts), *pickRandom(rnd, texts); *to != *from {
 			*to = *from
 		} else {
 			*to += " today"
@@ -67,15 +67,15 @@ var reportMutations = map[string]func(*rand.Rand, *report.Report){
 		r.Checks = slices.Delete(r.Checks, i, i+1)
 	},
 	"check added": func(rnd *rand.Rand, r *report.Report) {
-		c := *pick(rnd, r.Checks)
+		c := *pickRandom(rnd, r.Checks)
 		c.ServiceCIDR = "192.0.2.0/24"
 		r.Checks = append(r.Checks, c)
 	},
-	"check renamed": func(rnd *rand.Rand, r *report.Report) { pick(rnd, r.Checks).Check += " well" },
-	"check moved":   func(rnd *rand.Rand, r *report.Report) { pick(rnd, r.Checks).ServiceCIDR = "192.0.2.0/24" },
+	"check renamed": func(rnd *rand.Rand, r *report.Report) { pickRandom(rnd, r.Checks).Check += " well" },
+	"check moved":   func(rnd *rand.Rand, r *report.Report) { pickRandom(rnd, r.Checks).ServiceCIDR = "192.0.2.0/24" },
 }
 
-func clone(r *report.Report) *report.Report {
+func cloneReport(r *report.Report) *report.Report {
 	c := *r
 	c.Checks, c.Requirements, c.Profiles, c.Selection = slices.Clone(r.Checks), slices.Clone(r.Requirements), slices.Clone(r.Profiles), new(*r.Selection)
 	return &c
@@ -117,13 +117,13 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 		if spec.Published(original.Catalogue) == nil {
 			t.Fatalf("%s: add catalogue %s to fixtures/publications.yaml", path, original.Catalogue)
 		}
-		if findings := contentFindings(files, clone(original)); len(findings) > 0 {
+		if findings := contentFindings(files, cloneReport(original)); len(findings) > 0 {
 			t.Errorf("%s, unchanged: %q", path, findings)
 			continue
 		}
 		for _, kind := range slices.Sorted(maps.Keys(reportMutations)) {
 			for range *rounds {
-				r := clone(original)
+				r := cloneReport(original)
 				reportMutations[kind](rnd, r)
 				if len(contentFindings(files, r)) == 0 {
 					t.Errorf("%s: not detected: %s", path, kind)
@@ -134,7 +134,7 @@ func TestEverySingleChangeToAPublishedBundleIsDetected(t *testing.T) {
 	t.Logf("tried %d changes to %d bundles", len(paths)*len(reportMutations)**rounds, len(paths))
 }
 
-// VerifyResults reads neither the totals nor the rendered files, so recomputing those hides none of these edits.
+// VerifyResults reads neither the totals nor the rendered files, so it must detect these edits even if a forger regenerates both.
 func TestAFailureCannotBeExplainedAway(t *testing.T) {
 	files, original := mustOpenBundle(t, "../../../reports/cilium/v1.19.6/ebpf/bundle.tar.gz")
 	at := slices.IndexFunc(original.Checks, func(c report.CheckVerdict) bool { return c.BreaksMust() })
@@ -163,7 +163,7 @@ func TestAFailureCannotBeExplainedAway(t *testing.T) {
 		}
 	}
 	for want, edit := range edits {
-		r := clone(original)
+		r := cloneReport(original)
 		edit(r)
 		if findings, _ := VerifyResults(r, Suite{}); len(findings) == 0 || !strings.Contains(findings[0], want) {
 			t.Errorf("findings %q, want %q", findings, want)
