@@ -87,7 +87,7 @@ func readEntry(dir, name string, suite bundle.Suite) (*Entry, error) {
 	return e, err
 }
 
-// Read verifies a bundle's archive and derives its path in a collection. If mode is empty, it is taken from the report.
+// Read verifies a bundle's archive and derives its path in a collection. An empty mode is taken from the report.
 func Read(file, mode string, suite bundle.Suite) (*Entry, error) {
 	files, err := bundle.Open(file)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	BadgeFile = "badge.svg"
 )
 
-// earlierFile lists the reports of all catalogues but the newest.
+// earlierFile is the page that lists the reports of all catalogues but the newest.
 const earlierFile = "EARLIER.md"
 
 const (

@@ -18,16 +18,16 @@ import (
 const bundlePattern = "*/*/*/" + BundleFile
 
 var (
-	validName         = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]*$`)
-	invalidCharacters = regexp.MustCompile(`[^A-Za-z0-9._+-]+`)
+	validNamePattern         = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._+-]*$`)
+	invalidCharactersPattern = regexp.MustCompile(`[^A-Za-z0-9._+-]+`)
 )
 
 // directoryName turns text into a name that needs no escaping in a path or link. If letters are lost, it appends a hash to keep names unique.
 func directoryName(text string) string {
-	if validName.MatchString(text) {
+	if validNamePattern.MatchString(text) {
 		return text
 	}
-	name := strings.Trim(invalidCharacters.ReplaceAllString(text, "-"), "._+-")
+	name := strings.Trim(invalidCharactersPattern.ReplaceAllString(text, "-"), "._+-")
 	if name == "" || strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) }) {
 		sum := sha256.Sum256([]byte(text))
 		name = strings.TrimPrefix(fmt.Sprintf("%s-%x", name, sum[:4]), "-")
@@ -48,7 +48,7 @@ func Misplaced(dir string) (names []string) {
 	return names
 }
 
-// ModeOf returns the mode under which a collection holds a submitter's bundle, or "" if the file is elsewhere.
+// ModeOf returns the MODE in the path IMPLEMENTATION/VERSION/MODE/bundle.tar.gz of submitter s's bundle, or "" if the path has another form.
 func ModeOf(file string, s *report.Submitter) string {
 	file, _ = filepath.Abs(file) // on error, the path is empty and does not match
 	mode := filepath.Base(filepath.Dir(file))

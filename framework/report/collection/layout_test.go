@@ -13,7 +13,7 @@ func TestEveryNameGetsADirectoryOfItsOwn(t *testing.T) {
 	var seen []string
 	for _, text := range []string{"v1.37.1+k3s1", "v1.37.1-k3s1", "Acme Engine", "../a/b", "..", "容器服务", "容器引擎", "云 K8s", "雲 K8s"} {
 		name := directoryName(text)
-		if !validName.MatchString(name) || slices.Contains(seen, name) {
+		if !validNamePattern.MatchString(name) || slices.Contains(seen, name) {
 			t.Errorf("%q gets %q", text, name)
 		}
 		seen = append(seen, name)

@@ -29,10 +29,10 @@ type Matrix struct {
 	// Declarations are the choices that the implementations declare.
 	Declarations []Declared `json:"declarations"`
 
-	results []map[spec.ID]report.RequirementVerdict // by column
+	results []map[spec.ID]report.RequirementVerdict // one map for each column
 }
 
-func (m *Matrix) result(row Row, column int) string {
+func (m *Matrix) resultText(row Row, column int) string {
 	v := row.Verdicts[column]
 	if v == string(check.Blocked) && column < len(m.results) {
 		v = m.results[column][row.ID].Words()
@@ -58,14 +58,14 @@ type Declared struct {
 
 // Differs reports whether the reports that tested the requirement disagree.
 func (r Row) Differs() bool {
-	return len(distinct(r.Verdicts, NotClaimed, "not judged", "not applicable")) > 1
+	return len(distinctValues(r.Verdicts, NotClaimed, "not judged", "not applicable")) > 1
 }
 
 // Differs reports whether the implementations declare different values.
-func (d Declared) Differs() bool { return len(distinct(d.Values, "")) > 1 }
+func (d Declared) Differs() bool { return len(distinctValues(d.Values, "")) > 1 }
 
-// distinct returns the distinct values that are not in ignored, sorted.
-func distinct(values []string, ignored ...string) []string {
+// distinctValues returns the distinct values that are not in ignored, sorted.
+func distinctValues(values []string, ignored ...string) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(values))), func(v string) bool { return slices.Contains(ignored, v) })
 }
 
@@ -104,14 +104,14 @@ func Compare(all []Entry) *Matrix {
 
 var resultSymbols = map[string]string{"passed": "+", "failed": "X", "known deviation": "k", "inconclusive": "?", "not tested": "n", "not applicable": "-", "not in the report": "."}
 
-const legend = "+ passed  X failed  k known deviation  ? inconclusive  n not tested  - not applicable  . not in the report"
+const symbolLegend = "+ passed  X failed  k known deviation  ? inconclusive  n not tested  - not applicable  . not in the report"
 
-// WriteText writes the matrix for a terminal: a column for each report, and the rows on which they differ, or all.
+// WriteText writes the matrix for a terminal, with a column for each report. It omits rows on which the reports agree, unless all is true.
 func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
-	for i, name := range m.columns(plaintext.Line) {
+	for i, name := range m.columnTitles(plaintext.Line) {
 		fmt.Fprintf(w, "%2d  %s\n", i+1, name)
 	}
-	colours := map[string]string{"X": p.Red, "?": p.Yellow, "k": p.Yellow, "+": p.Green}
+	colors := map[string]string{"X": p.Red, "?": p.Yellow, "k": p.Yellow, "+": p.Green}
 	var head strings.Builder
 	for i := range m.Reports {
 		fmt.Fprintf(&head, "%3d", i+1)
@@ -124,18 +124,18 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 		}
 		shown++
 		for i := range row.Verdicts {
-			sign := resultSymbols[m.result(row, i)]
-			fmt.Fprintf(w, "  %s%s%s", colours[sign], sign, p.Reset)
+			sign := resultSymbols[m.resultText(row, i)]
+			fmt.Fprintf(w, "  %s%s%s", colors[sign], sign, p.Reset)
 		}
 		fmt.Fprintf(w, "  %s (%s)\n", row.ID, row.Level)
 	}
-	fmt.Fprintf(w, "%s\n%s\n", m.rowCountLine(shown), legend)
+	fmt.Fprintf(w, "%s\n%s\n", m.rowCountLine(shown), symbolLegend)
 	for _, d := range m.Declarations {
 		if !all && !d.Differs() {
 			continue
 		}
 		fmt.Fprintf(w, "\n%s\n", plaintext.Line(string(d.Name)+": "+d.About))
-		for _, value := range distinct(d.Values, "") {
+		for _, value := range distinctValues(d.Values, "") {
 			fmt.Fprintf(w, "    %s\n", plaintext.Line(value+": "+strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
@@ -143,7 +143,7 @@ func (m *Matrix) WriteText(w io.Writer, p report.Palette, all bool) {
 
 // WriteMarkdown writes the matrix for a pull request or a step summary.
 func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
-	fmt.Fprintf(w, "| requirement | level | %s |\n|---|---|%s\n", strings.Join(m.columns(report.MarkdownText), " | "), strings.Repeat("---|", len(m.Reports)))
+	fmt.Fprintf(w, "| requirement | level | %s |\n|---|---|%s\n", strings.Join(m.columnTitles(report.MarkdownText), " | "), strings.Repeat("---|", len(m.Reports)))
 	shown := 0
 	for _, row := range m.Requirements {
 		if !all && !row.Differs() {
@@ -152,7 +152,7 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		shown++
 		var cells []string
 		for i := range row.Verdicts {
-			cells = append(cells, m.result(row, i))
+			cells = append(cells, m.resultText(row, i))
 		}
 		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.Level, strings.Join(cells, " | "))
 	}
@@ -161,14 +161,14 @@ func (m *Matrix) WriteMarkdown(w io.Writer, all bool) {
 		if !all && !d.Differs() {
 			continue
 		}
-		for _, value := range distinct(d.Values, "") {
+		for _, value := range distinctValues(d.Values, "") {
 			fmt.Fprintf(w, "| %s: %s | %s | %s |\n", report.MarkdownText(string(d.Name)), d.About, report.MarkdownText(value), report.MarkdownText(strings.Join(d.reportsDeclaring(value, m.Reports), ", ")))
 		}
 	}
 }
 
-// columns returns the escaped names of the reports, with their catalogue versions.
-func (m *Matrix) columns(escape func(string) string) (names []string) {
+// columnTitles returns the escaped names of the reports, with their catalogue versions.
+func (m *Matrix) columnTitles(escape func(string) string) (names []string) {
 	for i, name := range m.Reports {
 		if i < len(m.Catalogues) {
 			name += ", catalogue " + m.Catalogues[i]
