@@ -19,15 +19,14 @@ type requirementOnCIDR struct {
 // failureIndex indexes the failed requirements that no known deviation covers.
 type failureIndex struct {
 	*run
-	failedOn, decided   map[requirementOnCIDR]bool
-	failedAnywhere      map[spec.ID]bool
-	violationsByFeature map[string][]violation
-	// hasUnblockedViolation and rootCauses cache the results of unblockedIn and rootCausesIn.
+	failedOn, hasVerdictOn map[requirementOnCIDR]bool
+	failedAnywhere         map[spec.ID]bool
+	violationsByFeature    map[string][]violation
+	// hasUnblockedViolation and rootCauses cache the results of featureHasUnblockedViolation and rootCausesIn.
 	hasUnblockedViolation map[string]bool
 	rootCauses            map[string][]spec.ID
 }
 
-// addCheck adds the result of a check to the index.
 func (d *failureIndex) addCheck(x *Check) {
 	if x.Failure != nil && x.Failure.Diagnosed { // a diagnosed failure may need a rare combination of settings, so it cannot explain other failures
 		return
@@ -36,9 +35,9 @@ func (d *failureIndex) addCheck(x *Check) {
 		at := requirementOnCIDR{id, x.ServiceCIDR}
 		switch on := x.VerdictOn(id); {
 		case on == check.Conformant:
-			d.decided[at] = true
+			d.hasVerdictOn[at] = true
 		case on == check.NonConformant && !x.Known:
-			d.decided[at], d.failedOn[at], d.failedAnywhere[id] = true, true, true
+			d.hasVerdictOn[at], d.failedOn[at], d.failedAnywhere[id] = true, true, true
 			if q := d.catalogue.Get(id); q != nil && x.Verdict == check.NonConformant {
 				d.violationsByFeature[q.Feature] = append(d.violationsByFeature[q.Feature], violation{at, x})
 			}
@@ -46,9 +45,9 @@ func (d *failureIndex) addCheck(x *Check) {
 	}
 }
 
-// failedAt reports whether the requirement failed on the Service CIDR or, if no check decided it there, on any other.
+// failedAt reports whether requirement p.id failed on p.cidr. If it neither passed nor failed on that CIDR, a failure on any CIDR counts.
 func (d *failureIndex) failedAt(p requirementOnCIDR) bool {
-	if d.decided[p] {
+	if d.hasVerdictOn[p] {
 		return d.failedOn[p]
 	}
 	return d.failedAnywhere[p.id]
@@ -66,9 +65,9 @@ func (d *failureIndex) failedPrerequisites(p requirementOnCIDR) []spec.ID {
 
 func (d *failureIndex) levelRank(id spec.ID) int { return verdict.Level(d.catalogue, id) }
 
-// markBlocked marks the failures that other requirements explain. A check cannot decide a requirement that builds on a failed one.
-// Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known
-// deviation neither blocks nor is blocked, because it has its own explanation.
+// markBlocked marks the failures that other requirements explain. A check cannot test a requirement that depends on a failed requirement.
+// Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known deviation
+// neither blocks nor is blocked, because it has its own explanation.
 func (r *run) markBlocked() {
 	d := &failureIndex{r, map[requirementOnCIDR]bool{}, map[requirementOnCIDR]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 	for i := range r.checks {
@@ -80,7 +79,7 @@ func (r *run) markBlocked() {
 	r.resolveBlockedRoots()
 }
 
-// resolveBlockedRoots replaces each root that is itself blocked, by a feature that its checks use, with the roots that block it.
+// resolveBlockedRoots replaces each root cause that is itself blocked (through a feature that its checks use) with the root causes behind it.
 func (r *run) resolveBlockedRoots() {
 	open, by := map[spec.ID]bool{}, map[spec.ID][]spec.ID{}
 	for i := range r.checks {
@@ -116,7 +115,7 @@ func (r *run) resolveBlockedRoots() {
 
 func (d *failureIndex) blockCheck(x *Check) {
 	failed := x.Verdict == check.NonConformant || x.Verdict == check.Unknown && x.Reason != check.Interrupted
-	if len(d.failedAnywhere) == 0 && !d.selfDiagnosed(x) || !failed || x.Known {
+	if len(d.failedAnywhere) == 0 && !d.isSelfDiagnosed(x) || !failed || x.Known {
 		return
 	}
 	left := false // whether some requirement remains unblocked
@@ -137,12 +136,12 @@ func (d *failureIndex) blockCheck(x *Check) {
 	}
 }
 
-// selfDiagnosed reports whether the check diagnosed its own failure, which then explains its undecided requirements.
-func (d *failureIndex) selfDiagnosed(x *Check) bool {
+// isSelfDiagnosed reports whether the check identified which requirement it failed. That failure then explains the check's unknown requirements.
+func (d *failureIndex) isSelfDiagnosed(x *Check) bool {
 	return !d.NoScope && x.Failure != nil && x.Failure.Diagnosed
 }
 
-// blockers returns the failed requirements that explain why a check failed one of its own, or left it unknown.
+// blockers returns the failed requirements that explain why check x failed requirement id, or left it unknown.
 func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.ID {
 	at := requirementOnCIDR{id, x.ServiceCIDR}
 	by := d.failedPrerequisites(at)
@@ -151,10 +150,10 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 	case on == check.Unknown: // the check ended before it reached this requirement
 		for _, v := range f.Violated {
 			deeper := d.failedPrerequisites(requirementOnCIDR{v, x.ServiceCIDR})
-			if d.selfDiagnosed(x) {
+			if d.isSelfDiagnosed(x) {
 				deeper = d.blockers(x, v, check.NonConformant)
 			}
-			if d.levelRank(v) < d.levelRank(id) || !d.failedAt(requirementOnCIDR{v, x.ServiceCIDR}) && !d.selfDiagnosed(x) {
+			if d.levelRank(v) < d.levelRank(id) || !d.failedAt(requirementOnCIDR{v, x.ServiceCIDR}) && !d.isSelfDiagnosed(x) {
 				continue
 			}
 			by = append(by, deeper...)
@@ -162,14 +161,14 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 				by = append(by, v)
 			}
 		}
-	case f.SetUp && id == f.Violated[0]: // the set-up depends on the prerequisites of all the check's requirements
+	case f.SetUp && id == f.Violated[0]: // the setup depends on the prerequisites of all the check's requirements
 		for _, own := range f.Undecided {
 			by = append(by, d.failedPrerequisites(requirementOnCIDR{own, x.ServiceCIDR})...)
 		}
 		by = slices.DeleteFunc(by, func(root spec.ID) bool { return root == id })
 	}
 	if len(by) == 0 {
-		return d.featureRoots(x, at)
+		return d.rootCausesViaFeatures(x, at)
 	}
 	return sortedUnique(by)
 }
@@ -188,7 +187,6 @@ func (d *failureIndex) featuresUsedByCase(r *check.Result) (kinds [][]string) {
 	return kinds
 }
 
-// testsFeature reports whether one of the requirements of the check belongs to the feature.
 func (d *failureIndex) testsFeature(r *check.Result, feature string) bool {
 	return slices.ContainsFunc(r.Requirements, func(id spec.ID) bool {
 		known := d.catalogue.Get(id)
@@ -202,29 +200,28 @@ type violation struct {
 	by *Check
 }
 
-// hasOwnCause reports whether no other failure explains v: none of its prerequisites blocks it, and at least one failed case uses no other feature
-// that has an unblocked violation. Only such a violation can explain other failures that use its feature, so that two features never explain each
-// other.
+// hasOwnCause reports whether v is a root cause: no failed prerequisite blocks it, and at least one of its failed cases uses no other
+// broken feature (a feature with an unblocked violation). Only root causes can explain other failures that use their feature, so that two
+// features never explain each other.
 func (d *failureIndex) hasOwnCause(v violation) bool {
-	return d.unblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.by.Result), func(kind []string) bool {
-		return !slices.ContainsFunc(kind, d.unblockedIn)
+	return d.isUnblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.by.Result), func(kind []string) bool {
+		return !slices.ContainsFunc(kind, d.featureHasUnblockedViolation)
 	})
 }
 
-// unblocked reports whether nothing that the requirement builds on explains the violation.
-func (d *failureIndex) unblocked(v violation) bool {
+// isUnblocked reports whether no failed prerequisite of v's requirement explains v.
+func (d *failureIndex) isUnblocked(v violation) bool {
 	return len(d.failedPrerequisites(v.requirementOnCIDR)) == 0
 }
 
-// unblockedIn reports whether a feature has an unblocked violation.
-func (d *failureIndex) unblockedIn(feature string) bool {
+func (d *failureIndex) featureHasUnblockedViolation(feature string) bool {
 	if _, ok := d.hasUnblockedViolation[feature]; !ok {
-		d.hasUnblockedViolation[feature] = slices.ContainsFunc(d.violationsByFeature[feature], d.unblocked)
+		d.hasUnblockedViolation[feature] = slices.ContainsFunc(d.violationsByFeature[feature], d.isUnblocked)
 	}
 	return d.hasUnblockedViolation[feature]
 }
 
-// rootCausesIn returns the requirements of a feature that have a violation with its own cause.
+// rootCausesIn returns the feature's requirements that have a violation that no other failure explains.
 func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	ids, ok := d.rootCauses[feature]
 	if !ok {
@@ -238,9 +235,9 @@ func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	return ids
 }
 
-// featureRoots returns the requirements that may explain the check's failure on p through an optional feature that it uses. These are the
-// feature's requirements that failed for their own cause. It returns nil unless every kind of failed case uses such a feature.
-func (d *failureIndex) featureRoots(x *Check, p requirementOnCIDR) (roots []spec.ID) {
+// rootCausesViaFeatures returns the requirements that may explain the check's failure on p through an optional feature that it uses. These are the
+// feature's requirements whose failure no other failure explains. It returns nil unless every kind of failed case uses such a feature.
+func (d *failureIndex) rootCausesViaFeatures(x *Check, p requirementOnCIDR) (roots []spec.ID) {
 	weight := d.levelRank(p.id)
 	for _, kind := range d.featuresUsedByCase(x.Result) {
 		explained := false

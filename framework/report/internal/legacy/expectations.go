@@ -15,9 +15,9 @@ import (
 
 // The last catalogue versions whose baselines used the symptom field, used the cases field, and lacked the format field, respectively.
 const (
-	lastWithSymptoms  = 26
-	lastWithCases     = 27
-	lastWithoutFormat = 28
+	lastCatalogueWithSymptoms  = 26
+	lastCatalogueWithCases     = 27
+	lastCatalogueWithoutFormat = 28
 )
 
 // Entry holds the fields of a report.Expectation that say what it covers. An old entry describes a failure by its check and its text.
@@ -61,16 +61,15 @@ func (x Entry) Rule(hasFacts bool) func(*check.Outcome) bool {
 	}
 }
 
-// nonEmptyAndAll reports whether the list is not empty and all its items satisfy is.
-func nonEmptyAndAll[T any](list []T, is func(T) bool) bool {
-	return len(list) > 0 && !slices.ContainsFunc(list, func(item T) bool { return !is(item) })
+func nonEmptyAndAll[T any](list []T, predicate func(T) bool) bool {
+	return len(list) > 0 && !slices.ContainsFunc(list, func(item T) bool { return !predicate(item) })
 }
 
 var (
-	// stepsOnlySymptom matches a baseline's symptom for a traffic failure that has only the first words of its steps.
-	stepsOnlySymptom        = regexp.MustCompile(`^(\|?\^(after: |when: |the set-up failed, )[^|]*[^|\\])+$`)
+	// stepsOnlySymptomPattern matches the symptom field of an old baseline entry that describes a traffic failure only by the first words of its steps.
+	stepsOnlySymptomPattern = regexp.MustCompile(`^(\|?\^(after: |when: |the set-up failed, )[^|]*[^|\\])+$`)
 	noAnswerExpectedPattern = regexp.MustCompile(`^\(?(not answered|no answer|dropped|refused|no health|no HTTP)`)
-	httpStatus              = regexp.MustCompile(`HTTP (\d{3})`)
+	httpStatusPattern       = regexp.MustCompile(`HTTP (\d{3})`)
 	noAnswerObservedPattern = regexp.MustCompile(`dropped|refused|unreachable|reset|altered|too big|no backend|, then `)
 	wrongPodResults         = []string{bug.NonEndpoint, bug.RemoteEndpoint, bug.UnreadyEndpoint, bug.TerminatingEndpoint}
 )
@@ -82,9 +81,9 @@ func (x Entry) describesTraffic(c verdict.Case) bool {
 		return false
 	case x.Cases != nil:
 		return x.Symptom == "" && slices.ContainsFunc(*x.Cases, func(s verdict.Signature) bool { return s.Client != "" && patternOf(s).Matches(c.Facts) })
-	case stepsOnlySymptom.MatchString(x.Symptom):
+	case stepsOnlySymptomPattern.MatchString(x.Symptom):
 		return x.Check != ""
-	case len(cells) > 2 && x.Check != "": // it ends with the expected and the observed result
+	case len(cells) > 2 && x.Check != "": // the symptom ends with the expected and the observed result
 		observed := strings.ReplaceAll(cells[len(cells)-1], "× by", "answered")
 		s := verdict.Signature{Expected: cells[len(cells)-2], Observed: observed}
 		for word, kind := range map[string]string{"pod": verdict.FromPod, "host": verdict.FromNode, "external": verdict.FromExternal} {
@@ -121,7 +120,7 @@ func patternOf(s verdict.Signature) bug.Pattern {
 	add(answered && strings.Contains(s.Expected, " on "), bug.WrongPort)
 	add(lost && silent, bug.Refused, bug.Dropped)
 	add(lost && !silent, bug.NoAnswer, bug.BrokenConnection)
-	for _, m := range httpStatus.FindAllStringSubmatch(s.Observed, -1) {
+	for _, m := range httpStatusPattern.FindAllStringSubmatch(s.Observed, -1) {
 		add(true, "http-"+m[1])
 	}
 	add(p.Observed == "", bug.WrongValue)
@@ -132,14 +131,14 @@ func patternOf(s verdict.Signature) bug.Pattern {
 type Failure struct {
 	*check.Outcome
 	Result *check.Result
-	// ToGroup is the failure in the form that package bug groups.
+	// ToGroup is the failure converted to the input of bug.Group.
 	ToGroup []bug.Failure
 }
 
 // Match is a user's old entry, with the failures that it covers in a run.
 type Match[X any] struct {
 	Entry
-	// Origin is the caller's form of the entry.
+	// Origin is the caller's original value from which Entry was converted.
 	Origin  X
 	Covered []Failure
 	// Ran is set if the run has a result of the entry's check. Otherwise that check may be in another shard.
@@ -152,7 +151,7 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 	var matched []Failure
 	var toGroup []bug.Failure
 	var absent []bug.Bug
-	origins, version := map[spec.ID]X{}, lastWithSymptoms
+	origins, version := map[spec.ID]X{}, lastCatalogueWithSymptoms
 	for _, x := range matches {
 		origins[x.Requirement] = x.Origin
 		for _, f := range x.Covered {
@@ -161,7 +160,7 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 		if x.Cases == nil {
 			continue
 		}
-		version = lastWithCases
+		version = lastCatalogueWithCases
 		for _, s := range *x.Cases {
 			if !x.Ran && s.Client != "" {
 				absent = append(absent, bug.Bug{Requirement: x.Requirement, Pattern: bug.Pattern{Observed: patternOf(s).Observed}})
@@ -199,8 +198,8 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 	}
 }
 
-// resembles reports whether f and other may be the same bug, which each generated check reports under its own requirement. They must fail the same
-// requirement, or other must break the requirement of f's first case: directly, or with the same result and destination.
+// resembles reports whether f and other may be the same bug, which different generated checks can report under different requirements. They
+// must fail the same requirement, or other must break the requirement of f's first case: directly, or with the same result and destination.
 func (f Failure) resembles(other Failure) bool {
 	c := f.Facts(false)[0]
 	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.Facts(false), func(d bug.Facts) bool {
@@ -210,11 +209,11 @@ func (f Failure) resembles(other Failure) bool {
 
 // MayExtendTo reports whether Extend may add an entry for the result.
 func MayExtendTo(r *check.Result) bool {
-	return r.Failure != nil && r.Failure.Diagnosed || len(catalogues.OfVersion(lastWithSymptoms).Checks[r.Check]) == 0
+	return r.Failure != nil && r.Failure.Diagnosed || len(catalogues.OfVersion(lastCatalogueWithSymptoms).Checks[r.Check]) == 0
 }
 
-// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. describes
-// is set if the entry matches the check and the facts of the case, and hasFormat if its file has a format field.
+// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. The caller
+// sets describes if the entry matches the check and the facts of the case, and hasFormat if its file has a format field.
 func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bool) bool {
 	names := func(ids ...spec.ID) bool { return slices.ContainsFunc(ids, x.Names) }
 	switch {
@@ -222,7 +221,7 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 		return true
 	case hasFormat:
 		return false
-	case len(c.Breaks) > 0: // the model of API writes finds a bug in more requests than an older file could describe
+	case len(c.Breaks) > 0: // the model-based API check finds a bug in more requests than an older file could describe
 		sameResult := !x.Typed() || x.Observed.Has(c.Facts.Observed)
 		return slices.ContainsFunc(slices.Concat(c.Breaks, c.Formerly), func(id spec.ID) bool {
 			return names(id) || sameResult && names(spec.Default().Foundations(id)...)
@@ -232,13 +231,13 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 	case !describes || f.SetUp || x.Request == "":
 		return false
 	}
-	then := catalogues.OfVersion(lastWithoutFormat).Checks[f.Result.Check] // a wrong response counted against the main requirement of its check
+	then := catalogues.OfVersion(lastCatalogueWithoutFormat).Checks[f.Result.Check] // in that catalogue, a wrong response failed the check's first requirement
 	return len(then) > 0 && names(then[0].Requirements[0]) && !slices.Contains(then[0].Requirements, f.Requirement)
 }
 
 // WasBuiltIn reports whether x was a built-in known deviation in one of the releases that had text-based entries.
 func (x Entry) WasBuiltIn() bool {
-	released := slices.Concat(catalogues.OfVersion(lastWithSymptoms).Deviations, catalogues.OfVersion(lastWithCases).Deviations)
+	released := slices.Concat(catalogues.OfVersion(lastCatalogueWithSymptoms).Deviations, catalogues.OfVersion(lastCatalogueWithCases).Deviations)
 	return slices.ContainsFunc(released, func(d catalogues.Deviation) bool {
 		return d.Requirement == x.Requirement && d.Check == x.Check && d.Symptom == cmp.Or(x.Symptom, d.Symptom)
 	})
@@ -251,7 +250,7 @@ func Baseline(failures []Failure) (entries []Entry) {
 		x, o := Entry{Bug: bug.Bug{Requirement: f.Requirement}, Check: spec.TitledCheck(f.Result.Check)}, *f.Outcome
 		if o.State == verdict.Inconclusive {
 			x.Inconclusive, o.Cases = true, []string{o.Evidence}
-		} else if o.Incidental && !o.SetUp { // the check reported one example, but once the failure is known it reports each case, at any step
+		} else if o.Incidental && !o.SetUp { // the check reported one example, but once the failure is a known deviation it reports every case, at any step
 			o.Cases, o.Observations = nil, nil
 		}
 		if _, listed := symptoms[x]; !listed {
@@ -263,7 +262,7 @@ func Baseline(failures []Failure) (entries []Entry) {
 				signatures[x] = append(signatures[x], s)
 			}
 		}
-		for _, text := range o.Cases { // from an older report, or from an inconclusive outcome
+		for _, text := range o.Cases { // these texts come from an older report or an inconclusive outcome
 			symptoms[x] = append(symptoms[x], symptomOf(text))
 		}
 	}
@@ -276,11 +275,11 @@ func Baseline(failures []Failure) (entries []Entry) {
 	return entries
 }
 
-// runSpecificWord matches the words that differ from run to run: names, addresses, counts and times.
-var runSpecificWord = regexp.MustCompile(`[0-9]|::|conformance-`)
+// runSpecificWordPattern matches the words that differ from run to run: names, addresses, counts and times.
+var runSpecificWordPattern = regexp.MustCompile(`[0-9]|::|conformance-`)
 
-// symptomWords is the number of leading words of a message that identify the assertion. Later words list what was observed, which varies.
-const symptomWords = 8
+// symptomWordCount is the number of leading words of a message that identify the assertion. Later words list what was observed, which varies.
+const symptomWordCount = 8
 
 // responsePattern matches the request and status code that a failure message reports.
 var responsePattern = regexp.MustCompile(`(GET|POST|PUT|PATCH|DELETE) \S+ ([2-5][0-9]{2})\b`)
@@ -294,10 +293,10 @@ func symptomOf(text string) string {
 		status = ".*" + m[1] + ` \S+ ` + m[2]
 	}
 	words := strings.Fields(text)
-	words = words[:min(len(words), symptomWords)]
+	words = words[:min(len(words), symptomWordCount)]
 	for i, word := range words {
 		words[i] = regexp.QuoteMeta(word)
-		if runSpecificWord.MatchString(word) {
+		if runSpecificWordPattern.MatchString(word) {
 			words[i] = `\S+`
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Format says what a report lacks, compared with today's. Every field is false for a new report.
+// Format says which information an old report lacks, compared with the current format. Every field is false for a new report.
 type Format struct {
 	NoUntested bool // schema 1: "not applicable" also stands for "not tested"
 	NoScope    bool // below revision 2: nothing is out of scope, and known deviations depend on the implementation
-	NoSymptoms bool // below revision 3: a known deviation covers any failure of its check, and Decide gives the verdicts
+	NoSymptoms bool // below revision 3: a known deviation covers any failure of its check, and Format.Decide gives the verdicts
 	NoReasons  bool // below revision 4: there are no reason codes, attempts, effects, objections or exit code
 	NoFacts    bool // below revision 5: failed cases have no facts, so they identify no bug
 	NoPasses   bool // below revision 6: the cases that passed are not recorded
@@ -29,16 +29,16 @@ func Of(schema, revision int) Format {
 	return Format{schema < 2, revision < 2, revision < 3, revision < 4, revision < 5, revision < 6, schema, revision}
 }
 
-// lastCatalogue has, for each old revision, the last catalogue version that was published with it.
-var lastCatalogue = []int{22, 22, 25, 26, 27, 28}
+// lastCatalogueByRevision maps each old report revision to the last catalogue version that was published with it.
+var lastCatalogueByRevision = []int{22, 22, 25, 26, 27, 28}
 
-// Mismatches returns a finding if the catalogue version was never published with f's schema version, and another if never with f's revision.
+// Mismatches returns one finding each if the catalogue version was never published with f's schema version, or never with f's revision.
 func (f Format) Mismatches(catalogue int) (findings []string) {
 	const lastWithSchema1 = 2
 	if (f.schema == 1) != (catalogue <= lastWithSchema1) {
 		findings = append(findings, fmt.Sprintf("catalogue %d was not published with report schema %d", catalogue, f.schema))
 	}
-	if f.revision < len(lastCatalogue) && catalogue > lastCatalogue[max(0, f.revision)] {
+	if f.revision < len(lastCatalogueByRevision) && catalogue > lastCatalogueByRevision[max(0, f.revision)] {
 		findings = append(findings, fmt.Sprintf("catalogue %d was not published with report revision %d", catalogue, f.revision))
 	}
 	return findings
@@ -48,7 +48,7 @@ func (f Format) Mismatches(catalogue int) (findings []string) {
 type Check struct {
 	// Result is what the check itself found, so its verdict is never "blocked".
 	*check.Result
-	// Known is set if a known deviation covers the check, and Own if that entry is the user's.
+	// Known is set if a known deviation covers the check, and Own if that deviation comes from the user's expectations file.
 	Known, Own, OutOfScope bool
 	// Entries are all the known deviations that cover cases of the check.
 	Entries []Entry
@@ -57,12 +57,12 @@ type Check struct {
 	Blocked   bool
 }
 
-// MigratePolicy changes a policy, so that verdict.Decide gives the verdicts of the format.
+// MigratePolicy adjusts p so that verdict.Decide follows the rules of report format f.
 func (f Format) MigratePolicy(p *verdict.Policy) {
 	p.RequireComplete, p.IgnoreSettings, p.IgnoreDistance = p.RequireComplete && !f.NoReasons, f.NoReasons, f.NoPasses
 }
 
-// Migrate changes the record of a check, so that verdict.Decide gives it the meaning that it had in the format.
+// Migrate adjusts a check's record so that verdict.Decide interprets it by the rules of report format f.
 func (f Format) Migrate(record *verdict.Record, c Check) {
 	for i := range c.Entries {
 		record.Deviations[i].Legacy = c.Entries[i].Rule(!f.NoFacts)
@@ -73,7 +73,7 @@ func (f Format) Migrate(record *verdict.Record, c Check) {
 	record.Outcomes = c.RecordedBeforeReasons()
 	for i := range record.Outcomes {
 		o := &record.Outcomes[i]
-		if o.Reason == verdict.SetupFailed { // in old reports, a failed set-up did not keep the run from passing
+		if o.Reason == verdict.SetupFailed { // in old reports, a failed setup did not keep the run from passing
 			o.Reason = ""
 		}
 		if f.NoSymptoms && c.Known {

@@ -46,11 +46,11 @@ func (r *run) verdictOn(c *Check, id spec.ID) check.Verdict {
 	}
 }
 
-func worse[A, B ~string](a A, b B) verdict.Verdict {
+func worseVerdict[A, B ~string](a A, b B) verdict.Verdict {
 	return verdict.Verdict(check.Worse(check.Verdict(a), check.Verdict(b)))
 }
 
-// decideRequirements returns the worst verdict of a MUST requirement, ignoring known deviations.
+// decideRequirements fills in r.Requirements. It returns the worst verdict of a MUST requirement, ignoring known deviations.
 func (r *run) decideRequirements() (musts verdict.Verdict) {
 	byID, passed, musts := map[spec.ID]*verdict.Requirement{}, map[spec.ID]bool{}, verdict.NotApplicable
 	for _, c := range r.checks {
@@ -70,9 +70,9 @@ func (r *run) decideRequirements() (musts verdict.Verdict) {
 			if on == check.NotJudged {
 				q.LeftOut++
 			}
-			q.Verdict, q.Broken = worse(q.Verdict, on), q.Broken || on == check.NonConformant && !c.Known
+			q.Verdict, q.Broken = worseVerdict(q.Verdict, on), q.Broken || on == check.NonConformant && !c.Known
 			if q.Level == spec.Must && (!c.Known || on != check.NonConformant) {
-				musts = worse(musts, on)
+				musts = worseVerdict(musts, on)
 			}
 		}
 	}
@@ -103,16 +103,16 @@ func (r *run) decideProfiles() {
 		v := verdict.NotTested
 		for _, q := range all {
 			if q.Level == spec.Must && q.Verdict != verdict.Excused {
-				v = worse(v, q.Verdict)
+				v = worseVerdict(v, q.Verdict)
 			} else if q.Verdict != verdict.NotTested {
-				v = worse(v, verdict.Passed)
+				v = worseVerdict(v, verdict.Passed)
 			}
 		}
 		switch {
 		case v != verdict.Passed:
 		case !r.NoScope && slices.Contains(r.claim.Untestable, p):
 			v = verdict.NotTested
-		case slices.ContainsFunc(all, untestedMust):
+		case slices.ContainsFunc(all, isUntestedMust):
 			v = verdict.InPart
 		}
 		r.Profiles = append(r.Profiles, verdict.Group{Name: string(p), Verdict: v, Members: all})
@@ -120,7 +120,7 @@ func (r *run) decideProfiles() {
 	if !r.NoScope {
 		r.addCompositeProfile(spec.ProfileDistribution)
 	}
-	if r.NoUntested || r.revision < 1 { // profiles did not count the requirements that are not applicable
+	if r.NoUntested || r.revision < 1 { // in these formats, profiles do not count the requirements that are not applicable
 		return
 	}
 	for i, g := range r.Profiles {
@@ -132,7 +132,7 @@ func (r *run) decideProfiles() {
 	}
 }
 
-func untestedMust(q *verdict.Requirement) bool { return q.Level == spec.Must && q.Incomplete }
+func isUntestedMust(q *verdict.Requirement) bool { return q.Level == spec.Must && q.Incomplete }
 
 // addCompositeProfile adds the verdict of a composite profile, if it is claimed by name or all its parts have a verdict.
 func (r *run) addCompositeProfile(whole spec.Profile) {
@@ -145,7 +145,7 @@ func (r *run) addCompositeProfile(whole spec.Profile) {
 		if g.Verdict == verdict.InPart {
 			g.Verdict, complete = verdict.Passed, false
 		}
-		sum.Members, sum.Verdict = append(sum.Members, g.Members...), worse(sum.Verdict, g.Verdict)
+		sum.Members, sum.Verdict = append(sum.Members, g.Members...), worseVerdict(sum.Verdict, g.Verdict)
 		complete = complete && g.Verdict != verdict.NotTested
 	}
 	covered := r.claim.CoversDistribution && found == len(whole.Parts())
@@ -160,15 +160,15 @@ func (r *run) addCompositeProfile(whole spec.Profile) {
 func (r *run) decideRun(musts verdict.Verdict) verdict.Verdict {
 	v, ownDeviation := musts, false
 	if r.claim.Unfinished {
-		v = worse(v, verdict.Unknown)
+		v = worseVerdict(v, verdict.Unknown)
 	}
 	for _, c := range r.checks {
 		if !c.Blocked && (c.Verdict == check.Conformant || c.Verdict == check.NonConformant) {
-			v = worse(v, verdict.Passed) // even if the only decided results are known deviations or below MUST level
+			v = worseVerdict(v, verdict.Passed) // even if the only checks that passed or failed are known deviations or below MUST level
 		}
 		ownDeviation = ownDeviation || c.Own && slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return r.verdictOn(&c, id) == check.NonConformant })
 	}
-	untested := slices.ContainsFunc(r.Requirements, func(q *verdict.Requirement) bool { return q.Checks > 0 && untestedMust(q) })
+	untested := slices.ContainsFunc(r.Requirements, func(q *verdict.Requirement) bool { return q.Checks > 0 && isUntestedMust(q) })
 	switch {
 	case r.claim.UnexpectedPass && v != verdict.Failed:
 		return verdict.UnexpectedPass
