@@ -12,15 +12,15 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-// earlier is the data of the page that lists reports of earlier catalogues, which cannot be compared with the current ones.
-type earlier []reportRow
+// earlierReports is the data of the page that lists reports of earlier catalogues, which cannot be compared with the current reports.
+type earlierReports []reportRow
 
 const earlierTitle = "earlier"
 
-func (earlier) title() string { return words.Say(earlierTitle).String() }
+func (earlierReports) title() string { return words.Say(earlierTitle).String() }
 
 // splitByCatalogue splits the entries into those that use the newest catalogue among them, and the older ones.
-func splitByCatalogue(all []collection.Entry) (current []collection.Entry, older earlier) {
+func splitByCatalogue(all []collection.Entry) (current []collection.Entry, older earlierReports) {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b collection.Entry) int {
 		return catalogues.Version(b.Report.Catalogue) - catalogues.Version(a.Report.Catalogue)
@@ -38,35 +38,35 @@ func splitByCatalogue(all []collection.Entry) (current []collection.Entry, older
 // comparison has a row for each behavior and profile, and a column for each report.
 type comparison struct {
 	Behaviors, Profiles []comparisonRow
-	Key                 []symbol
+	Key                 []resultSymbol
 }
 
 type comparisonRow struct {
 	Name    string
-	Results []symbol
+	Results []resultSymbol
 }
 
-// symbol is a result with the character that stands for it where there is no room for words.
-type symbol struct {
+// resultSymbol is a result with the character that stands for it where there is no room for words.
+type resultSymbol struct {
 	Text, Class string
 	Result      words.Phrase
 	// Meaning is the translation key of the symbol's explanation.
 	Meaning string
 }
 
-func legendSymbols() []symbol {
-	of := func(text string, v check.Verdict, meaning string) symbol {
-		return symbol{text, report.ClassOf(v), report.ProfileVerdict{Verdict: v}.Result(), meaning}
+func legendSymbols() []resultSymbol {
+	of := func(text string, v check.Verdict, meaning string) resultSymbol {
+		return resultSymbol{text, report.ClassOf(v), report.ProfileVerdict{Verdict: v}.Result(), meaning}
 	}
-	return []symbol{
+	return []resultSymbol{
 		of("✓", check.Conformant, "means-passed"), of("◐", report.InPart, "means-in-part"), of("✗", check.NonConformant, "means-failed"),
 		of("≈", report.AsExpected, "means-known"), of("?", check.Unknown, "means-inconclusive"), of("○", check.NotJudged, "means-not-tested"),
 		of("–", check.NotApplicable, "means-not-applicable"),
 	}
 }
 
-// claimsPart reports whether the claimed features omit a requirement of the profile that the claimed suites test.
-func claimsPart(r *report.Report, p spec.Profile) bool {
+// claimsPartOfProfile reports whether profile p has a requirement in the report whose feature is not claimed.
+func claimsPartOfProfile(r *report.Report, p spec.Profile) bool {
 	return r.Selection != nil && len(r.Selection.Features) > 0 && slices.ContainsFunc(r.Requirements, func(v report.RequirementVerdict) bool {
 		q := spec.Default().Get(v.ID)
 		return q != nil && q.Profile == p && !slices.Contains(r.Selection.Features, q.Feature)
@@ -75,8 +75,8 @@ func claimsPart(r *report.Report, p spec.Profile) bool {
 
 func newComparison(entries []*collection.Entry) *comparison {
 	c := &comparison{Key: legendSymbols()}
-	symbolOf := func(result words.Phrase) symbol {
-		i := slices.IndexFunc(c.Key, func(s symbol) bool { return s.Result.String() == result.String() })
+	symbolOf := func(result words.Phrase) resultSymbol {
+		i := slices.IndexFunc(c.Key, func(s resultSymbol) bool { return s.Result.String() == result.String() })
 		if i < 0 {
 			return c.Key[len(c.Key)-1]
 		}
@@ -85,16 +85,16 @@ func newComparison(entries []*collection.Entry) *comparison {
 	for _, b := range spec.Behaviors() {
 		c.Behaviors = append(c.Behaviors, comparisonRow{Name: b.Name})
 	}
-	results := map[spec.Profile][]symbol{}
+	results := map[spec.Profile][]resultSymbol{}
 	for column, e := range entries {
 		for i, b := range e.Report.Behaviors() {
 			c.Behaviors[i].Results = append(c.Behaviors[i].Results, symbolOf(b.Result))
 		}
 		for _, p := range e.Report.ProfileStandings() {
 			if results[p.Profile] == nil {
-				results[p.Profile] = slices.Repeat([]symbol{symbolOf(words.Result(check.NotApplicable))}, len(entries))
+				results[p.Profile] = slices.Repeat([]resultSymbol{symbolOf(words.Result(check.NotApplicable))}, len(entries))
 			}
-			if p.Verdict == check.Conformant && claimsPart(e.Report, p.Profile) {
+			if p.Verdict == check.Conformant && claimsPartOfProfile(e.Report, p.Profile) {
 				p.Verdict = report.InPart
 			}
 			results[p.Profile][column] = symbolOf(p.Result())

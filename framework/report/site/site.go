@@ -30,7 +30,7 @@ import (
 // Start is the site's home page.
 const Start = "index.html"
 
-// earlierPage lists the reports of all catalogues but the newest.
+// earlierPage is the page that lists the reports of all catalogues but the newest.
 const earlierPage = "earlier.html"
 
 // markerFile is a file that only this package writes. It identifies a directory as a site, which may be replaced.
@@ -52,9 +52,9 @@ func Is(dir string) bool {
 	return errStart == nil && errMark == nil
 }
 
-// Make returns the files of the website, by slash-separated path. The entries must be in the order of collection.Open.
+// Make returns the files of the website, keyed by slash-separated path. The entries must be in the order of collection.Open.
 func Make(all []collection.Entry) (map[string][]byte, error) {
-	t, err := templates()
+	t, err := parseTemplates()
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	return s.files, nil
 }
 
-func templates() (*template.Template, error) {
+func parseTemplates() (*template.Template, error) {
 	t := template.New("").Funcs(words.Functions).Funcs(template.FuncMap{"said": report.Said, "under": func(up string, row requirementRow) any {
 		return struct {
 			Up  string
@@ -142,11 +142,11 @@ type builder struct {
 	files     map[string][]byte
 	templates *template.Template
 	newest    []*collection.Entry
-	earlier   earlier
+	earlier   earlierReports
 }
 
-// frame is the data of the layout that all pages share.
-type frame struct {
+// pageFrame is the data of the layout that all pages share.
+type pageFrame struct {
 	Title string
 	// Word is the translation key of the title, if it has one.
 	Word string
@@ -155,15 +155,15 @@ type frame struct {
 	Page any
 }
 
-type titled interface{ title() string }
+type titledPage interface{ title() string }
 
-func (s *builder) write(name, of string, page titled) error {
+func (s *builder) write(name, of string, page titledPage) error {
 	var out bytes.Buffer
-	f := frame{Title: page.title(), Up: strings.Repeat("../", strings.Count(name, "/")), Page: page}
+	f := pageFrame{Title: page.title(), Up: strings.Repeat("../", strings.Count(name, "/")), Page: page}
 	switch page.(type) {
 	case *overview:
 		f.Word = overviewTitle
-	case earlier:
+	case earlierReports:
 		f.Word = earlierTitle
 	}
 	if err := s.templates.ExecuteTemplate(&out, of, f); err != nil {
@@ -201,7 +201,7 @@ type reportRow struct {
 	Date, Tier, Suite    string
 	Reproduce, Suites    string
 	Overview             report.Overview
-	// These are set only on an implementation's page. Newest marks the rows of its newest version.
+	// These fields are set only on an implementation's page. Newest marks the rows of the implementation's newest version.
 	NotMet   []failedRequirement
 	Unjudged []report.Unjudging
 	Newest   bool
@@ -227,7 +227,7 @@ func reportRowOf(e *collection.Entry) reportRow {
 	}
 }
 
-type cell struct{ Class, Verdict, Column string }
+type verdictCell struct{ Class, Verdict, Column string }
 
 // overview is the data of the home page.
 type overview struct {
@@ -246,8 +246,8 @@ type requirementRow struct {
 	Level   spec.Level
 	Feature string
 	Page    string
-	Cells   []cell
-	// Found groups the reports by their result, worst first. It is set only if they disagree.
+	Cells   []verdictCell
+	// Found groups the reports by their result, worst first. It is set only if the reports disagree.
 	Found []resultGroup
 }
 
@@ -278,7 +278,7 @@ func (s *builder) overview() *overview {
 			if !inReport || v.Class() == "na" {
 				continue
 			}
-			row.Cells = append(row.Cells, cell{Class: v.Class(), Verdict: v.Words(), Column: o.Columns[i]})
+			row.Cells = append(row.Cells, verdictCell{Class: v.Class(), Verdict: v.Words(), Column: o.Columns[i]})
 			if v.Class() == "unjudged" {
 				continue
 			}
@@ -320,9 +320,9 @@ type implementation struct {
 	Organization string
 	URL          string
 	Lines        []reportRow
-	History      []history
+	History      []versionChanges
 	Timelines    []timeline
-	Declarations []declared
+	Declarations []declaredValue
 }
 
 // timeline compares the versions of an implementation in one mode, oldest first, on the requirements where they differ.
@@ -332,8 +332,8 @@ type timeline struct {
 	Rows     []requirementRow
 }
 
-// history lists the changes between two versions in one mode.
-type history struct {
+// versionChanges lists the changes between two versions in one mode.
+type versionChanges struct {
 	Mode, Old, New string
 	Counted        words.Phrase
 	Comparable     bool
@@ -345,13 +345,13 @@ type change struct {
 	Page string
 }
 
-type declared struct {
+type declaredValue struct {
 	Name         spec.Declarable
 	About, Value string
 }
 
-// timelines returns a timeline for each mode that has several versions. The entries belong to one implementation, newest first.
-func timelines(entries []*collection.Entry) (all []timeline) {
+// timelinesByMode returns a timeline for each mode that has several versions. The entries belong to one implementation, newest first.
+func timelinesByMode(entries []*collection.Entry) (all []timeline) {
 	var modes []string
 	for _, e := range entries {
 		if !slices.Contains(modes, e.Mode) {
@@ -374,7 +374,7 @@ func timelines(entries []*collection.Entry) (all []timeline) {
 			r := &spec.Default().Requirements[i]
 			row, decided := requirementRow{ID: r.ID, Level: r.Level, Page: requirementPage(r.ID)}, map[string]bool{}
 			for k, version := range t.Versions {
-				c := cell{Class: "na", Verdict: "not in the report", Column: version}
+				c := verdictCell{Class: "na", Verdict: "not in the report", Column: version}
 				if v, inReport := verdicts[k][r.ID]; inReport {
 					c.Class, c.Verdict = v.Class(), v.Words()
 					if c.Class != "na" && c.Class != "unjudged" {
@@ -396,7 +396,7 @@ func (i *implementation) title() string { return i.Name }
 
 func (s *builder) implementation(name string, all []collection.Entry) *implementation {
 	page := &implementation{Name: name}
-	of := map[string]*collection.Entry{} // by mode, the next newer entry
+	of := map[string]*collection.Entry{} // the most recently visited entry of each mode, which is the next newer version
 	var own []*collection.Entry
 	for i := range all {
 		e := &all[i]
@@ -416,13 +416,13 @@ func (s *builder) implementation(name string, all []collection.Entry) *implement
 			page.Organization, page.URL = e.Report.Submitter.Organization, e.Report.Submitter.URL
 			for _, d := range slices.Sorted(maps.Keys(spec.Declarables)) {
 				if value := e.Report.Candidate.Declarations[d]; value != "" {
-					page.Declarations = append(page.Declarations, declared{d, spec.About(d), value})
+					page.Declarations = append(page.Declarations, declaredValue{d, spec.About(d), value})
 				}
 			}
 		}
 		if newer := of[e.Mode]; newer != nil {
 			changes := report.Changes(e.Report, newer.Report)
-			h := history{Mode: e.Mode, Old: e.Version, New: newer.Version, Counted: report.CountedPhrase(changes), Comparable: e.Report.Catalogue == newer.Report.Catalogue}
+			h := versionChanges{Mode: e.Mode, Old: e.Version, New: newer.Version, Counted: report.CountedPhrase(changes), Comparable: e.Report.Catalogue == newer.Report.Catalogue}
 			for _, c := range changes {
 				h.Changes = append(h.Changes, change{c, requirementPage(c.Requirement)})
 			}
@@ -430,7 +430,7 @@ func (s *builder) implementation(name string, all []collection.Entry) *implement
 		}
 		of[e.Mode] = e
 	}
-	page.Timelines = timelines(own)
+	page.Timelines = timelinesByMode(own)
 	return page
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// entry returns an entry whose report gives these verdicts to the first requirements of the catalogue.
-func entry(name, version string, verdicts ...check.Verdict) collection.Entry {
+// entryWithVerdicts returns a collection entry whose report gives these verdicts to the first requirements of the catalogue.
+func entryWithVerdicts(name, version string, verdicts ...check.Verdict) collection.Entry {
 	e := collection.Entry{Implementation: name, Version: version, Mode: "m", Report: &report.Report{}}
 	for i, v := range verdicts {
 		e.Report.Requirements = append(e.Report.Requirements, report.RequirementVerdict{ID: spec.Default().Requirements[i].ID, Verdict: v})
@@ -27,9 +27,9 @@ const (
 
 func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 	all := []collection.Entry{
-		entry("a", "v1", met, check.Unknown, met, broken, broken),
-		entry("b", "v1", met, met, silent, met, broken),
-		entry("c", "v1", met, met, met, met, check.NotJudged),
+		entryWithVerdicts("a", "v1", met, check.Unknown, met, broken, broken),
+		entryWithVerdicts("b", "v1", met, met, silent, met, broken),
+		entryWithVerdicts("c", "v1", met, met, met, met, check.NotJudged),
 	}
 	o := (&builder{newest: newestEntries(all)}).overview()
 	var got []string
@@ -52,9 +52,9 @@ func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 }
 
 func TestTimelineHasTheOldestVersionFirstAndOnlyWhatDiffers(t *testing.T) {
-	newer, older, alone := entry("a", "v2", met, met, silent), entry("a", "v1", met, broken, met), entry("a", "v2", met)
+	newer, older, alone := entryWithVerdicts("a", "v2", met, met, silent), entryWithVerdicts("a", "v1", met, broken, met), entryWithVerdicts("a", "v2", met)
 	alone.Mode = "other"
-	all := timelines([]*collection.Entry{&newer, &alone, &older})
+	all := timelinesByMode([]*collection.Entry{&newer, &alone, &older})
 	if len(all) != 1 || !slices.Equal(all[0].Versions, []string{"v1", "v2"}) {
 		t.Fatalf("timelines %+v, want one of v1 and v2", all)
 	}
@@ -86,7 +86,7 @@ func TestOnlyTheNewestCatalogueIsCompared(t *testing.T) {
 		t.Errorf("symbols %q", got)
 	}
 	current[0].Report.Selection = &report.Selection{Features: []string{"NodePort"}}
-	if !claimsPart(current[0].Report, spec.ProfileCore) || claimsPart(current[1].Report, spec.ProfileCore) {
+	if !claimsPartOfProfile(current[0].Report, spec.ProfileCore) || claimsPartOfProfile(current[1].Report, spec.ProfileCore) {
 		t.Error("a profile of which only a part is claimed is not told from a whole one")
 	}
 }
