@@ -14,13 +14,13 @@ import (
 // Behavior is a group of requirements that every summary reports on.
 type Behavior struct {
 	Name string `json:"name"`
-	// DefinedBy are the requirements that must all have a conclusive result for the behavior to pass.
+	// DefinedBy lists the requirements that must all have a conclusive result for the behavior to pass.
 	DefinedBy []ID `json:"definedBy"`
 	// Requirements are globs for further requirements that count toward the behavior.
 	Requirements []string `json:"requirements"`
 	// Except are globs for requirements that match Requirements, but count toward another behavior.
 	Except []string `json:"except,omitempty"`
-	// FailedByRefusalOf are globs for requirements that affect the behavior in only one way: it fails if they fail by a rejected valid request.
+	// FailedByRefusalOf are globs for requirements outside the behavior. The behavior fails if one of them fails by rejecting a valid request.
 	FailedByRefusalOf []string `json:"failedByRefusalOf,omitempty"`
 }
 

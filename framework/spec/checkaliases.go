@@ -56,7 +56,7 @@ func MatchesCheck(glob func(string) bool, name string) bool {
 	return glob(name) || glob(TitledCheck(name))
 }
 
-// UnusedCheckAliases returns an error that lists the aliases that belong to none of the checks in names.
+// UnusedCheckAliases returns an error that lists the aliases that belong to none of the named checks.
 func UnusedCheckAliases(names []string) error {
 	var problems []error
 	for id, titles := range checkAliases() {

@@ -91,13 +91,13 @@ func (n CheckNames) YAML() ([]byte, error) {
 	return append([]byte(checkNamesFileHeader), data...), err
 }
 
-// serviceCIDRSuffix matches the " [10.96.0.0/24]" that reports append to the name of a check that ran on that Service CIDR.
-var serviceCIDRSuffix = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
+// serviceCIDRSuffixPattern matches the " [10.96.0.0/24]" that reports append to the name of a check that ran on that Service CIDR.
+var serviceCIDRSuffixPattern = regexp.MustCompile(` \[[0-9a-f.:/,]+\]$`)
 
 // Resolve turns a check ID as reports print it, such as "alloc-a-2", into the check's full name. It removes any
 // Service CIDR suffix. Other text, such as a requirement ID or a glob, is otherwise returned unchanged.
 func (n CheckNames) Resolve(printed string) string {
-	name := serviceCIDRSuffix.ReplaceAllString(printed, "")
+	name := serviceCIDRSuffixPattern.ReplaceAllString(printed, "")
 	if dash := strings.LastIndex(name, "-"); dash > 0 && Default().Get(ID(name)) == nil {
 		for _, title := range n[ID(name[:dash])] {
 			if check := name[:dash] + ": " + title; n.ID(check) == name {

@@ -33,7 +33,7 @@ var featureDependencies = map[string][]string{
 	FeatureSourceRanges:        {FeatureLoadBalancer},
 }
 
-// FeaturesWithout returns the sorted features of all requirements, except those listed in absent and the features that depend on them.
+// FeaturesWithout returns the sorted features of all requirements, except the given features and those that depend on them.
 func (c *Catalogue) FeaturesWithout(absent ...string) (features []string) {
 	for _, r := range c.Requirements {
 		lacks := slices.Contains(absent, r.Feature) ||

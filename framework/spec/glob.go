@@ -11,7 +11,7 @@ func Glob(pattern string) (matches func(name string) bool) {
 
 // globMatches matches without compiling the pattern, which keeps it cheap to match many patterns against every check.
 func globMatches(pattern, name string) bool {
-	var afterStar, resume string // the rest of pattern and name at the last "*", for backtracking
+	var afterStar, resume string // what remained of pattern and name at the last "*", for backtracking
 	starred := false
 	for pattern != "" || name != "" {
 		p, pSize := utf8.DecodeRuneInString(pattern)

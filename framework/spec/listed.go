@@ -22,8 +22,8 @@ type listedDeviation struct {
 	Expires     string         `json:"expires"`
 }
 
-// takeListed adds the known deviations from the files dir/IMPLEMENTATION.yaml to their requirements, so that the
-// catalogue need not repeat them. Entries that differ only in their check or proxy mode are merged into one deviation.
+// takeListed adds the built-in known deviations from the files dir/IMPLEMENTATION.yaml to their requirements, so that the catalogue need
+// not repeat them. Entries that differ only in their check or proxy mode are merged into one deviation.
 func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 	names, err := fs.Glob(fsys, path.Join(dir, "*.yaml"))
 	if err != nil {
@@ -48,7 +48,7 @@ func (c *Catalogue) takeListed(fsys fs.FS, dir string) error {
 			}
 			same := func(y listedDeviation) bool { y.ProxyMode = x.ProxyMode; return y == x }
 			if slices.ContainsFunc(list.Deviations[:i], same) {
-				continue // merged into the first entry
+				continue // this entry was already merged into an earlier one
 			}
 			var modes []string
 			for _, y := range list.Deviations[i:] {

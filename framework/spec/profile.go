@@ -11,20 +11,20 @@ type Profile string
 
 // The profiles that are not optional features.
 const (
-	// ProfileCore is required of every implementation: what the documents promise, except optional features.
+	// ProfileCore is required of every implementation: what the Kubernetes documentation promises, except optional features.
 	ProfileCore Profile = "core"
-	// ProfileAPI is what a replacement for kube-apiserver must also do, by API conventions or by kube-apiserver's known behavior.
+	// ProfileAPI is what a replacement for kube-apiserver must do beyond ProfileCore, according to API conventions or kube-apiserver's behavior.
 	ProfileAPI Profile = "kubernetes-api"
-	// ProfileProxy is what a replacement for kube-proxy must also do.
+	// ProfileProxy is what a replacement for kube-proxy must do beyond ProfileCore.
 	ProfileProxy Profile = "kube-proxy"
-	// These cover the documented behavior of each kube-proxy mode.
+	// These profiles cover the documented behavior of each kube-proxy mode.
 	ProfileIPTables Profile = "kube-proxy-iptables"
 	ProfileNFTables Profile = "kube-proxy-nftables"
 	ProfileIPVS     Profile = "kube-proxy-ipvs"
 )
 
-// ProfileDistribution is the behavior that every Kubernetes user relies on. It is composed of other profiles (see
-// Parts), which claiming it also claims. It also covers any other feature that the cluster offers (Requirement.AlsoIn).
+// ProfileDistribution is the behavior that every Kubernetes user relies on. Claiming it also claims the profiles that it is composed of
+// (see Parts). It also covers any other feature that the cluster offers (Requirement.AlsoIn).
 const ProfileDistribution Profile = "distribution"
 
 // Parts returns the profiles that p is composed of, or nil if p is not a composite profile.

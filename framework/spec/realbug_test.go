@@ -10,7 +10,7 @@ func TestRealBugsOfARequirementLeaveOutDuplicates(t *testing.T) {
 	for _, b := range RealBugs(ProxyManyPorts) {
 		urls = append(urls, b.URL())
 	}
-	// kubernetes/kubernetes#102972 breaks the same requirement, but duplicates this report.
+	// kubernetes/kubernetes#102972 breaks the same requirement, but is a duplicate of #99382.
 	if want := []string{"https://github.com/kubernetes/kubernetes/issues/99382"}; !slices.Equal(urls, want) {
 		t.Errorf("the bugs of %s are %v, want %v", ProxyManyPorts, urls, want)
 	}

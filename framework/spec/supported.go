@@ -16,7 +16,7 @@ func SupportedRange() (oldest, newest Version) {
 // is newer than that. Otherwise it returns "".
 func NewerThanSupported(version string) string {
 	newest := releases.Newest().Minor
-	if v, err := ParseVersion(leadingNumbers.FindString(version)); err != nil || v.Minor <= newest {
+	if v, err := ParseVersion(leadingVersionPattern.FindString(version)); err != nil || v.Minor <= newest {
 		return ""
 	}
 	return fmt.Sprintf("1.%d", newest)
@@ -28,7 +28,7 @@ func VersionWarning(version string) string {
 	if UnreadableVersion(version) {
 		return "the Kubernetes version cannot be determined, so checks that depend on it are not tested; the API server's /version must give a release such as v1.37.1"
 	}
-	v, err := ParseVersion(leadingNumbers.FindString(version))
+	v, err := ParseVersion(leadingVersionPattern.FindString(version))
 	oldest, newest := SupportedRange()
 	if err != nil || v.Minor >= oldest.Minor && v.Minor <= newest.Minor {
 		return ""

@@ -16,7 +16,7 @@ import (
 // Languages are the languages of the statements (BCP 47). The English text is normative.
 var Languages = []string{"en", "ja", "zh"}
 
-// Translations are statements by language and requirement.
+// Translations maps a language and a requirement ID to the requirement's translated statement.
 type Translations map[string]map[ID]string
 
 // translationEntry is an entry of a file such as allocation.ja.yaml.

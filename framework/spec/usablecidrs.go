@@ -35,14 +35,13 @@ var reservedRanges = []struct {
 	{"IPv4-mapped", []netip.Prefix{netip.MustParsePrefix("::ffff:0:0/96")}},
 }
 
-// checkServiceCIDR returns an error if p cannot be a Service CIDR.
 func checkServiceCIDR(p netip.Prefix) error {
 	if p.Addr().BitLen()-p.Bits() < minHostBits {
 		return fmt.Errorf("%s is too small: it has no address left for a Service; use a /%d or larger", p, p.Addr().BitLen()-minHostBits)
 	}
 	for _, r := range reservedRanges {
 		for _, addresses := range r.ranges {
-			// netip treats the IPv4-mapped addresses as IPv6, as it should here.
+			// netip treats IPv4-mapped addresses as IPv6, so they overlap only with ::ffff:0:0/96 and not with the IPv4 blocks.
 			if p.Overlaps(addresses) {
 				return fmt.Errorf("%s contains addresses that cannot be cluster IPs: %s (%s)", p, addresses, r.what)
 			}

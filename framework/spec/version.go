@@ -25,11 +25,11 @@ func ParseVersion(text string) (Version, error) {
 
 func (v Version) String() string { return fmt.Sprintf("v1.%d.%d", v.Minor, v.Patch) }
 
-var leadingNumbers = regexp.MustCompile(`^v?[0-9]+(\.[0-9]+){1,2}`)
+var leadingVersionPattern = regexp.MustCompile(`^v?[0-9]+(\.[0-9]+){1,2}`)
 
 // leadingVersion parses the numbers at the start of text, and ignores any vendor or pre-release suffix. So v1.34.0-rc.1 counts as 1.34.0.
 func leadingVersion(text string) (semver.Version, error) {
-	return semver.ParseTolerant(leadingNumbers.FindString(strings.TrimSpace(text)))
+	return semver.ParseTolerant(leadingVersionPattern.FindString(strings.TrimSpace(text)))
 }
 
 // ServerVersion returns the Kubernetes version of a server from the fields of its /version. That is gitVersion if it
