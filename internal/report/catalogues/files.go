@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// records is a catalogue index as a set of JSON lines. The file of each catalogue version lists the lines that it removes from the previous version
+// recordSet is a catalogue index as a set of JSON lines. The file of each catalogue version lists the lines that it removes from the previous version
 // ("-") and those that it adds ("+").
-type records map[string]bool
+type recordSet map[string]bool
 
 // record is one line of a catalogue index. Exactly one of its fields is set.
 type record struct {
@@ -27,19 +27,19 @@ func (r record) String() string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(r) // strings always encode
+	_ = encoder.Encode(r) // a record always encodes
 	return strings.TrimSpace(b.String())
 }
 
-func (all records) add(r record) { all[r.String()] = true }
+func (all recordSet) add(r record) { all[r.String()] = true }
 
-func fileName(version int) string { return fmt.Sprintf("catalogues/%03d.txt", version) }
+func indexFileName(version int) string { return fmt.Sprintf("catalogues/%03d.txt", version) }
 
 // loadRecords returns the records of the given catalogue version, by applying the files of all versions up to it in order.
-func loadRecords(fsys fs.FS, version int) (records, error) {
-	all := records{}
+func loadRecords(fsys fs.FS, version int) (recordSet, error) {
+	all := recordSet{}
 	for v := 1; v <= version; v++ {
-		data, err := fs.ReadFile(fsys, fileName(v))
+		data, err := fs.ReadFile(fsys, indexFileName(v))
 		if err != nil {
 			return nil, err
 		}
@@ -50,15 +50,15 @@ func loadRecords(fsys fs.FS, version int) (records, error) {
 			case line[0] == '-' && all[text]:
 				delete(all, text)
 			default:
-				return nil, fmt.Errorf("%s: line does not apply to the previous version: %q", fileName(v), line)
+				return nil, fmt.Errorf("%s: line does not apply to the previous version: %q", indexFileName(v), line)
 			}
 		}
 	}
 	return all, nil
 }
 
-// diffFrom returns the index file that turns previous into all.
-func (all records) diffFrom(previous records) (file []byte) {
+// diffFrom returns the content of the index file that turns the previous records into the receiver's records.
+func (all recordSet) diffFrom(previous recordSet) (file []byte) {
 	for _, text := range slices.Sorted(maps.Keys(previous)) {
 		if !all[text] {
 			file = fmt.Appendf(file, "-%s\n", text)
@@ -72,7 +72,7 @@ func (all records) diffFrom(previous records) (file []byte) {
 	return file
 }
 
-func (all records) index() (*Index, error) {
+func (all recordSet) index() (*Index, error) {
 	index := &Index{Checks: map[string][]Check{}}
 	var requirements []spec.Requirement
 	for _, text := range slices.Sorted(maps.Keys(all)) {
@@ -97,8 +97,8 @@ func (all records) index() (*Index, error) {
 	return index, nil
 }
 
-// Generate returns the index file of this binary's catalogue, with its path in fsys, the fixtures directory. Until the
-// catalogue is published, every change to it rewrites the same file.
+// Generate returns the index file of this binary's catalogue, and its path in fsys (the fixtures directory). Until the catalogue is
+// published, every change to it rewrites the same file.
 func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error) {
 	for i, p := range spec.Publications() {
 		all, err := loadRecords(fsys, i+1)
@@ -106,7 +106,7 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 			return "", nil, err
 		}
 		if p.Version != i+1 || !all[record{Digest: p.Digest}.String()] {
-			return "", nil, fmt.Errorf("entry %d of publications.yaml does not match %s: versions count from 1, and make generate runs before an entry is added", i+1, fileName(i+1))
+			return "", nil, fmt.Errorf("entry %d of publications.yaml does not match %s: versions count from 1, and make generate runs before an entry is added", i+1, indexFileName(i+1))
 		}
 	}
 	version := Version(spec.Digest())
@@ -118,5 +118,5 @@ func Generate(fsys fs.FS, declared []Check) (name string, file []byte, err error
 	if err != nil {
 		return "", nil, err
 	}
-	return fileName(version), all.diffFrom(previous), nil
+	return indexFileName(version), all.diffFrom(previous), nil
 }

@@ -22,7 +22,7 @@ import (
 
 // Index is the part of a catalogue that decides verdicts. It holds no prose except the names of checks.
 type Index struct {
-	// Requirements have no statements, sources or notes.
+	// Requirements holds the requirements without their statements, sources or notes.
 	Requirements *spec.Catalogue
 	// Checks are keyed by name. A catalogue's digest does not cover Go code, so a check can have several definitions.
 	Checks map[string][]Check
@@ -112,10 +112,10 @@ func StableName(digest, name string) string {
 	return spec.DefaultCheckNames().Stable(name)
 }
 
-// CurrentChecks returns the declared checks by name. If there are none, it returns those of the binary's own index, which
-// is empty until `make generate` has written it.
+// CurrentChecks returns the declared checks, keyed by name. If none are given, it returns the checks in the binary's own index, which is
+// empty until `make generate` has written it.
 func CurrentChecks(declared []Check) map[string][]Check {
-	if _, err := fs.Stat(fixtures.Catalogues, fileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
+	if _, err := fs.Stat(fixtures.Catalogues, indexFileName(Version(spec.Digest()))); err == nil && len(declared) == 0 {
 		return Lookup(spec.Digest(), nil).Checks
 	}
 	all := map[string][]Check{}
@@ -125,14 +125,14 @@ func CurrentChecks(declared []Check) map[string][]Check {
 	return all
 }
 
-var indexCache sync.Map // digest to *Index
+var indexCache sync.Map // maps a catalogue digest to its *Index
 
 // OfVersion returns the index of a published catalogue version.
 func OfVersion(version int) *Index { return Lookup(spec.Publications()[version-1].Digest, nil) }
 
-// Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. For the binary's own catalogue, the index
-// is built from declared unless that is empty. Lookup panics if the embedded files are broken, which `make verify` rules out. It is safe for
-// concurrent use; callers must not modify the result.
+// Lookup returns the index of the catalogue with the given digest, or nil if this binary does not know it. For the binary's own catalogue,
+// the index is built from the declared checks, if any are given. Lookup panics if the embedded files are broken, which `make verify` rules
+// out. It is safe for concurrent use; callers must not modify the result.
 func Lookup(digest string, declared []Check) *Index {
 	version, live := Version(digest), digest == spec.Digest() && len(declared) > 0
 	if version == 0 {
@@ -141,9 +141,9 @@ func Lookup(digest string, declared []Check) *Index {
 	if index, ok := indexCache.Load(digest); ok && !live {
 		return index.(*Index)
 	}
-	load := func() (records, error) { return loadRecords(fixtures.Catalogues, version) }
+	load := func() (recordSet, error) { return loadRecords(fixtures.Catalogues, version) }
 	if live {
-		load = func() (records, error) { return currentRecords(fixtures.Catalogues, declared) }
+		load = func() (recordSet, error) { return currentRecords(fixtures.Catalogues, declared) }
 	}
 	all, err := load()
 	var index *Index
@@ -159,9 +159,9 @@ func Lookup(digest string, declared []Check) *Index {
 	return index
 }
 
-// currentRecords returns the records of this binary's catalogue. Once that is published, no record is dropped from it.
-func currentRecords(fsys fs.FS, declared []Check) (all records, err error) {
-	all = records{}
+// currentRecords returns the records of this binary's catalogue. Once the catalogue is published, its stored records are always included.
+func currentRecords(fsys fs.FS, declared []Check) (all recordSet, err error) {
+	all = recordSet{}
 	if p := spec.Published(spec.Digest()); p != nil {
 		if all, err = loadRecords(fsys, p.Version); err != nil {
 			return nil, err
@@ -175,7 +175,7 @@ func currentRecords(fsys fs.FS, declared []Check) (all records, err error) {
 	return all, all.addDeviations(fixtures.Expectations)
 }
 
-func (all records) addRequirements(c *spec.Catalogue) {
+func (all recordSet) addRequirements(c *spec.Catalogue) {
 	for _, r := range c.Requirements {
 		q := requirement{r.ID, r.Area, r.Level, r.Feature, r.Basis, r.Profile, r.AlsoIn, r.Versions, nil}
 		for _, f := range r.BuildsOn {
@@ -189,7 +189,7 @@ func (all records) addRequirements(c *spec.Catalogue) {
 	}
 }
 
-func (all records) addDeviations(fsys fs.FS) error {
+func (all recordSet) addDeviations(fsys fs.FS) error {
 	names, err := fs.Glob(fsys, "expectations/*.yaml")
 	if err != nil {
 		return err

@@ -35,8 +35,8 @@ func TestTheGeneratedIndexRestoresTheCatalogue(t *testing.T) {
 	}
 	version, fsys := Version(spec.Digest()), fstest.MapFS{name: {Data: file}}
 	for v := 1; v < version; v++ {
-		data, _ := fixtures.Catalogues.ReadFile(fileName(v))
-		fsys[fileName(v)] = &fstest.MapFile{Data: data}
+		data, _ := fixtures.Catalogues.ReadFile(indexFileName(v))
+		fsys[indexFileName(v)] = &fstest.MapFile{Data: data}
 	}
 	all, err := loadRecords(fsys, version)
 	if err != nil {
