@@ -12,8 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// maxLength is the length up to which a name is left alone.
-const maxLength = 16
+const maxUnshortenedLength = 16
 
 var (
 	compoundNamePattern = regexp.MustCompile(`^[a-z0-9]+([-.]+[a-z0-9]+)+$`)
@@ -43,11 +42,11 @@ func Shorten(nodes []string) Names {
 
 // shortNameCandidates returns shorter names for a node, the best first.
 func shortNameCandidates(node string) (all []string) {
-	if len(node) <= maxLength || !compoundNamePattern.MatchString(node) {
+	if len(node) <= maxUnshortenedLength || !compoundNamePattern.MatchString(node) {
 		return nil
 	}
 	host, _, _ := strings.Cut(node, ".")
-	if len(host) <= maxLength || strings.HasPrefix(host, "ip-") {
+	if len(host) <= maxUnshortenedLength || strings.HasPrefix(host, "ip-") {
 		all = append(all, host)
 	}
 	if m := roleSuffixPattern.FindStringSubmatch(host); m != nil {
@@ -78,7 +77,7 @@ func In(cases []verdict.Case, context *verdict.Context) (nodes []string) {
 	return slices.Compact(nodes)
 }
 
-// Apply returns a copy of a part of a report, with the short names in all its strings.
+// Apply returns a copy of record in which every string has the long node names replaced by their short names.
 func Apply[T any](n Names, record T) T {
 	if len(n) == 0 {
 		return record
