@@ -16,7 +16,7 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 		for _, part := range root.parts {
 			left := slices.DeleteFunc(slices.Clone(part.cases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
 			if len(left) > 0 {
-				for _, p := range e.patterns(root, part, left) {
+				for _, p := range e.patternsFor(root, part, left) {
 					entries = append(entries, Bug{Pattern: p})
 				}
 			}
@@ -38,9 +38,9 @@ type attributedCase struct {
 
 func (c attributedCase) matchesBug(b Bug) bool { return b.Matches(c.Facts) }
 
-// withRequirements returns b with the requirements of the cases that it matches. limited means that passed cases have narrowed b. Then b also gets
-// the requirement that each case breaks by itself, because the one that a generated check reports depends on what else failed.
-func (g *group) withRequirements(b Bug, limited bool) Bug {
+// withRequirements returns b with the requirements of the cases that it matches. If passed cases have narrowed b (narrowedByPasses), it also adds
+// the requirement that each case breaks directly, because the requirement that a generated check reports depends on what else failed.
+func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	add := func(id spec.ID) {
 		b.Requirement = cmp.Or(b.Requirement, id)
 		if !b.Names(id) {
@@ -52,10 +52,10 @@ func (g *group) withRequirements(b Bug, limited bool) Bug {
 			if !c.matchesBug(b) {
 				continue
 			}
-			if !limited || !c.resultDiffers {
+			if !narrowedByPasses || !c.resultDiffers {
 				add(c.id)
 			}
-			if limited && c.Breaks != "" {
+			if narrowedByPasses && c.Breaks != "" {
 				add(cmp.Or(c.Evident(), c.Breaks))
 			}
 			if !b.Reaches(c.Breaks) {
@@ -66,8 +66,8 @@ func (g *group) withRequirements(b Bug, limited bool) Bug {
 	return b
 }
 
-// patterns returns patterns for the cases of one part of a bug that no entry covers yet.
-func (e *Evidence) patterns(root, part *group, left []attributedCase) []Pattern {
+// patternsFor returns patterns for the given cases, which belong to one part of the bug root and are not yet covered by an entry.
+func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Pattern {
 	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
 		return part.patternsByTrigger(left)
@@ -89,11 +89,11 @@ func (g *group) isTraffic() bool {
 // patternsByTrigger returns patterns for failed cases when there are no passed cases to compare them with. If the cases share no triggering setting, it
 // returns one pattern for each trigger, starting with the simplest case.
 func (g *group) patternsByTrigger(left []attributedCase) (all []Pattern) {
-	if !g.isTraffic() || g.When.trigger() != "" || !g.passed {
+	if !g.isTraffic() || g.When.triggeringSettings() != "" || !g.passed {
 		return []Pattern{g.Pattern}
 	}
 	for sortBySimplicity(left); len(left) > 0; {
-		trigger, alike := left[0].When.trigger(), group{Bug: g.Bug, held: g.held, passed: true}
+		trigger, alike := left[0].When.triggeringSettings(), group{Bug: g.Bug, held: g.held, passed: true}
 		left = slices.DeleteFunc(left, func(c attributedCase) bool {
 			c.When = c.When.WithoutDetails()
 			if trigger.areSatisfiedBy(c.When) {
@@ -113,8 +113,8 @@ func sortBySimplicity(cases []attributedCase) {
 	})
 }
 
-// patternSearch splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case,
-// usually a shrunk one, and adds the properties of that case that best separate failures from passes.
+// patternSearch splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case, usually
+// from a minimized scenario, and adds the properties of that case that best separate failures from passes.
 type patternSearch struct {
 	base              Pattern
 	cases             []attributedCase
@@ -131,16 +131,16 @@ type condition struct {
 
 func (s *patternSearch) run() (all []Pattern) {
 	sortBySimplicity(s.cases)
-	s.certain, s.doubtful = s.base.excludedTerms().filter(s.certain), s.base.excludedTerms().filter(s.doubtful)
+	s.certain, s.doubtful = s.base.excludedBits().filter(s.certain), s.base.excludedBits().filter(s.doubtful)
 	kinds := make([]terms, len(s.cases))
 	for i, c := range s.cases {
-		kinds[i] = c.kind()
+		kinds[i] = c.caseBits()
 	}
 	left := slices.Clone(kinds)
 	for len(left) > 0 {
 		seed := s.cases[slices.Index(kinds, left[0])]
 		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.certain), kinds)
-		excluded := p.excludedTerms()
+		excluded := p.excludedBits()
 		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind terms) bool { return !excluded.overlaps(kind) })
 	}
 	return all
@@ -165,11 +165,11 @@ func conditionsOf(f Facts) (all []condition) {
 		if value == settingDefinitions[name].values[0] {
 			weight *= 0.5
 		}
-		all = append(all, condition{otherThan(name, value), Settings(name + "=" + value), weight})
+		all = append(all, condition{bitsOtherThan(name, value), Settings(name + "=" + value), weight})
 	}
 	for _, word := range slices.Concat(clients, destinations) {
 		if word != f.From && word != f.To {
-			all = append(all, condition{excluded: term("from", word).with(term("to", word)), weight: 1})
+			all = append(all, condition{excluded: bitOf("from", word).with(bitOf("to", word)), weight: 1})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
@@ -194,23 +194,23 @@ func chooseConditions(candidates []condition, failures, passes []terms) (chosen 
 	}
 	slices.SortStableFunc(chosen, func(a, b condition) int { return cmp.Compare(b.weight, a.weight) })
 	for i := range slices.Backward(chosen) { // later choices can make an earlier one redundant
-		if rest := slices.Concat(chosen[:i], chosen[i+1:]); excludedBy(rest).countNotExcluded(passes) == 0 {
+		if rest := slices.Concat(chosen[:i], chosen[i+1:]); bitsExcludedBy(rest).countNotExcluded(passes) == 0 {
 			chosen = rest
 		}
 	}
 	return chosen
 }
 
-func excludedBy(conditions []condition) (t terms) {
+func bitsExcludedBy(conditions []condition) (t terms) {
 	for _, c := range conditions {
 		t = t.with(c.excluded)
 	}
 	return t
 }
 
-// patternOf returns s.base narrowed by the conditions. It also adds settings that all failures share, if they exclude most of s.doubtful.
+// patternOf returns s.base narrowed by the conditions. It also adds any setting that all failures share and that excludes most doubtful passes.
 func (s *patternSearch) patternOf(conditions []condition, failures []terms) Pattern {
-	p, excluded := s.base, excludedBy(conditions)
+	p, excluded := s.base, bitsExcludedBy(conditions)
 	for _, c := range conditions {
 		p.When.Add(c.setting)
 	}
@@ -220,16 +220,16 @@ func (s *patternSearch) patternOf(conditions []condition, failures []terms) Patt
 			from, to = SetOf(from, Set(c.From)), SetOf(to, Set(c.To))
 		}
 	}
-	if excluded.overlaps(valuesOf["from"]) {
+	if excluded.overlaps(bitsByName["from"]) {
 		p.From = from
 	}
-	if excluded.overlaps(valuesOf["to"]) {
+	if excluded.overlaps(bitsByName["to"]) {
 		p.To = to
 	}
-	for doubtful := p.excludedTerms().filter(s.doubtful); ; {
+	for doubtful := p.excludedBits().filter(s.doubtful); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
-			if t := otherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.countNotExcluded(doubtful) < min(fewest, len(doubtful)) && t.countNotExcluded(failures) == len(failures) {
+			if t := bitsOtherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.countNotExcluded(doubtful) < min(fewest, len(doubtful)) && t.countNotExcluded(failures) == len(failures) {
 				best.When, fewest = Settings(name+"="+value), t.countNotExcluded(doubtful)
 			}
 		}
@@ -237,6 +237,6 @@ func (s *patternSearch) patternOf(conditions []condition, failures []terms) Patt
 			return p
 		}
 		p.When.Add(best.When)
-		doubtful = best.excludedTerms().filter(doubtful)
+		doubtful = best.excludedBits().filter(doubtful)
 	}
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-const drops = spec.ProxyExternalLocalDrops
+const localDropsID = spec.ProxyExternalLocalDrops
 
-func covered(entries []Bug, id spec.ID, f Facts) bool {
+func anyEntryCovers(entries []Bug, id spec.ID, f Facts) bool {
 	return slices.ContainsFunc(entries, func(b Bug) bool { return b.Covers(id, f) })
 }
 
 func TestEntriesCoverEveryFailureAndNoPass(t *testing.T) {
-	ids := []spec.ID{drops, spec.ProxyServiceRemoved, spec.ProxyNodePortReachable}
+	ids := []spec.ID{localDropsID, spec.ProxyServiceRemoved, spec.ProxyNodePortReachable}
 	results := []string{NoAnswer, RemoteEndpoint, NonEndpoint}
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -44,7 +44,7 @@ func TestEntriesCoverEveryFailureAndNoPass(t *testing.T) {
 		}
 		entries := Entries(failures, NewEvidence(nil, PassesOf(passes...).List(), failed))
 		for _, f := range failures {
-			if !covered(entries, f.Requirement, f.Failed[0]) {
+			if !anyEntryCovers(entries, f.Requirement, f.Failed[0]) {
 				t.Fatalf("seed %d: no entry covers %+v", seed, f)
 			}
 		}
@@ -66,7 +66,7 @@ func TestBugsWithoutACommonTriggerStayApartInAnOlderReport(t *testing.T) {
 	}
 	passed := map[spec.ID]bool{removed: true, reachable: true}
 	entries := Entries(failures, NewEvidence(passed, nil, nil))
-	if len(entries) != 3 || len(Group(failures, passed)) != 2 || covered(entries, removed, Facts{When: "updated=true", From: "node", To: "nodePort", Observed: NoAnswer}) {
+	if len(entries) != 3 || len(Group(failures, passed)) != 2 || anyEntryCovers(entries, removed, Facts{When: "updated=true", From: "node", To: "nodePort", Observed: NoAnswer}) {
 		t.Errorf("entries %+v, bugs %+v", entries, Group(failures, passed))
 	}
 }
@@ -75,7 +75,7 @@ func TestAPinnedClientIsEvidenceUnlessOnlySomeEndpointsFail(t *testing.T) {
 	f := Facts{From: "pod", To: "externalIP", Observed: NoAnswer}
 	e := NewEvidence(nil, []Pass{{From: f.From, To: f.To, When: "sessionAffinity=ClientIP", RulesOut: NoAnswer, Sampled: true}}, nil)
 	for partly, want := range map[bool]Settings{false: "sessionAffinity=None", true: ""} {
-		if got := Entries([]Failure{{Requirement: drops, Failed: []Facts{f}, PartlyAnswered: partly}}, e); got[0].When != want {
+		if got := Entries([]Failure{{Requirement: localDropsID, Failed: []Facts{f}, PartlyAnswered: partly}}, e); got[0].When != want {
 			t.Errorf("partly answered %t: %+v", partly, got)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 // Evidence holds the requirements and the kinds of case that passed in a run.
 type Evidence struct {
-	// passed holds the requirements that held in some check.
+	// passed is the set of requirements that passed in some check.
 	passed map[spec.ID]bool
 	passes []passedKind
 }
@@ -26,11 +26,11 @@ type passedKind struct {
 func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Evidence {
 	e, failedKinds, seen := &Evidence{passed: passed}, map[terms]bool{}, map[Pass]bool{}
 	for _, f := range failed {
-		failedKinds[f.kind()] = true
+		failedKinds[f.caseBits()] = true
 	}
 	for _, p := range passes {
 		if !seen[p] {
-			kind := Facts{When: p.When, From: p.From, To: p.To}.kind()
+			kind := Facts{When: p.When, From: p.From, To: p.To}.caseBits()
 			seen[p], e.passes = true, append(e.passes, passedKind{kind, p.RulesOut, p.Sampled, p.Unconfirmed, failedKinds[kind]})
 		}
 	}
@@ -40,8 +40,8 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 // endpointChoiceResults lists the results that depend on which endpoint the proxy happens to choose.
 var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
-// passesRulingOut returns the kinds of case that could have produced the wrong result but never did. Those in doubtful may have passed by chance.
-// someEndpoints is set if the bug is known to affect only some endpoints.
+// passesRulingOut returns the kinds of case that could have produced the wrong result but never did. The second result lists those that may
+// have passed by chance. someEndpoints is set if the bug is known to affect only some endpoints.
 func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []terms) {
 	for _, p := range e.passes {
 		switch {
@@ -57,7 +57,7 @@ func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, 
 
 // Passing returns how many kinds of case match p but passed. Cases that may have passed by chance are not counted.
 func (e *Evidence) Passing(p Pattern) int {
-	kinds, excluded := map[terms]bool{}, p.excludedTerms()
+	kinds, excluded := map[terms]bool{}, p.excludedBits()
 	for _, result := range p.Observed.List() {
 		certain, _ := e.passesRulingOut(result, false)
 		for _, kind := range excluded.filter(certain) {
@@ -109,8 +109,8 @@ func (t terms) countNotExcluded(kinds []terms) (n int) {
 // SettingNames lists, in sorted order, the setting names that the `when` field of an expectations entry accepts.
 var SettingNames = slices.Sorted(maps.Keys(settingDefinitions))
 
-// termOf maps a name and value to its bit, valuesOf maps a name to the bits of all its values, and defaults has the bits of all default values.
-var termOf, valuesOf, defaults = func() (one map[[2]string]terms, all map[string]terms, defaults terms) {
+// bitByValue maps a name and value to its bit, and bitsByName a name to the bits of all its values. defaultBits holds the bits of all defaults.
+var bitByValue, bitsByName, defaultBits = func() (one map[[2]string]terms, all map[string]terms, defaultBits terms) {
 	one, all = map[[2]string]terms{}, map[string]terms{}
 	add := func(name string, values []string) {
 		for _, value := range values {
@@ -123,36 +123,36 @@ var termOf, valuesOf, defaults = func() (one map[[2]string]terms, all map[string
 	add("to", destinations)
 	for _, name := range SettingNames {
 		add(name, settingDefinitions[name].values)
-		defaults = defaults.with(one[[2]string{name, settingDefinitions[name].values[0]}])
+		defaultBits = defaultBits.with(one[[2]string{name, settingDefinitions[name].values[0]}])
 	}
-	return one, all, defaults
+	return one, all, defaultBits
 }()
 
-func term(name, value string) terms { return termOf[[2]string{name, value}] }
+func bitOf(name, value string) terms { return bitByValue[[2]string{name, value}] }
 
-// otherThan returns the bits of all values of name except the given ones. Excluding those bits requires name to have one of the given values.
-func otherThan(name string, values ...string) (t terms) {
+// bitsOtherThan returns the bits of all values of the named setting except the given values. Excluding those bits allows only the given values.
+func bitsOtherThan(name string, values ...string) (t terms) {
 	if len(values) > 0 {
-		t = valuesOf[name]
+		t = bitsByName[name]
 	}
 	for _, value := range values {
-		t = t.without(term(name, value))
+		t = t.without(bitOf(name, value))
 	}
 	return t
 }
 
-func (f Facts) kind() terms {
-	t := defaults.with(term("from", f.From)).with(term("to", f.To))
+func (f Facts) caseBits() terms {
+	t := defaultBits.with(bitOf("from", f.From)).with(bitOf("to", f.To))
 	for name, value := range f.When.all {
-		t = t.without(valuesOf[name]).with(term(name, value))
+		t = t.without(bitsByName[name]).with(bitOf(name, value))
 	}
 	return t
 }
 
-func (p Pattern) excludedTerms() terms {
-	t := otherThan("from", p.From.List()...).with(otherThan("to", p.To.List()...))
+func (p Pattern) excludedBits() terms {
+	t := bitsOtherThan("from", p.From.List()...).with(bitsOtherThan("to", p.To.List()...))
 	for name, value := range p.When.all {
-		t = t.with(otherThan(name, value))
+		t = t.with(bitsOtherThan(name, value))
 	}
 	return t
 }

@@ -11,17 +11,17 @@ import (
 
 // Facts describe a case as data, without messages, object names or anything else that differs between runs.
 type Facts struct {
-	// When has the settings of the case's own Service and request.
+	// When holds the settings of the Service and the request in this case.
 	When Settings `json:"when,omitempty"`
 	// From and To are the kinds of client and destination of traffic.
 	From string `json:"from,omitempty"`
 	To   string `json:"to,omitempty"`
 	// Request is the verb of an API request, or the type of a DNS query.
 	Request string `json:"request,omitempty"`
-	// Field is the API field that is wrong, without list indexes. Value is what it was, unless that differs between runs.
+	// Field is the API field that is wrong, without list indexes. Value is the field's value, unless it differs between runs.
 	Field string `json:"field,omitempty"`
 	Value string `json:"value,omitempty"`
-	// Observed is the kind of wrong result. It is empty for a case that held.
+	// Observed is the kind of wrong result. It is empty for a case that passed.
 	Observed string `json:"observed,omitempty"`
 	// Breaks is the requirement that the case breaks, if known, regardless of which requirement its check tests.
 	Breaks spec.ID `json:"breaks,omitempty"`
@@ -29,16 +29,16 @@ type Facts struct {
 
 // The kinds of wrong result of traffic.
 const (
-	NoAnswer            = "no-answer" // an answer was expected; includes drops and refusals
-	Refused             = "refused"   // a drop was expected
-	Dropped             = "dropped"   // a refusal was expected
+	NoAnswer            = "no-answer" // a response was expected, but the traffic was dropped or refused
+	Refused             = "refused"   // the traffic was refused, but a drop was expected
+	Dropped             = "dropped"   // the traffic was dropped, but a refusal was expected
 	BrokenConnection    = "broken-connection"
 	NonEndpoint         = "answered-by-non-endpoint"
 	RemoteEndpoint      = "answered-by-remote-endpoint"
 	UnreadyEndpoint     = "answered-by-unready-endpoint"
 	TerminatingEndpoint = "answered-by-terminating-endpoint"
 	WrongEndpoint       = "answered-by-wrong-endpoint"
-	PreviousService     = "answered-by-previous-service" // that Service still exists, but its address moved to another
+	PreviousService     = "answered-by-previous-service" // the address moved to another Service, but its former Service answered
 	Answered            = "answered"                     // a usable endpoint answered, but no answer was expected
 	AffinityLost        = "affinity-lost"
 	AffinityKept        = "affinity-kept"
@@ -78,7 +78,7 @@ var (
 	}
 )
 
-// Evident returns the requirement that a failed traffic case clearly violates, judging only by its facts. It returns "" if there is none.
+// Evident returns the requirement that a failed traffic case clearly violates, based only on the case's facts. It returns "" if there is none.
 func (f Facts) Evident() spec.ID {
 	internal, drops := f.To == "clusterIP", f.When.Get("localEndpoints") == "none"
 	switch remote := f.Observed == RemoteEndpoint; {
@@ -123,8 +123,8 @@ func Level(id spec.ID) int {
 	return -1
 }
 
-// Same reports whether a check should report its later failure as part of its first. That is so if both violate the same requirement, or if the check
-// saw that they are linked and the level of first is at least that of later.
+// Same reports whether a check should report a later failure as part of its first failure. That is so if both violate the same requirement,
+// or if the check saw that they are linked and the first requirement's level is at least as high as the later requirement's.
 func Same(first, later spec.ID, linked bool) bool {
 	return first == later || linked && Level(first) >= Level(later)
 }

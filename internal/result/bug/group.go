@@ -26,19 +26,19 @@ type group struct {
 	Bug
 	failed, held []Facts
 	checks       []int
-	// directCases counts the failed cases that come from checks dedicated to this requirement.
-	directCases int
-	// passed is false only if the requirement has checks of its own and passed in none of them.
+	// directCaseCount counts the failed cases that come from checks dedicated to this requirement.
+	directCaseCount int
+	// passed is false only if the requirement has dedicated checks and passed in none of them.
 	passed         bool
 	partlyAnswered bool
-	// cases holds the same cases as failed, but with their detailed settings.
+	// cases lists the same cases as the field failed, but with their fine-grained settings.
 	cases []attributedCase
 	// parts holds the merged groups, starting with a copy of this group from before the merge.
 	parts []*group
 }
 
-// Group groups failures into bugs, for display. Their patterns are too wide for a baseline: see Entries. passed holds the
-// requirements that held in some check.
+// Group groups failures into bugs, for display. Their patterns are too wide for a baseline: see Entries. The parameter passed is the set of
+// requirements that passed in some check.
 func Group(failures []Failure, passed map[spec.ID]bool) []Bug {
 	return bugsOf(mergeGroups(failures, passed, (*group).sharesTrigger))
 }
@@ -57,7 +57,7 @@ func bugsOf(groups []*group) (bugs []Bug) {
 
 func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
 	groups, hasOwnCheck := groupCases(failures), map[spec.ID]bool{}
-	for _, f := range failures { // without a check of its own, a requirement had no chance to hold
+	for _, f := range failures { // a requirement without a dedicated check had no chance to pass
 		hasOwnCheck[f.Requirement] = hasOwnCheck[f.Requirement] || !f.Incidental
 	}
 	for _, g := range groups {
@@ -66,7 +66,7 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 		g.parts = []*group{new(*g)}
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
-		return cmp.Or(slices.Compare(a.rank(), b.rank()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
+		return cmp.Or(slices.Compare(a.sortKey(), b.sortKey()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
 	})
 	for _, g := range groups {
 		if i := slices.IndexFunc(roots, func(root *group) bool { return root.explains(g) && mayMerge(root, g) }); i >= 0 {
@@ -105,7 +105,7 @@ func groupCases(failures []Failure) (groups []*group) {
 				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
 			}
 			if id == f.Requirement && !f.Incidental {
-				g.directCases++
+				g.directCaseCount++
 			}
 		}
 	}
@@ -126,7 +126,7 @@ func (g *group) derivePattern() {
 		switch {
 		case name == "type" && (g.To == "loadBalancerIP" || g.To == "healthCheckNodePort" || g.To == "nodePort" && value == "NodePort"),
 			name == "externalIPs" && g.To == "externalIP":
-			return false // the destination implies it
+			return false // the destination already implies this setting
 		case name == "ports" && !isAPI: // most Services have several ports, except in generated scenarios
 			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failed, func(f Facts) bool { return f.Breaks != "" })
 		}
@@ -159,12 +159,12 @@ func (p *Pattern) widen(q Pattern) {
 	}
 }
 
-// rank returns a sort key that puts the most general description of a bug first.
-func (g *group) rank() []int {
-	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.directCases), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
+// sortKey returns a sort key that puts the most general description of a bug first.
+func (g *group) sortKey() []int {
+	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.directCaseCount), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
 }
 
-// explains reports whether other is the same bug as g. Its cases must have g's settings, and the two must share a check, field or dependency.
+// explains reports whether the other group shows g's bug. Its cases must have g's settings, and the two must share a check, field or dependency.
 func (g *group) explains(other *group) bool {
 	a, b := g.failed[0], other.failed[0]
 	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.areSatisfiedBy(f.When) }) {
@@ -174,22 +174,22 @@ func (g *group) explains(other *group) bool {
 	if !g.Observed.Has(b.Observed) {
 		return a.From != "" && together && g.Names(other.Requirement)
 	}
-	if !slices.ContainsFunc(other.failed, func(f Facts) bool { return g.Request.admits(f.Request) && g.To.admits(f.To) }) {
+	if !slices.ContainsFunc(other.failed, func(f Facts) bool { return g.Request.isEmptyOrHas(f.Request) && g.To.isEmptyOrHas(f.To) }) {
 		return together && g.When != ""
 	}
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger reports whether each case of other has the triggering settings of some case of g. This is tested only if g's cases have no trigger in
-// common, because g would then match every other group.
+// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. This is tested only if g's
+// cases have no trigger in common, because g would then match every other group.
 func (g *group) sharesTrigger(other *group) bool {
-	if !g.isTraffic() || !g.passed || g.When.trigger() != "" {
+	if !g.isTraffic() || !g.passed || g.When.triggeringSettings() != "" {
 		return true
 	}
 	var triggers []Settings
 	for _, f := range g.failed {
 		if !slices.ContainsFunc(triggers, func(s Settings) bool { return s.areSatisfiedBy(f.When) }) {
-			triggers = append(triggers, f.When.trigger())
+			triggers = append(triggers, f.When.triggeringSettings())
 		}
 	}
 	return !slices.ContainsFunc(other.failed, func(f Facts) bool {

@@ -18,7 +18,7 @@ type Pass struct {
 	RulesOut Set
 	// Sampled is set if the case saw too few endpoint choices to rule out a wrong one.
 	Sampled bool
-	// Unconfirmed marks a pass seen while shrinking a failure. Such attempts have no controls, and those that fail are not recorded.
+	// Unconfirmed marks a pass seen while shrinking a failure. Shrinking attempts have no control cases, and failed attempts are not recorded.
 	Unconfirmed bool
 }
 
@@ -26,11 +26,11 @@ type Pass struct {
 type Passes struct {
 	// Terms are the meanings of the bits, lowest first, such as "from=pod", "protocol=UDP" or "rulesOut=no-answer".
 	Terms string `json:"terms"`
-	// Masks has a hexadecimal number for each kind. Both lists are separated by spaces.
+	// Masks lists a hexadecimal bit mask for each kind of case. Both Terms and Masks are separated by spaces.
 	Masks string `json:"masks"`
 }
 
-// Limits on the Passes of a report that is read.
+// Size limits for reading Passes from a report.
 const (
 	maxTerms      = 256
 	maxTermLength = 64

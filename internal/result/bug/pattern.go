@@ -20,9 +20,9 @@ type Pattern struct {
 	Field    Set      `json:"field,omitempty"`
 	Value    Set      `json:"value,omitempty"`
 	Observed Set      `json:"observed,omitempty"`
-	// Also are further requirements that such cases fail.
+	// Also lists further requirements that the matching cases fail.
 	Also Set `json:"also,omitempty"`
-	// Blocks are requirements whose checks cannot reach a verdict, because the bug breaks their set-up or a control.
+	// Blocks lists requirements whose checks cannot reach a verdict, because the bug breaks their setup or a control case.
 	Blocks Set `json:"blocks,omitempty"`
 }
 
@@ -37,12 +37,12 @@ func (p Pattern) Typed() bool { return p != Pattern{} }
 
 // Matches reports whether a case fits the pattern, whatever its requirement.
 func (p Pattern) Matches(f Facts) bool {
-	return p.Observed.admits(f.Observed) && p.From.admits(f.From) && p.To.admits(f.To) && p.Request.admits(f.Request) &&
-		p.Field.admits(f.Field) && p.Value.admits(f.Value) && p.When.areSatisfiedBy(f.When)
+	return p.Observed.isEmptyOrHas(f.Observed) && p.From.isEmptyOrHas(f.From) && p.To.isEmptyOrHas(f.To) && p.Request.isEmptyOrHas(f.Request) &&
+		p.Field.isEmptyOrHas(f.Field) && p.Value.isEmptyOrHas(f.Value) && p.When.areSatisfiedBy(f.When)
 }
 
-// Apart reports whether the bug p cannot be the cause of q. For traffic, q must have a different result and lack p's settings, or show that affinity
-// is kept while p does not. For the API, both must be missing validations of different fields, with only one on create.
+// Apart reports whether the bug p cannot be the cause of the bug q. For traffic, q must have a different result and lack p's settings, or only q
+// must show that affinity is kept. For the API, both must be missing validations of different fields, and only one may occur on create.
 func (p Pattern) Apart(q Pattern) bool {
 	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
 		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
@@ -64,7 +64,7 @@ func (b Bug) Covers(id spec.ID, f Facts) bool {
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// Reaches reports whether b lists a requirement whose level is at least that of id. An entry for a SHOULD must never cover a MUST.
+// Reaches reports whether b lists a requirement whose level is at least that of id. A known deviation of a SHOULD must never cover a MUST.
 func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
@@ -142,6 +142,6 @@ type Known struct {
 	Bug
 	// Check is a glob that matches the names of the checks in which the bug may occur.
 	Check string `json:"check"`
-	// Own marks a user's entry. A built-in entry covers only failures of the requirements that it names.
+	// Own marks an entry from the user's expectations file. A built-in entry covers only failures of the requirements that it names.
 	Own bool `json:"own,omitempty"`
 }

@@ -42,8 +42,8 @@ func (s Set) Has(word string) bool {
 	return false
 }
 
-// admits is like Has, except that the empty set matches every word.
-func (s Set) admits(word string) bool { return s == "" || s.Has(word) }
+// isEmptyOrHas is like Has, except that the empty set matches every word.
+func (s Set) isEmptyOrHas(word string) bool { return s == "" || s.Has(word) }
 
 // MarshalJSON implements json.Marshaler.
 func (s Set) MarshalJSON() ([]byte, error) { return json.Marshal(s.List()) }

@@ -12,22 +12,24 @@ import (
 // Settings describe a Service, its endpoints and a request, as a Set of "name=value". In a file they are a mapping.
 type Settings string
 
-// setting is one of the things that can trigger a bug.
-type setting struct {
-	// values starts with the default, which is not stored.
+// settingDefinition describes a property of a Service, its endpoints or a request that can trigger a bug.
+type settingDefinition struct {
+	// values lists the valid values. The first is the default, which Settings does not store.
 	values []string
-	// incidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the
-	// requirement also held in the same run.
+	// incidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the requirement also passed in
+	// the same run.
 	incidental bool
-	// detail marks a fine-grained traffic setting. It becomes part of an entry only to exclude a case that passed.
+	// detail marks a fine-grained traffic setting. It becomes part of an expectations entry only to exclude a case that passed.
 	detail bool
 }
 
-func essentialSetting(values ...string) setting  { return setting{values: values} }
-func incidentalSetting(values ...string) setting { return setting{values: values, incidental: true} }
+func essentialSetting(values ...string) settingDefinition { return settingDefinition{values: values} }
+func incidentalSetting(values ...string) settingDefinition {
+	return settingDefinition{values: values, incidental: true}
+}
 
 // settingDefinitions defines all settings. Users' files depend on these names and values, so never rename or remove one.
-var settingDefinitions = withDetails(map[string]setting{
+var settingDefinitions = withDetailSettings(map[string]settingDefinition{
 	"allocateLoadBalancerNodePorts": essentialSetting("true", "false"),
 	"appProtocol":                   essentialSetting("unset", "set"),
 	"clusterIP":                     essentialSetting("set", "None"),
@@ -82,10 +84,10 @@ var detailSettingNames = map[[2]string]string{
 		sessionAffinityChanged sessionAffinityConfigChanged trafficDistributionChanged typeChanged`,
 }
 
-func withDetails(all map[string]setting) map[string]setting {
+func withDetailSettings(all map[string]settingDefinition) map[string]settingDefinition {
 	for values, names := range detailSettingNames {
 		for name := range strings.FieldsSeq(names) {
-			all[name] = setting{values: values[:], incidental: true, detail: true}
+			all[name] = settingDefinition{values: values[:], incidental: true, detail: true}
 		}
 	}
 	return all
@@ -98,7 +100,7 @@ func (s *Settings) Set(name, value string) {
 	}
 }
 
-// Add adds all settings of other.
+// Add adds all the given settings to s.
 func (s *Settings) Add(other Settings) {
 	for pair := range strings.SplitSeq(string(other), separator) {
 		if pair != "" {
@@ -121,7 +123,7 @@ func (s *Settings) insert(pair string) {
 	*s = Settings(strings.TrimPrefix(string(*s)+separator+pair, separator))
 }
 
-// Flag sets the two-valued setting name to its non-default value if on is true.
+// Flag sets the named two-valued setting to its non-default value, if the Boolean argument is true.
 func (s *Settings) Flag(name string, on bool) {
 	if on {
 		s.Set(name, settingDefinitions[name].values[1])
@@ -146,7 +148,7 @@ func (s Settings) all(yield func(name, value string) bool) {
 	}
 }
 
-// areSatisfiedBy reports whether other has the same value for each of the settings.
+// areSatisfiedBy reports whether every setting in s has the same value in the given settings.
 func (s Settings) areSatisfiedBy(other Settings) bool {
 	for name, value := range s.all {
 		if other.Get(name) != value {
@@ -175,8 +177,8 @@ func (s Settings) WithoutDetails() Settings {
 	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].detail })
 }
 
-// trigger returns the settings that can trigger a bug. It omits the fine-grained ones, and those that checks set only to get more addresses.
-func (s Settings) trigger() Settings {
+// triggeringSettings returns the settings that can trigger a bug. It omits fine-grained settings, and those that only add Service addresses.
+func (s Settings) triggeringSettings() Settings {
 	return s.filter(func(name, _ string) bool {
 		return !settingDefinitions[name].detail && name != "ports" && name != "type" && name != "externalIPs"
 	})
