@@ -1,4 +1,4 @@
-// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Expectations files match its output, so do not reword that.
+// Package gomegatext rewrites Gomega's failure messages. Start with Plain. Expectations files match its output, so do not reword the output.
 package gomegatext
 
 import (
@@ -12,7 +12,7 @@ import (
 // what was observed ("10.96.0.7 was handed out twice"). Messages in any other form are kept.
 func Plain(message string) string {
 	message = eventuallyPrefixPattern.ReplaceAllString(message, "$1 (at $2):\n")
-	message = truncationNotice.ReplaceAllString(message, "")
+	message = truncationNoticePattern.ReplaceAllString(message, "")
 	message = fieldMismatchPattern.ReplaceAllString(message, "field $1")
 	lines := strings.Split(message, "\n")
 	for i, l := range lines {
@@ -36,7 +36,7 @@ func Plain(message string) string {
 			if m := consistOfPattern.FindStringSubmatch(expectation); m != nil {
 				return Describe(description, compactDump(m[1])+" in any order", compactDump(observed))
 			}
-			return Describe(description, cmp.Or(plainExpectations[expectation], "it "+compactDump(expectation)), compactDump(observed))
+			return Describe(description, cmp.Or(expectedTextByMatcherPhrase[expectation], "it "+compactDump(expectation)), compactDump(observed))
 		case "Unexpected error:":
 			text, expectation := splitIndentedValue(lines[i+1:])
 			if expectation != "occurred" {
@@ -58,30 +58,30 @@ var fieldMismatchPattern = regexp.MustCompile(`Value for field '([^']*)' failed 
 // consistOfPattern captures the expected list, without the differences that Gomega adds after it.
 var consistOfPattern = regexp.MustCompile(`(?s)^to consist of\s(.*?)\nthe (?:missing|extra) elements were`)
 
-// truncationNotice is Gomega's advice to programmers after a long value.
-var truncationNotice = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
+// truncationNoticePattern matches the advice that Gomega appends to a truncated value.
+var truncationNoticePattern = regexp.MustCompile(`\s*Gomega truncated this representation(?s:.*?)#adjusting-output *`)
 
-// plainExpectations maps Gomega's matcher phrases to the expected value.
-var plainExpectations = map[string]string{
+// expectedTextByMatcherPhrase maps Gomega's matcher phrases to the expected value.
+var expectedTextByMatcherPhrase = map[string]string{
 	"to be empty": "no value", "to be nil": "no value", "not to be empty": "a value", "not to be nil": "a value",
 	"not to be zero-valued": "a value other than 0",
 }
 
-// unsetField matches a field with a zero value in Gomega's dump of a struct.
-var unsetField = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
+// unsetFieldPattern matches a field with a zero value in Gomega's dump of a struct.
+var unsetFieldPattern = regexp.MustCompile(`(?m)^ *\w+: (nil|""|0|false|\[\]|\{\}),\n`)
 
 // compactDump puts Gomega's dump of a value on one line, without the fields that are not set.
 func compactDump(dump string) string {
 	if !strings.Contains(dump, ",\n") {
 		return dump
 	}
-	line := strings.Join(strings.Fields(unsetField.ReplaceAllString(dump, "")), " ")
+	line := strings.Join(strings.Fields(unsetFieldPattern.ReplaceAllString(dump, "")), " ")
 	return strings.NewReplacer("{ ", "{", "[ ", "[", ", }", "}", ", ]", "]").Replace(line)
 }
 
 // differingFields reduces Gomega's dumps of two structs to the top-level fields in which they differ.
 func differingFields(expected, observed string) (string, string) {
-	wanted, seen := topLevelField.FindAllString(expected+"\n", -1), topLevelField.FindAllString(observed+"\n", -1)
+	wanted, seen := topLevelFieldPattern.FindAllString(expected+"\n", -1), topLevelFieldPattern.FindAllString(observed+"\n", -1)
 	var left, right []string
 	for i := 0; len(wanted) == len(seen) && i < len(wanted); i++ {
 		if wanted[i] != seen[i] {
@@ -94,16 +94,16 @@ func differingFields(expected, observed string) (string, string) {
 	return strings.Join(left, ", "), strings.Join(right, ", ")
 }
 
-// topLevelField matches a field of the outermost struct of a dump, with the lines that continue it.
-var topLevelField = regexp.MustCompile(`(?m)^ {4}\w+: .*\n(?: {5}.*\n| {4}[\]}].*\n)*`)
+// topLevelFieldPattern matches a field of the outermost struct of a dump, with the lines that continue it.
+var topLevelFieldPattern = regexp.MustCompile(`(?m)^ {4}\w+: .*\n(?: {5}.*\n| {4}[\]}].*\n)*`)
 
 func fieldText(field string) string {
 	name, value, _ := strings.Cut(strings.TrimSpace(field), ": ")
 	return name + ": " + strings.TrimSuffix(compactDump(value), ",")
 }
 
-// typeAnnotation matches the type annotation that Gomega puts before a value.
-var typeAnnotation = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)
+// typeAnnotationPattern matches the type annotation that Gomega puts before a value.
+var typeAnnotationPattern = regexp.MustCompile(`(?m)^(\s*)<[^<>\n]*(?:<[^<>\n]*>[^<>\n]*)*>: ?`)
 
 // splitIndentedValue splits the lines after a heading such as "Expected" into the indented value and the rest, without type annotations.
 func splitIndentedValue(lines []string) (value, rest string) {
@@ -112,7 +112,7 @@ func splitIndentedValue(lines []string) (value, rest string) {
 		n++
 	}
 	strip := func(lines []string) string {
-		text := typeAnnotation.ReplaceAllString(strings.Join(lines, "\n"), "$1")
+		text := typeAnnotationPattern.ReplaceAllString(strings.Join(lines, "\n"), "$1")
 		return strings.TrimSpace(strings.ReplaceAll(text, "\n    ", "\n"))
 	}
 	if n == 0 || n == len(lines) {
