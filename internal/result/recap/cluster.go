@@ -37,7 +37,7 @@ type serviceAddress struct {
 	protocol corev1.Protocol
 }
 
-// addressOwner is the Service that has an address, or had it last.
+// addressOwner is the Service that currently has an address, or that had the address most recently.
 type addressOwner struct {
 	*trackedService
 	kind string
@@ -49,7 +49,7 @@ type trackedService struct {
 	corev1.Service
 	endpointLists                                 map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
-	// fields has the settings of the current Service object. history has settings that describe its past changes, such as "endpointAdded".
+	// fields holds the settings of the current Service object. history holds settings that describe its past changes, such as "endpointAdded".
 	fields, history bug.Settings
 	// probed is set once the Service has been probed. After that, a new EndpointSlice counts as a change.
 	probed bool
@@ -57,8 +57,8 @@ type trackedService struct {
 
 type endpoint struct {
 	candidate.Pod
-	terminating, hinted bool
-	details             bug.Settings
+	terminating, hasHints bool
+	details               bug.Settings
 	// ports are the ports of the EndpointSlice that lists this endpoint.
 	ports []discoveryv1.EndpointPort
 }
@@ -122,7 +122,7 @@ func (c *Cluster) Follow(r Request) {
 			c.serviceByList[key].history.Flag("endpointAdded", was != c.serviceByList[key] && c.serviceByList[key].probed)
 		}
 		if was != nil {
-			was.history.Add(changedEndpoints(before, was.endpointLists[key]))
+			was.history.Add(changedEndpointSettings(before, was.endpointLists[key]))
 		}
 	}
 }
@@ -130,10 +130,10 @@ func (c *Cluster) Follow(r Request) {
 func (c *Cluster) store(s *trackedService, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
 	if s.Name != "" && !s.deleted {
-		s.history.Add(changedFields(&s.Service, now))
+		s.history.Add(changedFieldSettings(&s.Service, now))
 	}
 	s.fields = ServiceSettings(now)
-	s.fields.Add(serviceDetails(now))
+	s.fields.Add(serviceDetailSettings(now))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
 		c.setOwner(serviceAddress{"", p.NodePort, p.Protocol}, s, "nodePort")
@@ -159,9 +159,9 @@ func (c *Cluster) setOwner(a serviceAddress, s *trackedService, kind string) {
 }
 
 func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.EndpointPort, subsets []corev1.EndpointSubset) (all []endpoint) {
-	add := func(ip string, node *string, unready, terminating, hinted bool, details bug.Settings) {
+	add := func(ip string, node *string, unready, terminating, hasHints bool, details bug.Settings) {
 		if a, err := netip.ParseAddr(ip); err == nil {
-			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hinted, details, ports})
+			all = append(all, endpoint{candidate.Pod{Addresses: []netip.Addr{a}, Node: *cmp.Or(node, new("")), Unready: unready}, terminating, hasHints, details, ports})
 		}
 	}
 	for _, e := range endpoints {
@@ -169,7 +169,7 @@ func parseEndpoints(endpoints []discoveryv1.Endpoint, ports []discoveryv1.Endpoi
 		if terminating {
 			ready = e.Conditions.Serving
 		}
-		details := endpointDetails(&e)
+		details := endpointDetailSettings(&e)
 		details.Flag("slicePorts", len(ports) > 1)
 		details.Flag("highTargetPort", slices.ContainsFunc(ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port > math.MaxInt16 }))
 		add(cmp.Or(e.Addresses...), e.NodeName, ready != nil && !*ready, terminating, e.Hints != nil, details)
@@ -201,7 +201,7 @@ func (c *Cluster) FollowPod(action transcript.Action, pod candidate.Pod) {
 	c.recordPodChange(p, change)
 }
 
-// recordPodChange sets the flag named in change, such as "endpointAdded", in the history of each Service that selects pod p.
+// recordPodChange sets the named flag, such as "endpointAdded", in the history of each Service that selects pod p.
 func (c *Cluster) recordPodChange(p *endpoint, change string) {
 	for _, s := range c.services {
 		if s.selects(p) {

@@ -21,7 +21,7 @@ import (
 // maxContainerPortName is the maximum length of a container port's name. A Service port's name can be longer.
 const maxContainerPortName = 15
 
-func serviceDetails(svc *corev1.Service) (s bug.Settings) {
+func serviceDetailSettings(svc *corev1.Service) (s bug.Settings) {
 	spec, ingress := &svc.Spec, svc.Status.LoadBalancer.Ingress
 	for key := range svc.Labels {
 		s.Flag("labels", key != candidate.RunLabel)
@@ -61,7 +61,7 @@ func requestedValueSettings(spec *corev1.ServiceSpec) (s bug.Settings) {
 	return s
 }
 
-func changedFields(was, now *corev1.Service) (s bug.Settings) {
+func changedFieldSettings(was, now *corev1.Service) (s bug.Settings) {
 	before, after := reflect.ValueOf(&was.Spec).Elem(), reflect.ValueOf(&now.Spec).Elem()
 	for i := range before.NumField() {
 		if !reflect.DeepEqual(before.Field(i).Interface(), after.Field(i).Interface()) {
@@ -74,7 +74,7 @@ func changedFields(was, now *corev1.Service) (s bug.Settings) {
 	return s
 }
 
-func endpointDetails(e *discoveryv1.Endpoint) (s bug.Settings) {
+func endpointDetailSettings(e *discoveryv1.Endpoint) (s bug.Settings) {
 	s.Flag("unsetConditions", e.Conditions.Ready == nil || e.Conditions.Serving == nil || e.Conditions.Terminating == nil)
 	s.Flag("endpointHostname", e.Hostname != nil)
 	s.Flag("targetRef", e.TargetRef != nil)
@@ -84,8 +84,8 @@ func endpointDetails(e *discoveryv1.Endpoint) (s bug.Settings) {
 	return s
 }
 
-// addAddress adds settings to r.When that say which port and which address of Service s the probe targets.
-func (r *Route) addAddress(s *trackedService, p *candidate.Probe) {
+// addAddressSettings adds settings to r.When that say which port and which address of Service s the probe targets.
+func (r *Route) addAddressSettings(s *trackedService, p *candidate.Probe) {
 	ports, number := s.Spec.Ports, int32(p.To.Port())
 	port := slices.IndexFunc(ports, func(q corev1.ServicePort) bool {
 		return q.Protocol == p.Protocol && (r.To == "nodePort" && q.NodePort == number || r.To != "nodePort" && q.Port == number)
@@ -164,7 +164,7 @@ func (r *Route) addEndpointDetails(s *trackedService) {
 
 func (e endpoint) sameAddress(other endpoint) bool { return slices.Equal(e.Addresses, other.Addresses) }
 
-func changedEndpoints(was, now []endpoint) (s bug.Settings) {
+func changedEndpointSettings(was, now []endpoint) (s bug.Settings) {
 	for _, e := range was {
 		i := slices.IndexFunc(now, e.sameAddress)
 		s.Flag("endpointRemoved", i < 0)

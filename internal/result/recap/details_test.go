@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// routeAfterUpdate creates a Service and its EndpointSlice, updates both by replacing old with now in their JSON, and returns a probe's route.
-func routeAfterUpdate(old, now string) *Route {
+// routeAfterUpdate creates a Service and its EndpointSlice, updates both by replacing oldText with newText in their JSON, and returns a probe's route.
+func routeAfterUpdate(oldText, newText string) *Route {
 	c := NewCluster()
 	for i, pod := range []string{"near", "far"} {
 		c.FollowPod(transcript.Start, candidate.Pod{PodName: candidate.PodName{Name: pod}, Node: pod, Addresses: []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.1.0.", i))}})
@@ -25,7 +25,7 @@ func routeAfterUpdate(old, now string) *Route {
 			"endpoints":[{"addresses":["10.1.0.0"],"nodeName":"near"}]}`,
 	} {
 		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(object)})
-		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(strings.Replace(object, old, now, 1))})
+		c.Follow(Request{Method: http.MethodPut, Target: target, Response: []byte(strings.Replace(object, oldText, newText, 1))})
 	}
 	return c.Route(&candidate.Probe{To: netip.MustParseAddrPort("10.96.0.1:80"), Protocol: "TCP"}, verdict.Place{Kind: verdict.FromPod, Node: "near"}, verdict.Place{})
 }

@@ -83,9 +83,9 @@ type Route struct {
 	bug.Facts
 	cluster   *Cluster
 	endpoints []endpoint
-	// endpointsByPod has the elements of endpoints, grouped by the Pod that has their address.
+	// endpointsByPod groups the endpoints by the Pod that has their address.
 	endpointsByPod map[candidate.PodName][]endpoint
-	// previous has the endpoints of the Service that had this address until an update removed it.
+	// previous lists the endpoints of the Service that had this address until an update removed the address.
 	previous []endpoint
 	// node is the node whose proxy handles the probe. local is set if a traffic policy keeps the probe on that node.
 	node  string
@@ -102,7 +102,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 	}
 	if o.trackedService != nil {
 		r.To, r.When = o.kind, o.settings()
-		r.addAddress(o.trackedService, p)
+		r.addAddressSettings(o.trackedService, p)
 	}
 	if o.trackedService != nil && !o.deleted {
 		o.probed = true
@@ -139,7 +139,7 @@ func (r *Route) addEndpoints(s *trackedService, p *candidate.Probe) {
 	r.When.Flag("localEndpoints", r.local && !some(func(e endpoint) bool { return !e.Unready && e.Node == r.node }))
 	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
 	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
-	r.When.Flag("hints", some(func(e endpoint) bool { return e.hinted }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
+	r.When.Flag("hints", some(func(e endpoint) bool { return e.hasHints }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
 	r.endpointsByPod = map[candidate.PodName][]endpoint{}
 	for name, pod := range r.cluster.pods {
 		if listings := r.cluster.endpointsOfPod(r.endpoints, name); len(listings) > 0 {
@@ -196,7 +196,7 @@ func (r *Request) Facts(field string) bug.Facts {
 	f.When.Flag("subresource", strings.HasSuffix(path, "/status"))
 	f.When.Flag("dryRun", strings.Contains(query, "dryRun="))
 	var value any
-	_ = decode(r.Body, &value) // a body that is not JSON has no value
+	_ = decodeJSON(r.Body, &value) // a body that is not JSON has no value
 	for part := range strings.FieldsFuncSeq(field, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
 		object, _ := value.(map[string]any)
 		list, _ := value.([]any)

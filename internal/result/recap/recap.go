@@ -63,7 +63,7 @@ func (l *Log) Did(step string) {
 	}
 }
 
-// addStepAfterSetUp is like Did, but ignores steps during the check's set-up, because the failure context shows the resulting objects anyway.
+// addStepAfterSetUp is like Did, but ignores steps during the check's setup, because the failure context shows the resulting objects anyway.
 func (l *Log) addStepAfterSetUp(step string) {
 	if l.pastSetUp {
 		l.Did(step)
@@ -119,7 +119,7 @@ func (l *Log) Wrote(r Request) {
 	l.Did(r.describe(nil))
 }
 
-// Read records a response that shows what others have written to a Service, such as its status.
+// Read records the response to a GET of a Service, which shows what other clients have written, such as the status.
 func (l *Log) Read(r Request) {
 	kind, namespace, name := r.Object()
 	var svc corev1.Service
@@ -148,7 +148,7 @@ func (l *Log) Stored(kind, namespace, name string, data []byte, deleted bool) {
 	default:
 		changes := l.settingsOf(now).changesSince(l.settingsOf(old))
 		step := "updated " + what + joinWithPrefix(" to ", changes)
-		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a create cannot set the status, so this update may be part of the set-up
+		if len(changes) == 1 && strings.HasPrefix(changes[0], "status.") { // a create cannot set the status, so this update may be part of the setup
 			l.addStepAfterSetUp(step)
 		} else if len(changes) > 0 {
 			l.Did(step)
@@ -280,7 +280,7 @@ func (l *Log) Resolve(to *verdict.Place) {
 
 var zoneSettingPattern = regexp.MustCompile(`hints.forZones|trafficDistribution|topology`)
 
-// Context returns the last steps and up to maxServices Services. It prefers the Services with the given names, then those changed last.
+// Context returns the last steps and up to maxServices Services. It prefers the Services with the given names, then the most recently changed Services.
 func (l *Log) Context(names ...string) *verdict.Context {
 	c := contextWithLastSteps(l.steps)
 	if slices.Equal(l.steps, []string{TrafficPassed}) {
@@ -367,7 +367,7 @@ func (l *Log) describeService(o *loggedObject) verdict.Service {
 	return s
 }
 
-// Lacking returns the Service and backend settings that are in whole but not in variant. It returns nil if the two contexts differ in any other way.
+// Lacking returns the Service and backend settings that only the first context has, or nil if the two contexts differ in any other way.
 func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
@@ -405,8 +405,8 @@ func Lacking(whole, variant *verdict.Context) []string {
 	return distinct
 }
 
-// Needs formats each set of settings as "a and b". Each set is one whose removal makes a failing scenario pass. A set that
-// contains another set is left out, because the smaller one is more precise.
+// Needs formats each set of settings as "a and b". Removing any one set makes a failing scenario pass. A set that contains another set is
+// left out, because the smaller one is more precise.
 func Needs(sets [][]string) (needs []string) {
 	contains := func(set, part []string) bool {
 		return !slices.ContainsFunc(part, func(setting string) bool { return !slices.Contains(set, setting) })

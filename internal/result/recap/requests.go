@@ -24,8 +24,8 @@ type Request struct {
 }
 
 var (
-	resourcePath   = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?/?$`)
-	kindByResource = map[string]string{
+	resourcePathPattern = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/(.+))?/?$`)
+	kindByResource      = map[string]string{
 		"services": "Service", "endpointslices": "EndpointSlice", "endpoints": "Endpoints", "servicecidrs": "ServiceCIDR", "ipaddresses": "IPAddress",
 		"resourcequotas": "ResourceQuota", "pods": "Pod", "nodes": "Node", "namespaces": "Namespace",
 	}
@@ -34,7 +34,7 @@ var (
 // Object returns the object that the request is about. kind is empty if the path is not an API resource.
 func (r *Request) Object() (kind, namespace, name string) {
 	path, _, _ := strings.Cut(r.Target, "?")
-	m := resourcePath.FindStringSubmatch(path)
+	m := resourcePathPattern.FindStringSubmatch(path)
 	if m == nil {
 		return "", "", ""
 	}
@@ -64,9 +64,9 @@ func (r *Request) isRelatedTo(later *Request) bool {
 		}))
 }
 
-// Steps describes the last writes of an API check, and collapses repeats. lastIsWrong is set if the last request is the one that failed.
-// Unless all is set, requests unrelated to the last are omitted. gaps is set if long series of requests were not fully recorded.
-func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
+// Steps describes the last writes of an API check, and collapses repeats. lastIsWrong is set if the last request is the one that failed. Requests
+// unrelated to the last one are omitted unless keepUnrelated is set. hasGaps is set if long series of requests were not fully recorded.
+func Steps(requests []Request, lastIsWrong, keepUnrelated, hasGaps bool) *verdict.Context {
 	var steps []string
 	stored := map[string]settings{}
 	shape, repeats := "", 0
@@ -77,7 +77,7 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 		if r.Accepted() && name != "" {
 			stored[kind+name] = settingsOf(r.Response)
 		}
-		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !all && !r.isRelatedTo(&requests[len(requests)-1]) && !last) {
+		if wrong := last && lastIsWrong; !wrong && (r.Method == http.MethodGet || !keepUnrelated && !r.isRelatedTo(&requests[len(requests)-1]) && !last) {
 			continue
 		}
 		step := cmp.Or(r.Action, r.describe(was))
@@ -85,7 +85,7 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 			shape, repeats = now, 0
 		}
 		count := fmt.Sprint(repeats)
-		if gaps && repeats > 50 {
+		if hasGaps && repeats > 50 {
 			count = "hundreds"
 		}
 		repeats++
@@ -102,15 +102,15 @@ func Steps(requests []Request, lastIsWrong, all, gaps bool) *verdict.Context {
 // varyingNumberPattern matches the numbers and addresses in which the requests of a loop differ.
 var varyingNumberPattern = regexp.MustCompile(`[0-9a-f]*:[0-9a-f:]+|[0-9]+`)
 
-// ignoredByProxyLabel is the label that makes proxies ignore the Services that only fill a range.
+// ignoredByProxyLabel is the label that makes proxies ignore Services created only to use up IPs or node ports.
 const ignoredByProxyLabel = "{service.kubernetes.io/service-proxy-name: service-conformance-none}"
 
 const concurrentNote = "concurrently"
 
 var verbByMethod = map[string]string{http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete", http.MethodGet: "get"}
 
-// describe says what the request asks for, and how the server responded. was has the object's settings before the request.
-func (r *Request) describe(was settings) string {
+// describe says what the request asks for, and how the server responded. oldSettings are the object's settings before the request.
+func (r *Request) describe(oldSettings settings) string {
 	kind, _, name := r.Object()
 	path, query, _ := strings.Cut(r.Target, "?")
 	if kind == "" {
@@ -121,7 +121,7 @@ func (r *Request) describe(was settings) string {
 		text = fmt.Sprintf("%s %s with a name of %d characters", verbByMethod[r.Method], kind, len(name))
 	}
 	var how []string
-	if subresource := resourcePath.FindStringSubmatch(path)[4]; subresource != "" {
+	if subresource := resourcePathPattern.FindStringSubmatch(path)[4]; subresource != "" {
 		how = append(how, "subresource "+subresource)
 	}
 	query, _ = url.QueryUnescape(query)
@@ -144,13 +144,13 @@ func (r *Request) describe(was settings) string {
 	}
 	var other any
 	switch {
-	case sent != nil && r.Method == http.MethodPut && was != nil:
-		text += joinWithPrefix(" to ", sent.changesSince(was))
+	case sent != nil && r.Method == http.MethodPut && oldSettings != nil:
+		text += joinWithPrefix(" to ", sent.changesSince(oldSettings))
 	case len(sent) == 0 && sent != nil && r.Method == http.MethodPost && kind == "Service":
 		text += " with default settings"
 	case sent != nil:
 		text += joinWithPrefix(" with ", sent.list(true))
-	case decode(r.Body, &other) == nil:
+	case decodeJSON(r.Body, &other) == nil:
 		text += " with " + flowYAML(other)
 	case len(r.Body) > 0:
 		text += " with a body of type " + r.ContentType

@@ -36,7 +36,7 @@ var defaultSettings = settings{
 // settingsOf returns the settings of an object or a merge patch in JSON, or nil for anything else.
 func settingsOf(data []byte) settings {
 	var object map[string]any
-	if decode(data, &object) != nil {
+	if decodeJSON(data, &object) != nil {
 		return nil
 	}
 	s := settings{}
@@ -51,7 +51,7 @@ func settingsOf(data []byte) settings {
 	return s
 }
 
-func decode(data []byte, into any) error {
+func decodeJSON(data []byte, into any) error {
 	decoder := json.NewDecoder(strings.NewReader(string(data)))
 	decoder.UseNumber()
 	return decoder.Decode(into)

@@ -12,7 +12,7 @@ import (
 type Expectation struct {
 	// Accepts reports whether the case allows a single request to have this outcome.
 	Accepts func(candidate.Outcome) bool
-	// Sticky reports whether the case holds if every request has this result.
+	// Sticky reports whether the case passes if every request has this same outcome.
 	Sticky      func(candidate.Outcome) bool
 	AboutSource bool
 }
