@@ -16,7 +16,7 @@ import (
 
 // Recorder records the requests of a check for its timeline. A nil Recorder records nothing. It is safe for concurrent use.
 type Recorder struct {
-	virtual bool
+	hasVirtualClock bool
 
 	mu           sync.Mutex
 	clock        time.Time // virtual time, inferred from requests and waits; zero before the first request
@@ -27,7 +27,7 @@ type Recorder struct {
 	ignored      map[netip.AddrPort]bool
 }
 
-// recordedMark is a point in the timeline at which the check changed something. Changing creates it without text, and Expecting sets the text.
+// recordedMark is a point in the timeline at which the check changed something. Recorder.Changing creates it; Recorder.Expecting labels it.
 type recordedMark struct {
 	at          time.Time
 	what        string
@@ -44,15 +44,15 @@ type recordedLane struct {
 }
 
 // NewRecorder returns a Recorder for a candidate with a real or a virtual clock.
-func NewRecorder(virtual bool) *Recorder {
-	return &Recorder{virtual: virtual, ignored: map[netip.AddrPort]bool{}}
+func NewRecorder(hasVirtualClock bool) *Recorder {
+	return &Recorder{hasVirtualClock: hasVirtualClock, ignored: map[netip.AddrPort]bool{}}
 }
 
 // maxClockSkew is the tolerated skew of a client's clock. Beyond it, requests are shifted to the time at which the check issued the probe.
 const maxClockSkew = 50 * time.Millisecond
 
 func (r *Recorder) now() time.Time {
-	if r.virtual {
+	if r.hasVirtualClock {
 		return r.clock
 	}
 	return time.Now()
@@ -90,7 +90,7 @@ func (r *Recorder) Ignore(to netip.AddrPort) {
 	r.ignored[to] = true
 }
 
-// Passed records that time has passed. mark is set for a deliberate wait, which is shown in the timeline.
+// Passed records that the duration d has elapsed. If mark is true, the wait was deliberate and is shown in the timeline.
 func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if r == nil {
 		return
@@ -105,7 +105,7 @@ func (r *Recorder) Passed(d time.Duration, mark bool) {
 	}
 }
 
-// labelMark sets the text of the last mark if it has none. Otherwise it adds a mark, or appends to the last one if no request has followed it.
+// labelMark sets the text of the last mark if it has none. Otherwise it adds a mark, or extends the last mark's text if no request followed.
 func (r *Recorder) labelMark(what string) {
 	n := len(r.marks)
 	switch {
@@ -135,28 +135,28 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	asked, mark := r.now(), max(0, len(r.marks)-1)
+	issuedAt, mark := r.now(), max(0, len(r.marks)-1)
 	return func(probes []candidate.Probe, outcomes [][]candidate.Outcome) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for i := range probes {
 			if !r.ignored[probes[i].To] && len(outcomes[i]) > 0 {
-				r.add(&probes[i], outcomes[i], asked, mark)
+				r.add(&probes[i], outcomes[i], issuedAt, mark)
 			}
 		}
 	}
 }
 
-// add records the outcomes of probe p. asked is when it was issued, and mark is the index of the last mark at that time. On a
-// real clock, each outcome is instead assigned to a mark by its own start time.
-func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked time.Time, mark int) {
+// add records the outcomes of probe p. issuedAt is when it was issued, and mark is the index of the last mark at that time. On a real
+// clock, each outcome is instead assigned to a mark by its own start time.
+func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, issuedAt time.Time, mark int) {
 	if len(r.marks) == 0 {
-		r.marks = []recordedMark{{at: asked, what: "the first requests are sent"}}
+		r.marks = []recordedMark{{at: issuedAt, what: "the first requests are sent"}}
 	}
 	start, last := outcomes[0].Start, outcomes[len(outcomes)-1]
 	end := last.Start.Add(last.Duration)
 	var shift time.Duration
-	if r.virtual {
+	if r.hasVirtualClock {
 		if r.clock.IsZero() {
 			for i := range r.marks {
 				r.marks[i].at = start
@@ -165,18 +165,18 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 		if end.After(r.clock) {
 			r.clock = end
 		}
-	} else if start.Before(asked.Add(-maxClockSkew)) || end.After(time.Now().Add(maxClockSkew)) { // the prober's machine has a skewed clock
-		shift = asked.Sub(start)
+	} else if start.Before(issuedAt.Add(-maxClockSkew)) || end.After(time.Now().Add(maxClockSkew)) { // the prober's machine has a skewed clock
+		shift = issuedAt.Sub(start)
 	}
 	if r.startTime.IsZero() {
 		r.startTime = r.marks[0].at
 	}
-	lane := r.lane(p)
+	lane := r.laneFor(p)
 	for _, o := range outcomes {
 		at := o.Start.Add(shift)
 		k := mark
-		if !r.virtual {
-			k = max(0, r.markAt(at))
+		if !r.hasVirtualClock {
+			k = max(0, r.markIndexAt(at))
 		}
 		r.marks[k].hasRequests = true
 		lane.requests = append(lane.requests, request{
@@ -185,8 +185,8 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, asked t
 	}
 }
 
-// markAt returns the index of the last mark at or before the given time, or 0 if all marks are later.
-func (r *Recorder) markAt(at time.Time) int {
+// markIndexAt returns the index of the last mark at or before the given time, or 0 if all marks are later.
+func (r *Recorder) markIndexAt(at time.Time) int {
 	k := len(r.marks) - 1
 	for k > 0 && r.marks[k].at.After(at) {
 		k--
@@ -194,7 +194,7 @@ func (r *Recorder) markAt(at time.Time) int {
 	return k
 }
 
-func (r *Recorder) lane(p *candidate.Probe) *recordedLane {
+func (r *Recorder) laneFor(p *candidate.Probe) *recordedLane {
 	l := recordedLane{from: p.From, to: p.To, protocol: p.Protocol, connection: p.Connection, path: p.Path}
 	i := slices.IndexFunc(r.lanes, func(o *recordedLane) bool {
 		return o.from == l.from && o.to == l.to && o.protocol == l.protocol && o.connection == l.connection && o.path == l.path
@@ -216,7 +216,7 @@ func (r *Recorder) Lost(p *candidate.Probe, o *candidate.Outcome) {
 	if r.ignored[p.To] {
 		return
 	}
-	requests := r.lane(p).requests
+	requests := r.laneFor(p).requests
 	if i := slices.IndexFunc(requests, func(s request) bool { return s.sent == o.Start.UnixNano() }); i >= 0 {
 		requests[i].got = responseOf(&candidate.Outcome{Result: candidate.Dropped})
 	}
@@ -234,7 +234,7 @@ func responseOf(o *candidate.Outcome) response {
 	return response{text: string(o.Result)}
 }
 
-// Timeline returns the recorded timeline, cut to the limits, or nil if it is empty. requests also counts the requests of omitted lanes.
+// Timeline returns the recorded timeline, cut to the limits, or nil if it is empty. The request count includes omitted lanes.
 func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline, requests int) {
 	if r == nil {
 		return nil, 0
@@ -245,10 +245,10 @@ func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline
 		return nil, 0
 	}
 	t = &Timeline{MarksLeftOut: r.droppedMarks}
-	place := make([]int, len(r.marks)) // index in t.Marks, which omits unnamed and unused marks
+	place := make([]int, len(r.marks)) // maps each index in r.marks to an index in t.Marks, which omits unnamed and unused marks
 	for i, m := range r.marks {
 		if m.what != "" && (m.hasRequests || i == 0) {
-			t.Marks = append(t.Marks, Mark{At: seconds(max(0, m.at.Sub(r.startTime))), What: m.what})
+			t.Marks = append(t.Marks, Mark{At: roundedSeconds(max(0, m.at.Sub(r.startTime))), What: m.what})
 		}
 		place[i] = max(0, len(t.Marks)-1)
 	}
@@ -290,7 +290,7 @@ func limitLanes(lanes []Lane) (kept []Lane, left int) {
 		order[i] = i
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(lanes[b].resultChanges(), lanes[a].resultChanges()), cmp.Compare(len(lanes[b].Segments), len(lanes[a].Segments)))
+		return cmp.Or(cmp.Compare(lanes[b].countResultChanges(), lanes[a].countResultChanges()), cmp.Compare(len(lanes[b].Segments), len(lanes[a].Segments)))
 	})
 	segments, keep := 0, make([]bool, len(lanes))
 	for n, i := range order {
@@ -308,8 +308,8 @@ func limitLanes(lanes []Lane) (kept []Lane, left int) {
 	return kept, len(lanes) - len(kept)
 }
 
-// resultChanges counts how often the set of results changes from one segment to the next.
-func (l *Lane) resultChanges() (n int) {
+// countResultChanges counts how often the set of results changes from one segment to the next.
+func (l *Lane) countResultChanges() (n int) {
 	same := func(a, b map[string]int) bool {
 		return maps.EqualFunc(a, b, func(int, int) bool { return true })
 	}

@@ -63,7 +63,7 @@ func splitIntoSegments(requests []request) []Segment {
 }
 
 // splitByResponse splits requests into segments where a response occurs for the first or last time. It merges a part into its
-// neighbour if random load balancing could explain the difference between them.
+// neighbor if random load balancing could explain the difference between them.
 func splitByResponse(requests []request) []Segment {
 	first, last := map[response]int{}, map[response]int{}
 	for i, s := range requests {
@@ -84,7 +84,7 @@ func splitByResponse(requests []request) []Segment {
 		}
 		part := requests[begin:end]
 		begin = end
-		// Either of two neighbours may be a random sample of the other.
+		// Either of two neighbors may be a random sample of the other.
 		for len(parts) > 0 && (couldBeSampleOf(part, parts[len(parts)-1]) || couldBeSampleOf(parts[len(parts)-1], part)) {
 			before := parts[len(parts)-1]
 			parts = parts[:len(parts)-1]
@@ -99,22 +99,22 @@ func splitByResponse(requests []request) []Segment {
 	return segments
 }
 
-// couldBeSampleOf reports whether part could be a random sample of the responses in its neighbour.
-func couldBeSampleOf(part, neighbour []request) bool {
-	inPart, inNeighbour := distinctResponses(part), distinctResponses(neighbour)
+// couldBeSampleOf reports whether part could be a random sample of the responses in its neighbor.
+func couldBeSampleOf(part, neighbor []request) bool {
+	inPart, inNeighbor := distinctResponses(part), distinctResponses(neighbor)
 	for m := range inPart {
-		if !inNeighbour[m] {
+		if !inNeighbor[m] {
 			return false
 		}
 	}
-	if len(inPart) == len(inNeighbour) {
+	if len(inPart) == len(inNeighbor) {
 		return true
 	}
 	// With n backends chosen at random, a given backend is absent from k requests with probability (1-1/n)^k.
-	return math.Pow(1-1/float64(len(inNeighbour)), float64(len(part))) > significanceLevel
+	return math.Pow(1-1/float64(len(inNeighbor)), float64(len(part))) > significanceLevel
 }
 
-// significanceLevel is the probability below which a stretch of requests counts as different from its neighbour.
+// significanceLevel is the probability below which a stretch of requests counts as different from its neighbor.
 const significanceLevel = 0.01
 
 func distinctResponses(requests []request) map[response]bool {
@@ -126,7 +126,7 @@ func distinctResponses(requests []request) map[response]bool {
 }
 
 func segmentOf(requests []request) Segment {
-	s := Segment{After: requests[0].mark, From: seconds(requests[0].start)}
+	s := Segment{After: requests[0].mark, From: roundedSeconds(requests[0].start)}
 	end := requests[0].end
 	for _, r := range requests {
 		end = max(end, r.end)
@@ -139,9 +139,9 @@ func segmentOf(requests []request) Segment {
 		}
 		(*counts)[r.got.text]++
 	}
-	s.To = max(s.From, seconds(end))
+	s.To = max(s.From, roundedSeconds(end))
 	return s
 }
 
-// seconds converts d to seconds, rounded to 0.1 ms for the report.
-func seconds(d time.Duration) float64 { return math.Round(d.Seconds()*1e4) / 1e4 }
+// roundedSeconds converts d to seconds, rounded to 0.1 ms for the report.
+func roundedSeconds(d time.Duration) float64 { return math.Round(d.Seconds()*1e4) / 1e4 }

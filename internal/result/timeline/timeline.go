@@ -57,7 +57,7 @@ func (s *Segment) Shots() (n int) {
 	return n
 }
 
-// Summary describes the size of the timeline. requests includes the requests of omitted lanes.
+// Summary describes the size of the timeline. The given request count includes omitted lanes.
 func (t *Timeline) Summary(requests int) string {
 	return fmt.Sprintf("%d requests across %d client-destination pairs, %d changes or waits", requests, len(t.Lanes)+t.LanesLeftOut, len(t.Marks)+t.MarksLeftOut)
 }
@@ -69,7 +69,7 @@ const (
 	maxSegments = 240
 )
 
-// Limits on a timeline that is read from a report. They are higher, because another version of the suite may have written it.
+// Limits for reading a timeline from a report. They exceed the recording limits, because another version of the suite may have written it.
 const (
 	maxReadLanes    = 10 * maxLanes
 	maxReadMarks    = 10 * maxMarks
