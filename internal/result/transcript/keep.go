@@ -16,9 +16,9 @@ const maxBodySize = 64 << 10
 // serviceSchemaPattern matches the OpenAPI schemas of a Service and its parts.
 var serviceSchemaPattern = regexp.MustCompile(`^io\.k8s\.api\.core\.v1\.(Service(Spec|Status|Port)?|LoadBalancer\w+|PortStatus|SessionAffinityConfig|ClientIPConfig)$`)
 
-// Keep reduces a response to what a transcript stores. It keeps the full body only if whole is set, and never for a cluster-wide list,
-// which may contain other users' objects. From OpenAPI and discovery documents, it keeps only the parts about Services.
-func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Response {
+// Keep reduces a response to what a transcript stores. It keeps the full body only if keepFullBody is set, and never for a cluster-wide
+// list, which may contain other users' objects. From OpenAPI and discovery documents, it keeps only the parts about Services.
+func Keep(r *Request, code int, header http.Header, body []byte, keepFullBody bool) *Response {
 	kept := &Response{Code: code, Warnings: header.Values("Warning")}
 	if media, _, _ := mime.ParseMediaType(header.Get("Content-Type")); media != "application/json" {
 		kept.MediaType = media
@@ -29,7 +29,7 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 		return kept
 	}
 	if _, list := object["items"]; list && !strings.Contains(r.Path(), "/namespaces/") {
-		whole = false
+		keepFullBody = false
 	}
 	if schemas, ok := nestedField(object, "components", "schemas").(map[string]any); ok {
 		for name, schema := range schemas {
@@ -47,8 +47,8 @@ func Keep(r *Request, code int, header http.Header, body []byte, whole bool) *Re
 			return name != "services" && !strings.HasPrefix(name, "services/")
 		})
 	}
-	kept.Body = encode(object)
-	if !whole || len(kept.Body) > maxBodySize {
+	kept.Body = encodeJSON(object)
+	if !keepFullBody || len(kept.Body) > maxBodySize {
 		kept.Body, kept.Abridged = serverChosenFields(body), true
 	}
 	return kept
@@ -90,10 +90,10 @@ func serverChosenFields(body []byte) string {
 	if json.Unmarshal(body, &object) != nil {
 		return ""
 	}
-	return encode(object)
+	return encodeJSON(object)
 }
 
-func encode(v any) string {
+func encodeJSON(v any) string {
 	data, _ := json.Marshal(v) // v was decoded from JSON, so it can be encoded
 	return string(data)
 }

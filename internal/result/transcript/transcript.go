@@ -48,14 +48,14 @@ type Node struct {
 type Step struct {
 	Request  *Request  `json:"request,omitempty"`
 	Response *Response `json:"response,omitempty"`
-	// Expected is set on the request whose response a matcher rejected. A correct response meets all conditions.
+	// Expected is set on the request whose response a Gomega matcher rejected. A correct response meets all conditions.
 	Expected []Condition `json:"expected,omitempty"`
 	// Concurrent is set if the request overlapped with another.
 	Concurrent bool `json:"concurrent,omitempty"`
 
 	Pod *Pod `json:"pod,omitempty"`
 
-	// What names the change that Probes observe.
+	// What describes the change that Probes observe, such as "the Service is created".
 	What   string  `json:"what,omitempty"`
 	Probes []Probe `json:"probes,omitempty"`
 
