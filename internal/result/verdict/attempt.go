@@ -4,7 +4,7 @@ import "slices"
 
 // Attempt is an earlier run of a check, which a later one replaced.
 type Attempt struct {
-	// State is usually Inconclusive. It can be Violated in a merged report, or Held if the check passed but was repeated because an outage followed.
+	// State is usually Inconclusive. It can be Violated in a merged report, or Held if a passed check was repeated after an API server outage.
 	State    State   `json:"state"`
 	Reason   Reason  `json:"reason,omitempty"`
 	Evidence string  `json:"evidence,omitempty"`
@@ -13,7 +13,7 @@ type Attempt struct {
 
 // Outage records what a check had last sent when the API server went down.
 type Outage struct {
-	// Requests are the last write that the server answered, and the next one if it may have reached the server.
+	// Requests are the last write that the server responded to, and the next write if it may have reached the server.
 	Requests []Request `json:"requests"`
 }
 
@@ -29,7 +29,7 @@ type Request struct {
 	Status int `json:"status,omitempty"`
 }
 
-// Repeats returns the requests that also came right before an earlier outage, at the same point of the check.
+// Repeats returns the requests that preceded both this outage and the earlier outage, at the same point of the check.
 func (o *Outage) Repeats(earlier *Outage) []Request {
 	if o == nil || earlier == nil {
 		return nil

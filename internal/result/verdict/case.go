@@ -7,7 +7,7 @@ import (
 
 // Case is one probe, request or value that a failed assertion checked, with the expected and observed results.
 type Case struct {
-	// Met marks a case that held, which is kept for comparison with those that did not.
+	// Met marks a case that passed. Passed cases are kept for comparison with the failed cases.
 	Met bool `json:"met,omitempty"`
 	// Step is what the check had just done, or was waiting for.
 	Step string `json:"step,omitempty"`
@@ -16,7 +16,7 @@ type Case struct {
 	Unstable bool    `json:"unstable,omitempty"`
 	// Subject is what the assertion looked at, such as "spec.clusterIP".
 	Subject string `json:"subject,omitempty"`
-	// Client and Destination are set in a case of traffic.
+	// Client and Destination are set only if the case tests traffic.
 	Client      Place `json:"client,omitzero"`
 	Destination Place `json:"destination,omitzero"`
 	// Request is the method and path of the API request whose response was wrong.
@@ -26,7 +26,7 @@ type Case struct {
 	// Facts identify the bug that the case shows. Similar holds the facts of other failed probes that were folded into this case.
 	Facts   bug.Facts   `json:"facts,omitzero"`
 	Similar []bug.Facts `json:"similar,omitempty"`
-	// Breaks is set if the model of API writes found the case, and lists every requirement that it breaks.
+	// Breaks lists every requirement that the case breaks. It is set only by the model-based check of API writes.
 	Breaks []spec.ID `json:"breaks,omitempty"`
 	// Formerly lists the requirements under which earlier releases reported the case, if those differ.
 	Formerly []spec.ID `json:"formerly,omitempty"`
@@ -78,7 +78,7 @@ type Observation struct {
 	Text string `json:"text,omitempty"`
 	// Status is the HTTP status code of a response.
 	Status int `json:"status,omitempty"`
-	// Results counts the probes of a case of traffic.
+	// Results counts the probes by their result, if the case tests traffic.
 	Results []Tally `json:"results,omitempty"`
 }
 
@@ -95,7 +95,7 @@ type Tally struct {
 
 // Context is the state of the cluster in which a requirement failed, and how the check got there.
 type Context struct {
-	// ServiceCIDRs and NodePorts are set if the failure is about allocation from them.
+	// ServiceCIDRs and NodePorts are the cluster's ranges. They are set only if the failure is about allocation from those ranges.
 	ServiceCIDRs []string `json:"serviceCIDRs,omitempty"`
 	NodePorts    string   `json:"nodePorts,omitempty"`
 	// Services lists the Services that the traffic went to, and any others that the check had just changed.
@@ -137,5 +137,5 @@ type Backend struct {
 	In string `json:"in,omitempty"`
 }
 
-// OverlappingBands is the name of the evidence that a check records if addresses came from the bands in order, except among concurrent requests.
+// OverlappingBands names the evidence that a check records if the upper band was allocated before the lower, except among concurrent requests.
 const OverlappingBands = "overlap between the bands"

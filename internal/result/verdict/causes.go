@@ -21,7 +21,7 @@ func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, ca
 	for i, r := range records {
 		for k, o := range r.Outcomes {
 			if d := &decisions[i][k]; d.Verdict == Failed || d.Verdict == Unknown && o.Reason != Interrupted {
-				causes[d] = f.causes(&r, decisions[i], &o)
+				causes[d] = f.causesOf(&r, decisions[i], &o)
 				roots[o.Requirement] = roots[o.Requirement] || d.Verdict == Failed && len(causes[d]) == 0
 			}
 		}
@@ -51,7 +51,7 @@ type requirementStats struct {
 type failureIndex struct {
 	catalogue    *spec.Catalogue
 	policy       Policy
-	failedOnCIDR map[requirementOnCIDR]bool // true if it failed, false if it passed, absent if undecided
+	failedOnCIDR map[requirementOnCIDR]bool // true if the requirement failed, false if it passed, absent if neither
 	stats        map[spec.ID]*requirementStats
 }
 
@@ -83,7 +83,7 @@ func (f *failureIndex) add(o *Outcome, cidr string, v Verdict) {
 // destinationAddedBy maps a setting whose only effect is to give a Service another address to the kind of that address.
 var destinationAddedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
-// failsWithout reports whether a case of traffic failed without using the protocol or the address that a setting adds.
+// failsWithout reports whether a traffic case failed although it did not use the protocol or the address that the setting adds.
 func (o *Outcome) failsWithout(setting string) bool {
 	protocol, isProtocol := strings.CutPrefix(setting, "protocol=")
 	return slices.ContainsFunc(o.Observations, func(c Case) bool {
@@ -109,15 +109,15 @@ func (f *failureIndex) explains(base spec.ID, o *Outcome) bool {
 	return !slices.ContainsFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
 }
 
-// sameResult reports whether an outcome has a wrong result that a check of a failed requirement also observed.
-func (f *failureIndex) sameResult(base spec.ID, o *Outcome) bool {
+// hasSameWrongResult reports whether o has a kind of wrong result that the checks of the failed requirement base also observed.
+func (f *failureIndex) hasSameWrongResult(base spec.ID, o *Outcome) bool {
 	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].results[c.Observed] })
 }
 
-// canSpreadTo reports whether the failure of base can have spread to id, which builds on base. Either o has the same wrong result, or the requirements
-// between the two failed as well. If both are in the same area, it is enough that those in between did not pass.
+// canSpreadTo reports whether the failure of requirement base can have caused outcome o of requirement id, which depends on base. Either o
+// has the same wrong result, or the intermediate requirements failed too. Within one area, it is enough that they did not pass.
 func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
-	if f.policy.IgnoreDistance || o.State != Violated || f.sameResult(base, o) {
+	if f.policy.IgnoreDistance || o.State != Violated || f.hasSameWrongResult(base, o) {
 		return true
 	}
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area
@@ -131,18 +131,18 @@ func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
 	return slices.Contains(connected, base)
 }
 
-func (f *failureIndex) causes(r *Record, decisions []Decision, o *Outcome) []spec.ID {
-	causes := f.failedFoundations(o.Requirement, r.ServiceCIDR, o)
+func (f *failureIndex) causesOf(r *Record, decisions []Decision, o *Outcome) []spec.ID {
+	causes := f.failedPrerequisites(o.Requirement, r.ServiceCIDR, o)
 	for k, other := range r.Outcomes {
 		switch {
-		case o.State == NotReached && decisions[k].Verdict == Failed: // that failure ended the check
-			deeper := f.causes(r, decisions, &other)
+		case o.State == NotReached && decisions[k].Verdict == Failed: // the other failure ended the check
+			deeper := f.causesOf(r, decisions, &other)
 			causes = append(causes, deeper...)
 			if len(deeper) == 0 {
 				causes = append(causes, other.Requirement)
 			}
-		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the set-up depends on the prerequisites of all the check's requirements
-			causes = append(causes, f.failedFoundations(other.Requirement, r.ServiceCIDR, o)...)
+		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the setup depends on the prerequisites of all the check's requirements
+			causes = append(causes, f.failedPrerequisites(other.Requirement, r.ServiceCIDR, o)...)
 		}
 	}
 	return slices.DeleteFunc(causes, func(id spec.ID) bool {
@@ -150,8 +150,8 @@ func (f *failureIndex) causes(r *Record, decisions []Decision, o *Outcome) []spe
 	})
 }
 
-// failedFoundations returns the deepest requirements that id builds on and whose failure explains the outcome.
-func (f *failureIndex) failedFoundations(id spec.ID, cidr string, o *Outcome) []spec.ID {
+// failedPrerequisites returns the deepest requirements that id builds on and whose failure explains the outcome.
+func (f *failureIndex) failedPrerequisites(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.failedOnCIDR[requirementOnCIDR{base, cidr}]
 		return !f.explains(base, o) || !f.canSpreadTo(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)

@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Includes reports whether a requirement is inside the claim.
+// Includes reports whether the implementation claims requirement q, directly or through a wider profile.
 func (c *Claim) Includes(q *spec.Requirement) bool { return c.listsRequirement(q) || c.Implies(q) }
 
 // listsRequirement reports whether the profile and the feature of a requirement are themselves claimed.
@@ -22,17 +22,17 @@ func (c *Claim) listsProfile(p spec.Profile) bool {
 	return len(c.Profiles) == 0 || slices.ContainsFunc(c.Profiles, func(claimed spec.Profile) bool { return claimed == p || slices.Contains(claimed.Parts(), p) })
 }
 
-// Implies reports whether a requirement is inside the claim only because a wider profile covers it.
+// Implies reports whether requirement q is claimed only because a wider claimed profile covers it.
 func (c *Claim) Implies(q *spec.Requirement) bool {
 	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludesFeature(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
-// Waives reports whether a requirement may stay untested: its feature is optional and only implied, and it is in none of the six behaviors.
+// Waives reports whether q may stay untested: its feature is optional and claimed only through a wider profile, and q is in no spec.Behavior.
 func (c *Claim) Waives(q *spec.Requirement) bool {
 	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
 }
 
-// ListsFeature reports whether a feature is itself claimed.
+// ListsFeature reports whether a feature is claimed directly, and not only through a wider profile.
 func (c *Claim) ListsFeature(feature string) bool {
 	return !c.excludesFeature(feature) && (!spec.IsOptional(feature) || c.listsProfile(spec.Profile(feature)))
 }

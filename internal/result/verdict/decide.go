@@ -26,12 +26,12 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	return v
 }
 
-var verdictOf = map[State]Verdict{
+var verdictByState = map[State]Verdict{
 	Held: Passed, Bounded: Passed, Violated: Failed, NotReached: Unknown, Inconclusive: Unknown, LeftOut: NotTested, NoCase: NotTested, Inapplicable: NotApplicable,
 }
 
 // Verdict is what a state means before claims, known deviations and other checks are considered. It is empty for an invalid state.
-func (s State) Verdict() Verdict { return verdictOf[s] }
+func (s State) Verdict() Verdict { return verdictByState[s] }
 
 // decideRecord applies the claim and the known deviations to the outcomes of one check.
 func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision {
@@ -64,7 +64,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 		if byID[id] == nil {
 			byID[id] = &Requirement{Requirement: cmp.Or(catalogue.Get(id), &spec.Requirement{ID: id})}
 		}
-		byID[id].Verdict = worse(byID[id].Verdict, verdict)
+		byID[id].Verdict = worseVerdict(byID[id].Verdict, verdict)
 		return byID[id]
 	}
 	for i, record := range records {
@@ -78,7 +78,7 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 			switch {
 			case d.Verdict == NotApplicable, d.Verdict == NotTested && record.OutOfScope:
 			case d.Verdict == Excused:
-				r.hasFullEvidence, r.coveredByUserEntry = true, r.coveredByUserEntry || record.Deviations[d.Deviation].Own
+				r.hasFullEvidence, r.hasUserDeviation = true, r.hasUserDeviation || record.Deviations[d.Deviation].Own
 			case o.State == Violated:
 				r.Broken, r.crashed = true, r.crashed || o.Reason == Crashed
 			case o.State == Held:
@@ -102,12 +102,12 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 }
 
-// decideGroup returns the verdict of the requirements that satisfy member. Only a MUST requirement or a crash can keep the group from passing. The caller
-// sets complete to false if the run is incomplete in a way that those requirements do not record.
-func (v *Verdicts) decideGroup(name string, complete bool, member func(*Requirement) bool) Group {
+// decideGroup returns the verdict of the requirements that satisfy isMember. Only a MUST requirement or a crash can keep the group from
+// passing. The caller sets complete to false if the run is incomplete in a way that those requirements do not record.
+func (v *Verdicts) decideGroup(name string, complete bool, isMember func(*Requirement) bool) Group {
 	g := Group{Name: name, Verdict: NotApplicable}
 	for _, r := range v.Requirements {
-		if !member(r) {
+		if !isMember(r) {
 			continue
 		}
 		g.Members = append(g.Members, r)
@@ -115,14 +115,14 @@ func (v *Verdicts) decideGroup(name string, complete bool, member func(*Requirem
 		switch {
 		case must && r.Broken:
 			counts = Failed
-		case must && !r.decided(), r.Verdict == NotApplicable:
+		case must && !r.passedOrFailed(), r.Verdict == NotApplicable:
 			counts = r.Verdict
-		case must && r.coveredByUserEntry:
+		case must && r.hasUserDeviation:
 			counts = AsExpected
-		case r.decided():
+		case r.passedOrFailed():
 			counts = Passed
 		}
-		g.Verdict, complete = worse(g.Verdict, counts), complete && (!must || !r.Incomplete)
+		g.Verdict, complete = worseVerdict(g.Verdict, counts), complete && (!must || !r.Incomplete)
 	}
 	if g.Verdict == Passed && !complete {
 		g.Verdict = InPart
@@ -143,7 +143,7 @@ func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	for _, b := range spec.Behaviors() {
 		decided, excused := 0, 0
 		for _, r := range v.Requirements {
-			if slices.Contains(b.DefinedBy, r.ID) && r.decided() {
+			if slices.Contains(b.DefinedBy, r.ID) && r.passedOrFailed() {
 				decided++
 				if r.Verdict == Excused {
 					excused++
@@ -155,7 +155,7 @@ func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 		if decided == 0 {
 			g.withdrawPass()
 		} else if excused == decided {
-			g.Verdict = worse(g.Verdict, AsExpected)
+			g.Verdict = worseVerdict(g.Verdict, AsExpected)
 		}
 		v.Behaviors, all = append(v.Behaviors, g), all && defined
 	}
@@ -183,7 +183,7 @@ func (v *Verdicts) decideProfiles(claim *Claim, catalogue *spec.Catalogue, behav
 	})
 	if claim.Names(spec.ProfileDistribution) || claim.CoversDistribution && found == len(parts) && !narrower {
 		g := v.decideGroup(string(spec.ProfileDistribution), complete && found == len(parts) && !narrower, func(r *Requirement) bool { return spec.ProfileDistribution.Covers(r.Requirement) })
-		g.Verdict = worse(g.Verdict, NotTested)
+		g.Verdict = worseVerdict(g.Verdict, NotTested)
 		v.Profiles = append(v.Profiles, g)
 	}
 }
@@ -192,14 +192,14 @@ func (v *Verdicts) decideRun(claim *Claim) {
 	unproven := slices.ContainsFunc(v.Profiles, func(g Group) bool { return claim.Names(spec.Profile(g.Name)) && g.Verdict != Passed })
 	v.Run = v.decideGroup("", !claim.Partial && len(claim.Missing) == 0 && !unproven, func(r *Requirement) bool { return r.Checks > 0 }).Verdict
 	if claim.Unfinished {
-		v.Run = worse(v.Run, Unknown)
+		v.Run = worseVerdict(v.Run, Unknown)
 	}
 	if claim.UnexpectedPass {
-		v.Run = worse(v.Run, UnexpectedPass)
+		v.Run = worseVerdict(v.Run, UnexpectedPass)
 	}
 }
 
-// raiseObjections changes a passing run to Unknown if its set-up failed for some checks, or if it tested less than the policy requires.
+// raiseObjections changes a passing run to Unknown if its setup failed for some checks, or if it tested less than the policy requires.
 func (v *Verdicts) raiseObjections(records []Record, policy Policy) {
 	var lost, untested []spec.ID
 	for i, r := range records {

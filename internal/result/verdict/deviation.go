@@ -16,7 +16,7 @@ type Deviation struct {
 	Legacy func(*Outcome) bool
 }
 
-// Facts returns the facts of the passed cases if met is true, and otherwise of the failed ones. No failed cases count as one bug.WrongValue.
+// Facts returns the facts of the passed cases if met is true, and otherwise of the failed cases (or one bug.WrongValue if none is recorded).
 func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	for i := range o.Observations {
 		if c := &o.Observations[i]; c.Met == met {
@@ -29,8 +29,8 @@ func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	return all
 }
 
-// Covers reports whether the entry covers one case of an outcome. A user's entry also covers its bug in the checks of other requirements. A
-// built-in entry, which certificates accept, covers only the requirements that it names, and set-up failures that have its trigger.
+// Covers reports whether the known deviation covers one case of an outcome. A user's entry also covers its bug in the checks of other requirements.
+// A built-in entry, which certificates accept, covers only the requirements that it names, and setup failures that have its trigger.
 func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	switch b := (bug.Bug{Requirement: d.Requirement, Pattern: d.Pattern}); {
 	case d.Legacy != nil:
@@ -44,7 +44,7 @@ func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	}
 }
 
-// applyDeviations returns Excused if each failed case of an outcome is covered by some entry. If several cover a case, the last one counts.
+// applyDeviations returns Excused if each failed case of an outcome is covered by a known deviation. If several cover a case, the last counts.
 func applyDeviations(o *Outcome, deviations []Deviation) Decision {
 	d := Decision{Verdict: Excused}
 	for _, f := range o.Facts(false) {

@@ -35,7 +35,7 @@ func (r *randomRun) setRandomState(o *Outcome, states ...State) {
 	o.State, o.Observations, o.Incidental = states[r.IntN(len(states))], []Case{{Facts: bug.Facts{Observed: bug.Accepted}}}, r.IntN(4) == 0
 }
 
-// forRandomRuns tests the property law on random runs in which every requirement has two checks, and some outcomes may not be Held.
+// forRandomRuns tests a property on random runs in which every requirement has two checks, and some outcomes have a random state.
 func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomRun)) {
 	all := spec.Default().Requirements
 	for seed := range effort.Samples(uint64(120)) {
@@ -51,7 +51,7 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomRun)) {
 		}
 		for range []int{0, 2, 60}[seed%3] {
 			_, o := r.randomOutcome()
-			r.setRandomState(o, slices.Sorted(maps.Keys(verdictOf))...)
+			r.setRandomState(o, slices.Sorted(maps.Keys(verdictByState))...)
 		}
 		law(t, r)
 		if t.Failed() {
@@ -60,7 +60,7 @@ func forRandomRuns(t *testing.T, law func(t *testing.T, r *randomRun)) {
 	}
 }
 
-// groupsOf returns the behaviors and profiles that a MUST belongs to, and the run.
+// groupsOf returns the groups that contain the MUST requirement id: its behaviors, its profiles and the run as a whole.
 func (v *Verdicts) groupsOf(id spec.ID) []Group {
 	return slices.DeleteFunc(slices.Concat(v.Behaviors, v.Profiles, []Group{{"run", v.Run, v.Requirements}}), func(g Group) bool {
 		return !slices.ContainsFunc(g.Members, func(r *Requirement) bool { return r.ID == id && r.Level == spec.Must })
@@ -187,7 +187,7 @@ func TestAKnownDeviationCoversOnlyItsCaseAndSymptom(t *testing.T) {
 		case 2:
 			record.Deviations[0].Requirement = "another"
 		default:
-			r.setAllOutcomes(o.Requirement, Violated, false) // in its other check too
+			r.setAllOutcomes(o.Requirement, Violated, false) // the requirement now also fails in its other check, which has no known deviation
 		}
 		if got := r.decide().requirementByID(o.Requirement); !got.Broken {
 			t.Errorf("another failure is %s", got.Verdict)

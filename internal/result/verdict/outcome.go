@@ -16,8 +16,8 @@ const (
 	Violated     State = "failed"
 	NotReached   State = "not reached"  // a failure of another requirement ended the check
 	Inconclusive State = "inconclusive" // the environment failed
-	LeftOut      State = "left out"     // its cases could not run here
-	NoCase       State = "no case"      // the check finished, but has no case for the requirement on such a cluster
+	LeftOut      State = "left out"     // the requirement's cases could not run in this environment
+	NoCase       State = "no case"      // the check finished, but has no case for the requirement on this kind of cluster
 	Inapplicable State = "not applicable"
 )
 
@@ -26,13 +26,13 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the human-readable message, for any state but Held. It affects a verdict only through the symptom field of a user's entry.
+	// Evidence is the human-readable message, for any state but Held. It affects a verdict only through the symptom field of a user's expectations entry.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
 	// Context says what the check had set up and done when it failed.
 	Context *Context `json:"context,omitempty"`
-	// Cases has a line for each failed case. The wording must not change, because the symptom patterns of old entries match it.
+	// Cases describes each failed case in a line. The wording must not change, because old expectations entries match it.
 	Cases []string `json:"cases,omitempty"`
 	// TestedBy is what a run needs to test a requirement that was left out, such as "--slow".
 	TestedBy string `json:"testedBy,omitempty"`
@@ -62,17 +62,17 @@ type Claim struct {
 	// Profiles and Features are those that are claimed by name. An empty list claims all.
 	Profiles []spec.Profile
 	Features []string
-	// Unserved lists the features that a profile only implies, and that the proxy does not implement.
+	// Unserved lists the features that are claimed only through a wider profile, and that the proxy does not implement.
 	Unserved []string
 	// Untestable lists the profiles that the cluster cannot support, such as DualStack on a single-stack cluster.
 	Untestable []spec.Profile
 	// CoversDistribution is set if the claimed suites and features include the whole distribution profile.
 	CoversDistribution bool
-	// Missing are requirements with a check that has no record: it was not selected, is in another shard, or never started.
+	// Missing lists requirements with a check that has no record, because the check was not selected, is in another shard, or never started.
 	Missing []spec.ID
 	// Partial says that only some checks were selected, and Unfinished that the run was interrupted or lost a component.
 	Partial, Unfinished bool
-	// UnexpectedPass says that a failure on the user's list did not occur.
+	// UnexpectedPass says that a known deviation from the user's expectations file did not occur.
 	UnexpectedPass bool
 }
 

@@ -7,7 +7,7 @@ type Reason string
 
 // Reasons for Violated.
 const (
-	// Crashed means that the check took a component down, twice. That fails the run at any level.
+	// Crashed means that the check crashed a component in two attempts. That fails the run, whatever the requirement's level.
 	Crashed Reason = "crashed"
 )
 
@@ -16,25 +16,25 @@ const (
 	Interrupted Reason = "interrupted"  // the run ended before the check did
 	SetupFailed Reason = "setup-failed" // the run could not provide what the check needs
 	Disturbed   Reason = "disturbed"    // an outage, a drain or another client interfered
-	// Precondition means that the check saw a control or a step of its set-up go wrong, which a bug elsewhere can cause.
+	// Precondition means that the check saw a control case or a setup step fail, which a bug elsewhere can cause.
 	Precondition Reason = "precondition"
 )
 
 // Reasons for LeftOut.
 const (
-	OtherServiceCIDR  Reason = "other-service-cidr"  // only a Service CIDR of another size or family would test it
+	OtherServiceCIDR  Reason = "other-service-cidr"  // the check needs a Service CIDR of another size or IP family
 	NeedsLoadBalancer Reason = "needs-load-balancer" // the check could provision a load balancer, which the run does not allow
-	Restricted        Reason = "restricted"          // the cluster forbids or overwrites what it needs
-	NeedsSlow         Reason = "needs-slow"          // it takes minutes, and the run has not asked for slow checks
+	Restricted        Reason = "restricted"          // the cluster forbids or overwrites what the check needs
+	NeedsSlow         Reason = "needs-slow"          // the check takes minutes, and the run did not select slow checks
 )
 
 // Reasons for Inapplicable.
 const (
 	OtherVersion  Reason = "other-version"
-	Unclaimed     Reason = "unclaimed"      // its feature or profile is not claimed, or admission control rejects it
+	Unclaimed     Reason = "unclaimed"      // the requirement's feature or profile is not claimed, or admission control rejects the feature
 	UsesUnclaimed Reason = "uses-unclaimed" // the check uses another feature that is not claimed or is rejected
-	NoCapability  Reason = "no-capability"  // it is about another kind of implementation
-	Unsupported   Reason = "unsupported"    // the check found that the configuration or a declaration rules it out
+	NoCapability  Reason = "no-capability"  // the check is about another kind of implementation
+	Unsupported   Reason = "unsupported"    // the cluster's configuration or a declaration rules out the requirement
 )
 
 // Incomplete is the reason of the Objection that Policy.RequireComplete raises.

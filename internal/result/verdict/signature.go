@@ -75,5 +75,5 @@ var runSpecificPattern = regexp.MustCompile(strings.Join([]string{
 	`\b\d+(?:\.\d+)?(?:ms|µs|s|m\d+(?:\.\d+)?s)\b`,
 }, "|"))
 
-// numbersPattern matches a number or a list of them, with those that are already masked.
+// numbersPattern matches a number or a list of numbers, including numbers that are already masked as "*".
 var numbersPattern = regexp.MustCompile(`[\d*]+(?:[., ]+[\d*]+)*`)

@@ -6,7 +6,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Verdict is a decision. The values are those of report.json, except for Excused.
+// Verdict is the result of an outcome, a requirement, a profile or a run. The values are those of report.json, except for Excused.
 type Verdict string
 
 // The verdicts. InPart, AsExpected and UnexpectedPass are only for groups of requirements.
@@ -23,11 +23,11 @@ const (
 	Failed         Verdict = "non-conformant"
 )
 
-// precedence lists the verdicts so that each overrides those before it.
-var precedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, Failed}
+// verdictPrecedence lists the verdicts so that each overrides those before it.
+var verdictPrecedence = []Verdict{NotApplicable, NotTested, Passed, Excused, InPart, AsExpected, Unknown, Blocked, UnexpectedPass, Failed}
 
-func worse(a, b Verdict) Verdict {
-	return precedence[max(0, slices.Index(precedence, a), slices.Index(precedence, b))]
+func worseVerdict(a, b Verdict) Verdict {
+	return verdictPrecedence[max(0, slices.Index(verdictPrecedence, a), slices.Index(verdictPrecedence, b))]
 }
 
 // ExitCode is the exit code of a run with this verdict.
@@ -57,8 +57,8 @@ type Verdicts struct {
 // Decision is the verdict on one outcome.
 type Decision struct {
 	Verdict Verdict
-	// Deviations are the indexes in Record.Deviations of the entries that together cover an Excused outcome. Deviation is the
-	// one that counts, which is a user's if there is one.
+	// Deviations are the indexes in Record.Deviations of the entries that together cover an Excused outcome. Deviation is the index of the
+	// entry that is reported, preferring an entry from the user's expectations file.
 	Deviations []int
 	Deviation  int
 	// Causes are the failed requirements under which a Blocked outcome is listed.
@@ -78,10 +78,12 @@ type Requirement struct {
 	// Checks is the number of check results for the requirement, and LeftOut is how many of them did not test it.
 	Checks, LeftOut int
 
-	hasFullEvidence, hasWeakEvidence, coveredByUserEntry, crashed bool
+	hasFullEvidence, hasWeakEvidence, hasUserDeviation, crashed bool
 }
 
-func (r *Requirement) decided() bool { return r.Verdict == Passed || r.Verdict == Excused || r.Broken }
+func (r *Requirement) passedOrFailed() bool {
+	return r.Verdict == Passed || r.Verdict == Excused || r.Broken
+}
 
 // Group is the verdict on a behavior or a profile.
 type Group struct {
