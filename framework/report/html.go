@@ -39,8 +39,8 @@ var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
 		"said":  Said,
-		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // the text is embedded in this package, so it is trusted
-		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // both scripts are embedded in the program, so they are trusted
+		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // a file of this package
+		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // files of the program
 		"time":  shortTime,
 		"class": ClassOf,
 		"fill":  func(class string) string { return fallbackColorByClass[class] },
