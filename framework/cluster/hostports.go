@@ -74,8 +74,8 @@ func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Clien
 		if err == nil || RefusedByPolicy(err) {
 			break
 		}
-		c.hostPort.Add(37)
-		if p != nil { // neighboring ports are often reserved together
+		c.hostPort.Add(37) // neighboring ports are often reserved together
+		if p != nil {
 			c.discardShared(ctx, p)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/service-conformance/conformance/framework/check"
 	"github.com/service-conformance/conformance/framework/spec"
@@ -149,7 +150,8 @@ func (m *matcher) retestedCasesOf(x *Expectation) bool {
 	if slices.ContainsFunc(m.unfinishedChecks()[x.Requirement], concerned) {
 		return false
 	}
-	if x.Own && m.baseline != nil {
+	fromBaseline := x.Own && m.baseline != nil
+	if fromBaseline {
 		if !m.experiment().generatesCasesOf(*m.baseline) {
 			return false
 		}
@@ -162,7 +164,9 @@ func (m *matcher) retestedCasesOf(x *Expectation) bool {
 		return true
 	}
 	return (x.Check != "" || !slices.Contains(s.Unasked, x.Requirement)) && !slices.ContainsFunc(m.missingChecks(), func(d check.Declaration) bool {
-		return slices.ContainsFunc(d.CanFail(), x.bug().Names) && concerned(d.Name)
+		// A baseline also has the bugs that a check met in passing: in any write of a Service, or in its traffic.
+		inPassing := fromBaseline && (d.Suite == string(spec.Proxy) || !strings.HasPrefix(string(x.Requirement), "proxy-"))
+		return (inPassing || slices.ContainsFunc(d.CanFail(), x.bug().Names)) && concerned(d.Name)
 	})
 }
 

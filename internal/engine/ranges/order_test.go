@@ -29,7 +29,7 @@ func TestOnlyConcurrentResponsesMayOverlapBetweenTheBands(t *testing.T) {
 				f.concurrentAddrs = append(f.concurrentAddrs, netip.AddrFrom4([4]byte{10, 96, 0, last}))
 			}
 			if got, overlap := f.splitsHighThenLow(); got != c.want || overlap != (c.want && c.overtakenCounts != nil) {
-				t.Errorf("division() = %t, %t; want divided = %t", got, overlap, c.want)
+				t.Errorf("splitsHighThenLow() = %t, %t; want divided = %t", got, overlap, c.want)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -77,7 +78,7 @@ func (a *agentClient) call(ctx context.Context, method, path string, body any) e
 	}
 	defer response.Body.Close()
 	if reply, err := io.ReadAll(response.Body); response.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("%s %s: %s: %s (%w)", method, path, response.Status, reply, err)
+		return errors.Join(fmt.Errorf("%s %s: %s: %s", method, path, response.Status, reply), err)
 	}
 	return nil
 }
