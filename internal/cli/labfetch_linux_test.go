@@ -236,7 +236,7 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 				t.Errorf("exit code %d\n%s", code, &outputText)
 			}
 			if _, err := os.Stat(filepath.Join(folder, "kube-apiserver")); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("a binary is missing: %v", err)
+				t.Errorf("the interrupted download left a binary: %v", err)
 			}
 			if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
 				t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)

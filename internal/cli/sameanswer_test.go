@@ -2,8 +2,12 @@ package cli
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/service-conformance/conformance/framework/report"
+	"github.com/service-conformance/conformance/framework/spec"
 )
 
 // rareFaultFlags inject a fault that rarely shows: only one in 256 randomly allocated addresses is wrongly taken from the lower band.
@@ -101,6 +105,21 @@ func TestAJobKnowsTheRunOfItsBaseline(t *testing.T) {
 	expectExit(t, dir, 0, update)
 	if out := expectCommandPrints(t, dir, 0, "seed 77", wider); strings.Contains(out, "wider") {
 		t.Error(out)
+	}
+}
+
+func TestABugThatAnotherCheckMetIsFixedOnlyIfThatCheckRuns(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const own, both = "run --seed 1 --focus api-cluster-ip-chosen", "run --seed 1 --focus api-cluster-ip-chosen,alloc-refused-create-leaks-nothing"
+	expectExit(t, dir, 1, both+" --fault create-idempotent")
+	expectExit(t, dir, 0, "report baseline conformance-report --update b.yaml")
+	for command, fixed := range map[string]bool{own + " --fault create-idempotent": false, both: true} {
+		expectExit(t, dir, 0, command+" --expectations b.yaml")
+		unused := openDefaultReport(t, dir).UnusedExpectations
+		if slices.ContainsFunc(unused, func(x report.Expectation) bool { return x.Requirement == spec.APIClusterIPChosen }) != fixed {
+			t.Errorf("%s: the unused entries are %+v", command, unused)
+		}
 	}
 }
 
