@@ -211,14 +211,14 @@ func TestActionUsesEveryInput(t *testing.T) {
 	}
 }
 
-// GitHub hashes only files in the caller's workspace, which does not contain the action.
+// The action must not ask GitHub to hash its files, because GitHub hashes only files in the caller's workspace, and the action is outside it.
 func TestActionDoesNotAskGitHubToHashItsFiles(t *testing.T) {
 	if found := regexp.MustCompile(`(hashFiles|cache-dependency-path).*action_path`).FindString(mustReadFile(t, "../../action.yml")); found != "" {
 		t.Errorf("this hashes nothing: %s", found)
 	}
 }
 
-// With go-version-file: go.mod, setup-go installs the oldest Go that go.mod allows and forbids newer ones. Other modules here need a newer Go.
+// Workflows must not use go-version-file, because setup-go would then pin the oldest Go that go.mod allows. Other modules here need a newer Go.
 func TestWorkflowsInstallTheLatestPatchOfGo(t *testing.T) {
 	minor := regexp.MustCompile(`(?m)^go (1\.\d+)`).FindStringSubmatch(mustReadFile(t, "../../go.mod"))[1]
 	latest := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)

@@ -82,7 +82,7 @@ func TestAgentOutlivesTerminationUntilItIsToldToExit(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("%v: %s", err, output.String())
 	}
-	if !strings.Contains(output.String(), "agent in pod ns/web") || strings.Contains(output.String(), "interrupted") { // an interrupted agent would soon exit
+	if !strings.Contains(output.String(), "agent in pod ns/web") || strings.Contains(output.String(), "interrupted") { // the agent must ignore the signal, and not begin to shut down
 		t.Errorf("the log of the pod is %q", output.String())
 	}
 }

@@ -63,7 +63,7 @@ func TestUnrelatedBugsAreEachDescribed(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	bugs := map[string]spec.ID{
-		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every other requirement depends on this one indirectly
+		"lower-band-unused":               spec.AllocLowerBandAfterUpper, // nearly every other requirement depends on this one, but their failures must still be shown
 		"health-check-counts-terminating": spec.ProxyTerminatingHealthCheckFails,
 		"terminating-unused-under-local":  spec.ProxyTerminatingLocalUsed,
 		"affinity-lost-on-change":         spec.ProxyAffinityClientIP,
@@ -131,7 +131,7 @@ func TestAFailureThatNeedsABehaviorFailsItsRow(t *testing.T) {
 	for _, c := range effort.Cases([]struct{ fault, focus, want string }{
 		{"deleted-affinity-service-served", "*generated: pairs 1", "affinity-timeouts"},
 		{"internal-local-ignored", "proxy-traffic-distribution-local-first-1", "traffic-policies"},
-		{"external-ips-not-served", "*generated: pairs 1", ""}, // some scenarios of this check use session affinity or a traffic policy
+		{"external-ips-not-served", "*generated: pairs 1", ""}, // no behavior may be blamed, although some scenarios use affinity or a traffic policy
 	}) {
 		r, _ := runOnReference(t, "--fault", c.fault, "--focus", c.focus)
 		for _, b := range r.Behaviors() {

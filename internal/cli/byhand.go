@@ -59,7 +59,7 @@ func writeManualSteps(out io.Writer, r *check.Result, language string) {
 	}
 	names := map[string]string{}
 	for _, request := range r.Requests {
-		if strings.HasPrefix(request, "kubectl create namespace ") { // the loop prints this command below, with a shorter namespace name
+		if strings.HasPrefix(request, "kubectl create namespace ") { // the command is printed below instead, with a shorter namespace name
 			continue
 		}
 		fmt.Fprintf(out, "  %s\n", testNamespacePattern.ReplaceAllStringFunc(request, func(name string) string {

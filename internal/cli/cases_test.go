@@ -81,7 +81,7 @@ func TestSmallClustersFailNoCorrectProxy(t *testing.T) {
 			if n := r.Summary.Checks; n.NonConformant+n.Undecided() > 0 || n.Conformant == 0 {
 				t.Errorf("checks: %+v", n)
 			}
-			for _, c := range r.Checks { // these checks adapt to any cluster
+			for _, c := range r.Checks { // the generated "pairs" checks adapt to the cluster's size, so they must pass and not be skipped
 				if strings.Contains(c.Check, "generated: pairs ") && c.Requirements[0] == spec.ProxyEveryWay && r.Candidate.Has(spec.TwoNodes) && c.Verdict != check.Conformant {
 					t.Errorf("%s is %s: %s", c.Check, c.Verdict, c.Reason)
 				}

@@ -105,7 +105,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	if err := makeRoom(filepath.Clean(dir) + ".tar.gz"); err != nil {
 		return usage("--out: %w", err)
 	}
-	runErr := f.run(ctx, io.MultiWriter(&log, out)) // log comes first, because a write to out fails if out is a closed pipe
+	runErr := f.run(ctx, io.MultiWriter(&log, out)) // write to log first, because MultiWriter stops at an error and out may be a closed pipe
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reportWritten {
 		return runErr // either nothing was tested, or the isolated child process has already written the bundle
 	}
@@ -114,7 +114,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 			return harnessError("%w", err)
 		}
 	}
-	if err := f.kind.addToBundle(out, dir); err != nil {
+	if err := f.kind.addConfigFilesToBundle(out, dir); err != nil {
 		return harnessError("%w", err)
 	}
 	archive, err := bundle.Seal(dir, bundle.Manifest{

@@ -31,7 +31,7 @@ url: https://example.com
 contact: ["@example"]
 `
 
-// sharedCacheDir returns a directory that all tests share. It caches decoded fixtures, and bundles, which take ten seconds to make.
+// sharedCacheDir returns a directory in which all tests cache decoded fixtures and bundles. A bundle takes ten seconds to make.
 var sharedCacheDir = sync.OnceValue(func() string {
 	dir, err := os.MkdirTemp("", "certified-")
 	if err != nil {
@@ -220,7 +220,7 @@ func bundleWithReport(t *testing.T, files bundle.Files, r *report.Report) bundle
 	changed[report.JSONFile] = append(data, '\n')
 	for _, face := range report.Faces {
 		if len(r.Problems()) > 0 {
-			break // a report that Decode rejects may be impossible to render
+			break // skip rendering, which may be impossible for an invalid report
 		}
 		if changed[face.File], err = face.Render(r); err != nil {
 			t.Fatal(err)

@@ -21,7 +21,7 @@ func (c *clusterCommands) validate(f *runFlags) error {
 		return usage("--cluster-teardown-command requires --cluster-command")
 	case f.sonobuoy.enabled:
 		return usage("--sonobuoy tests the cluster that it runs in; omit --cluster-command")
-	case f.cluster.kubeconfig != "" || f.cluster.context != "":
+	case f.cluster.kubeconfig != "" || f.cluster.contextName != "":
 		return usage("--cluster-command prints the kubeconfig of its cluster; omit --kubeconfig and --context")
 	case c.teardown == "" && !f.keep:
 		return usage("--cluster-command requires --cluster-teardown-command, or --keep to leave the clusters running")
@@ -37,7 +37,7 @@ func (c *clusterCommands) hasCIDRPlaceholder() bool {
 	return strings.Contains(c.create, "{service-cidr}")
 }
 
-// provisionWithCommands provisions a run on the clusters that --cluster-command creates.
+// provisionWithCommands returns the target for a run that tests the clusters that --cluster-command creates.
 func (t *clusterTier) provisionWithCommands(f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
 	c := t.commands
 	return f.provisionClusters(p, t.childFlags(), func(o clusterrun.Options) (*clusterrun.Run, error) {
@@ -46,8 +46,8 @@ func (t *clusterTier) provisionWithCommands(f *runFlags, p *pipeline.Plan) (*pip
 	})
 }
 
-// childFlags returns the permission flags for the child process that tests a cluster created by --cluster-command. Here --disposable
-// does not imply --allow-disruptive, which creates load balancers, because a cloud keeps a load balancer after its cluster is deleted.
+// childFlags returns the permission flags for the child process that tests a cluster created by --cluster-command. On these clusters, --disposable
+// does not imply --allow-disruptive. That flag creates load balancers, and a cloud keeps a load balancer after its cluster is deleted.
 func (t *clusterTier) childFlags() (flags []string) {
 	if t.allowDisruptive {
 		flags = append(flags, "--allow-disruptive")

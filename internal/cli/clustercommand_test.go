@@ -30,11 +30,10 @@ type clusterFixture struct {
 	livenessPipe     *os.File // read end of a pipe that reaches EOF when every process of the run has exited
 }
 
-// newClusterFixture returns the fixture. Its commands find the program and the directory in environment variables.
 func newClusterFixture(t *testing.T) *clusterFixture {
 	t.Helper()
 	m := &clusterFixture{t: t, dir: t.TempDir(), tmpDir: privateTempDir(t)}
-	t.Setenv("PROGRAM", os.Args[0])
+	t.Setenv("PROGRAM", os.Args[0]) // the fixture's shell commands use these variables
 	t.Setenv("D", m.dir)
 	m.create = `echo making {name} >&2; "$PROGRAM" serve --service-cidr {service-cidr} --kubeconfig "$D/{name}.kc" >/dev/null 2>&1 </dev/null & echo $! >"$D/{name}.pid"
 until [ -s "$D/{name}.kc" ]; do sleep 0.02; done; cat "$D/{name}.kc"`
@@ -278,7 +277,7 @@ func TestATeardownThatFailsIsCalledAgain(t *testing.T) {
 	m.expectNoLeftovers(1)
 }
 
-// Billable resources must not be created without --allow-disruptive, and whatever is created must be removed.
+// The child process must get --allow-disruptive only if the user passed it, because that flag creates billable resources. The child must also clean up.
 func TestArgumentsOfTheProcessThatJudgesAClusterOfACommand(t *testing.T) {
 	for _, disruptive := range []bool{false, true} {
 		f := parsedFlags(t, "--tier=cluster")

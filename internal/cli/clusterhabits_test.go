@@ -95,7 +95,7 @@ func TestWhatARunCannotAdaptToIsNamedBeforehand(t *testing.T) {
 			want: "stay Terminating while these APIServices are unavailable: v1beta1.metrics.k8s.io;", traffic: true,
 		},
 		"no cluster CIDR": {
-			clusterOptions: fakeClusterOptions{proxySettings: `clusterCIDR: ""`},
+			clusterOptions: fakeClusterOptions{clusterCIDRSetting: `clusterCIDR: ""`},
 			want:           "warning kube-proxy: expect proxy-external-local-from-cluster to fail", traffic: true,
 		},
 		"nodes of one IP family": {
@@ -117,7 +117,7 @@ func TestARunSurvivesATunnelThatLosesRequests(t *testing.T) {
 	t.Parallel()
 	var seen sync.Map
 	c, findings := runPreflight(t, startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", shouldTimeOut: func(r *http.Request) bool {
-		_, again := seen.LoadOrStore(r.URL.Path, true) // the first request of each kind to each pod
+		_, again := seen.LoadOrStore(r.URL.Path, true) // only the first request to each URL path times out
 		return !again && strings.Contains(r.URL.Path, "/proxy/") && !strings.Contains(r.URL.Path, "/again/")
 	}}))
 	if !allFindingsOK(findings) || !sendsTraffic(c) {

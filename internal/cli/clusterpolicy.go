@@ -37,8 +37,8 @@ type policyFlags struct {
 	nodePorts, safeNodePorts, hostPorts portRangeFlag
 
 	// Set by parse.
-	pods     cluster.PodOptions
-	metadata candidate.Metadata
+	podOptions cluster.PodOptions
+	metadata   candidate.Metadata
 }
 
 func (f *policyFlags) options() options.Table {
@@ -59,7 +59,7 @@ func (f *policyFlags) options() options.Table {
 }
 
 func (f *policyFlags) parse() error {
-	f.pods = cluster.PodOptions{NodeSelector: f.nodeSelector, Resources: new(cluster.DefaultResources())}
+	f.podOptions = cluster.PodOptions{NodeSelector: f.nodeSelector, Resources: new(cluster.DefaultResources())}
 	f.metadata = candidate.Metadata{NamespaceLabels: map[string]string{}, NamespaceAnnotations: map[string]string{}, ObjectLabels: map[string]string{}}
 	if _, err := name.ParseReference(f.baseImage); err != nil {
 		return fmt.Errorf("--base-image: %w; name an image, or %q", err, noBaseImage)
@@ -88,8 +88,8 @@ func (f *policyFlags) parse() error {
 			}
 		}
 	}
-	for kind, limit := range f.pods.Resources.Limits {
-		if request := f.pods.Resources.Requests[kind]; request.Cmp(limit) > 0 {
+	for kind, limit := range f.podOptions.Resources.Limits {
+		if request := f.podOptions.Resources.Requests[kind]; request.Cmp(limit) > 0 {
 			return fmt.Errorf("--pod-resources: requests.%s (%s) is above limits.%s (%s); set both", kind, &request, kind, &limit)
 		}
 	}
@@ -159,7 +159,7 @@ func (f *policyFlags) addToleration(text string) error {
 	if !slices.Contains([]corev1.TaintEffect{"", corev1.TaintEffectNoSchedule, corev1.TaintEffectPreferNoSchedule, corev1.TaintEffectNoExecute}, t.Effect) {
 		return errors.New("the effect must be NoSchedule, PreferNoSchedule or NoExecute")
 	}
-	f.pods.Tolerations = append(f.pods.Tolerations, t)
+	f.podOptions.Tolerations = append(f.podOptions.Tolerations, t)
 	return firstValidationError(validation.IsQualifiedName(key), validation.IsValidLabelValue(value))
 }
 
@@ -168,14 +168,14 @@ func (f *policyFlags) addPullSecret(text string) error {
 	if !ok {
 		return errors.New("write it as NAMESPACE/NAME")
 	}
-	f.pods.PullSecrets = append(f.pods.PullSecrets, types.NamespacedName{Namespace: namespace, Name: secret})
+	f.podOptions.PullSecrets = append(f.podOptions.PullSecrets, types.NamespacedName{Namespace: namespace, Name: secret})
 	return firstValidationError(validation.IsDNS1123Label(namespace), validation.IsDNS1123Subdomain(secret))
 }
 
 func (f *policyFlags) setResource(text string) error {
 	key, value, ok := strings.Cut(text, "=")
 	side, kind, _ := strings.Cut(key, ".")
-	list := map[string]corev1.ResourceList{"requests": f.pods.Resources.Requests, "limits": f.pods.Resources.Limits}[side]
+	list := map[string]corev1.ResourceList{"requests": f.podOptions.Resources.Requests, "limits": f.podOptions.Resources.Limits}[side]
 	if !ok || list == nil || !slices.Contains([]string{"cpu", "memory", "ephemeral-storage"}, kind) {
 		return errors.New("write it as requests.RESOURCE=QUANTITY or limits.RESOURCE=QUANTITY, for cpu, memory or ephemeral-storage")
 	}
@@ -201,7 +201,7 @@ func (f *policyFlags) apply(o *cluster.Options, p *pipeline.Plan) {
 		}
 		return
 	}
-	o.Pods, o.Metadata = f.pods, f.metadata
+	o.Pods, o.Metadata = f.podOptions, f.metadata
 	if !p.Traffic || f.baseImage == noBaseImage {
 		return
 	}

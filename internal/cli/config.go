@@ -13,7 +13,7 @@ import (
 )
 
 // conflictingFlags maps a flag to the flags that it cannot be combined with. A flag on the command line overrides a conflicting --config option.
-// --resume and --cluster-command are not listed, so they stay an error: ignoring the file's option would send the run to another cluster.
+// Conflicts with --resume and --cluster-command are left out and remain errors, because an override would send the run to another cluster.
 var conflictingFlags = map[string][]string{
 	"explore": {"smoke", "quick", "slow", "shard"},
 	"smoke":   {"quick", "slow"},
@@ -36,9 +36,9 @@ var conflictingFlags = map[string][]string{
 	},
 }
 
-// readConfig applies the --config file. In the command line that reports record, it replaces --config with the options from the file.
+// readConfig applies the --config file. It also sets the command line that is recorded in reports, with the file's options in place of --config.
 func (f *runFlags) readConfig() error {
-	if f.configFile == "" && f.flagSet.Changed("config") { // a script may pass an unset variable, and would then silently test the reference
+	if f.configFile == "" && f.flagSet.Changed("config") { // reject this, or a script that passes an unset variable would silently test the reference
 		return usage("--config is empty; specify a file or omit the flag")
 	}
 	if f.configFile != "" {
@@ -57,7 +57,7 @@ func (f *runFlags) readConfig() error {
 	return nil
 }
 
-// withConfigHint appends the names of the flags that --config set to a usage error, which may be about a flag that the user did not type.
+// withConfigHint appends to a usage error the names of the flags that the --config file set, because the error may be about one of them.
 func (f *runFlags) withConfigHint(err error) error {
 	if exit, ok := errors.AsType[*exitError](err); !ok || exit.code != report.ExitUsage || len(f.appliedConfig.Names) == 0 {
 		return err

@@ -59,7 +59,7 @@ func readManifest(t *testing.T, name string, into any) {
 	if how := "sed 's|" + imagePlaceholder + "|registry.example.com/team/conformance:v1|' fixtures/deploy/" + name; !strings.Contains(string(text), how) {
 		t.Errorf("%s does not say how to name the image: %s", name, how)
 	}
-	for line := range strings.Lines(string(text)) { // the sed command replaces only the first placeholder on each line
+	for line := range strings.Lines(string(text)) { // allow one placeholder per line, because the sed command replaces only the first
 		if n := strings.Count(line, imagePlaceholder); n > 1 {
 			t.Errorf("%s has %d placeholders in the line %s", name, n, line)
 		}
@@ -215,7 +215,7 @@ func TestThePluginIsOneOfSonobuoy(t *testing.T) {
 
 	a := startFakeSonobuoy(t)
 	runOnFakeCluster(t, p.Spec.Args, nil)
-	if c := summarizeJUnit(t, a.results(t)); c.cases < 2 || len(c.failed) > 0 {
+	if c := summarizeJUnit(t, a.results(t)); c.caseCount < 2 || len(c.failedCases) > 0 {
 		t.Errorf("Sonobuoy counts %+v", c)
 	}
 }

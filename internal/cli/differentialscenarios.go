@@ -16,7 +16,7 @@ import (
 
 // scenarioSuite is a differential test that creates random Services in the reference and in a lab, and compares their traffic or DNS.
 type scenarioSuite struct {
-	// filePrefix starts the names of saved files. sentNoun is the word that the summary uses for what was sent, such as "probes".
+	// filePrefix is the prefix of the names of saved files. sentNoun is the summary's word for what was sent, such as "probes".
 	filePrefix, sentNoun string
 	observer             pair.Observer
 	generate             func(*rand.Rand) scenario.Scenario

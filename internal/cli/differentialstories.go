@@ -20,7 +20,7 @@ import (
 
 // sequenceSuite is a differential test that sends sequences of API requests to the reference and to kube-apiserver.
 type sequenceSuite struct {
-	// filePrefix starts the names of saved files, and version is the Kubernetes version.
+	// filePrefix is the prefix of the names of saved files. version is the Kubernetes version.
 	filePrefix, version string
 	generate            func(*rand.Rand) differential.Story
 	compare             func(*differential.Pair, context.Context, int, differential.Story) ([]differential.Told, error)

@@ -41,7 +41,7 @@ Exit codes: 0 no differences, 1 differences found, 2 interrupted or a component 
 	f.register(flags, 24)
 	flags.StringVar(&f.version, "kubernetes-version", programs.DefaultVersion, "Kubernetes version of the lab")
 	flags.DurationVar(&f.convergenceTimeout, "patience", traffic.Patience, "how long to wait for a change to take effect in the lab")
-	proxyModeOption(&f.proxy.Mode).Register(flags)
+	proxyModeOptionTable(&f.proxy.Mode).Register(flags)
 	proxyOptions(&f.proxy).Register(flags)
 	return cmd
 }

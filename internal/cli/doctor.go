@@ -64,8 +64,8 @@ func newFinding(name, okDetail string, err error) preflight.Finding {
 	return preflight.Finding{Name: name, Detail: okDetail}
 }
 
-// checkCountFinding reports how many checks p selects and how many can run. desc describes the implementation, or is nil if it is not running yet.
-func checkCountFinding(p *pipeline.Plan, desc *candidate.Description) preflight.Finding {
+// selectedChecksFinding reports how many checks p selects, and how many of them can run. desc is nil if the implementation is not running yet.
+func selectedChecksFinding(p *pipeline.Plan, desc *candidate.Description) preflight.Finding {
 	var runnable int
 	if desc != nil {
 		runnable = p.Runnable(desc).Runs()

@@ -138,17 +138,17 @@ func TestDocumentedCommandsExist(t *testing.T) {
 	}
 }
 
-// Documented commands that need only the reference or the catalogue are run as written. The self-test has its own CI step.
+// The test runs, exactly as written, each documented command that needs no cluster. It omits selftest, which CI runs in a separate step.
 func TestDocumentedCommandsWork(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	needs := []string{"--tier", "--kubeconfig", "--implementation", "--sign", "--config"}
-	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // make test already runs this command
+	done, dir := map[string]bool{"conformance run": true}, t.TempDir() // skip the plain `conformance run`, which make test already runs
 	for _, d := range documentedCommands(t) {
 		for _, call := range extractCommandCalls(t, d) {
 			text := strings.Join(call, " ")
 			alone := len(call) > 1 && slices.Contains([]string{"run", "list", "doctor", "explain", "version"}, call[1])
-			if len(call) > 3 && call[1] == "report" { // a report command can run only if an earlier command wrote its input
+			if len(call) > 3 && call[1] == "report" { // `conformance report` can run only if an earlier command wrote its input file
 				_, err := os.Stat(filepath.Join(dir, call[3]))
 				alone = err == nil
 			}

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// On a large Service CIDR this check runs alone for minutes. An estimate that treated it as concurrent would make the cluster seem slow.
+// On a large Service CIDR, this check runs alone for minutes. If the time estimate assumed that it ran in parallel, the cluster would seem slow.
 func TestAnEstimateKnowsWhichChecksRunAloneOnALargeServiceCIDR(t *testing.T) {
 	items := durations.Items(runner.Selection{
 		Focus: []string{"alloc-upper-band-first: *repeatedly created and deleted"}, ServiceCIDRs: []string{"10.96.0.0/12"}, Slow: true,

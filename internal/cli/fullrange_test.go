@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// A nearly full range must not fail the cluster, and the run must leave addresses and ports for its other users.
+// Other users have nearly filled the Service CIDR or node port range. The run must not fail because of that, nor use up what remains.
 func TestARangeThatOthersFillMakesNothingRed(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -34,7 +34,7 @@ func TestAGeneratedCheckNamesAndShrinksWhatIsBroken(t *testing.T) {
 		if err != nil || code != report.ExitNonConformant {
 			t.Fatalf("%s: %v, exit code %d\n%s%s", fault, err, code, stdout, stderr)
 		}
-		// Source ranges have a second requirement, for clients in the cluster.
+		// A source range fault may also fail a second requirement, which covers clients inside the cluster.
 		if len(r.Roots) == 0 || r.Roots[0].Requirement != want.broken || len(r.Roots) > 2 || len(r.Roots) == 2 && r.Roots[1].Requirement != want.broken+"-in-cluster" {
 			t.Errorf("%s: %s", fault, r.RootsLine())
 		}
@@ -59,12 +59,12 @@ func TestGeneratedChecksBlameOnlyWhatIsBroken(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
 	for faults, want := range map[string][]spec.ID{
-		// A relabeled EndpointSlice, an unset condition or a second port is in the failing scenario, but is not the cause.
+		// The scenarios that fail also have a relabeled EndpointSlice, an unset condition or a second port. None of those must be blamed.
 		"local-pod-external-ip": {spec.ProxyExternalLocalFromCluster},
 		"pod-far-balancer":      {spec.ProxyLoadBalancerFromCluster},
 		// Services without an appProtocol stay reachable, so basic reachability must not be blamed.
 		"app-protocol-not-served": {spec.ProxyAppProtocolForwarded},
-		// External IPs never work here, which must not hide that an update of the same Service is lost.
+		// With the first fault, external IPs never work. That must not hide the second fault, which loses an update of the same Service.
 		"external-ips-not-served,node-port-outlives-type": {spec.ProxyAddressWithdrawn, spec.ProxyExternalIPReachable},
 	} {
 		dir := t.TempDir()
@@ -110,7 +110,7 @@ func TestAFailedShouldNeitherHidesNorCausesAFailedMust(t *testing.T) {
 	}
 }
 
-// Shrinking must keep the port name in the scenario. Removing it would trigger the second fault, which the original scenario does not.
+// Shrinking must keep the port name in the scenario. Without the name, the scenario would fail because of the second fault instead of the first.
 func TestShrinkingDoesNotTradeAFailureForThatOfAPortName(t *testing.T) {
 	t.Parallel()
 	stdout, _, _ := runConformance(t, t.TempDir(), "run", "--seed", "1", "--fault", "source-ranges-exempt-cluster,unnamed-service-port-matches-any", "--focus", "proxy-every-way-26")
@@ -130,7 +130,8 @@ func TestADefectHasOnlyTheCommandsOfItsOwnScenario(t *testing.T) {
 	}
 }
 
-// Both faults make a load balancer IP unreachable. The second fault needs another Service to exist, so its scenarios pass when run alone.
+// Both faults make a load balancer IP unreachable, but only the first is a known deviation. The second shows only while another Service exists,
+// so its scenarios pass when they run alone.
 func TestAKnownDeviationDoesNotHideAFailureThatLooksAlike(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -244,7 +245,7 @@ func TestADiagnosedFailureIsVerifiedAndNotHidden(t *testing.T) {
 			t.Errorf("diagnosed=%t: findings %q", diagnosed, findings)
 		}
 	}
-	// A check may report a requirement that it did not declare as inconclusive, but not as passed.
+	// If a check reports on a requirement that it did not declare, "inconclusive" is valid but "passed" is not.
 	for state, valid := range map[verdict.State]bool{verdict.Inconclusive: true, verdict.Held: false} {
 		undeclared = []check.Outcome{{Requirement: spec.ProxyUDPForwarded, State: state, Evidence: "a probe failed"}}
 		if _, findings, _ := bundle.Verify(bundleWithReport(t, files, build(true)), suite); (len(findings) == 0) != valid {

@@ -158,8 +158,8 @@ func TestCleanupUndoesAKilledRun(t *testing.T) {
 	}
 }
 
-// On a cluster in use, the suite blocks Services that a cloud provider would act on, and tolerates defaults that admission control adds.
-// Neither safeguard may hide the API server's own bugs in loadBalancerClass.
+// On a cluster in use, the suite holds back Services that a cloud provider would act on, and tolerates defaults that admission control adds.
+// These two safeguards must not hide bugs in how the API server handles loadBalancerClass.
 func TestBugsInLoadBalancerClassFailInAClusterInUse(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()

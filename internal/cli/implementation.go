@@ -52,7 +52,7 @@ func readImplementation(path string) (*implementation, error) {
 	return parseImplementation(path, data)
 }
 
-// parseImplementation parses and validates data. path is used in errors.
+// parseImplementation parses and validates the content of an implementation file. path is used in errors.
 func parseImplementation(path string, data []byte) (*implementation, error) {
 	root, err := yamlfile.Parse(path, data)
 	if err != nil {
@@ -111,7 +111,7 @@ func errorAt(n *yaml.Node, format string, args ...any) error {
 	return lineError{n.Line, fmt.Sprintf(format, args...)}
 }
 
-// forEachField calls visit for each key and value of the YAML mapping n. Errors refer to the mapping by description.
+// forEachField calls visit for each key and value of the YAML mapping n. The description parameter names the mapping in error messages.
 func forEachField(n *yaml.Node, description string, visit func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
 		return errorAt(n, "%s must be a mapping of names to values", description)

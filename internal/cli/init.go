@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// flagsRejectedByInit are the flags of run that init rejects, because they select checks or process their results.
+// flagsRejectedByInit are the flags of `conformance run` that `conformance init` rejects, because they select checks or process check results.
 var flagsRejectedByInit = []string{
 	"suite", "focus", "skip", "smoke", "quick", "slow", "essential", "shard", "implementation", "feature", "profile", "expectations", "strict", "require-complete",
 	"fail-fast", "fail-on-unexpected-pass", "show-known-deviations", "metrics", "print-report", "junit-property", "sonobuoy", "resume", "rerun",
@@ -124,7 +124,7 @@ func (f *runFlags) observe(ctx context.Context, out io.Writer) (*report.Report, 
 		return nil, usage("%w", err)
 	}
 	if done, err := f.lab.reexecIfNeeded(ctx, f, p); done || err != nil {
-		return nil, cmp.Or[error](err, &exitError{}) // unless there was an error, a child process has already written the file
+		return nil, cmp.Or[error](err, &exitError{}) // if err is nil, a child process wrote the file, so exit with code 0
 	}
 	result, err := p.Run(ctx, func(ctx context.Context) (*pipeline.Target, error) {
 		target, err := f.selectedTier().provision(ctx, f, p)

@@ -44,7 +44,7 @@ func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 		"--implementation " + proxyOnly + " --focus " + api + "," + traffic:     "has no check in the suites of the implementation file",
 		"--implementation " + proxyOnly + " --suite proxy,allocation":           "--suite allocation has no check in the suites of the implementation file",
 		"--service-cidr 10.96.0.0/23 --focus " + api + ",alloc-example-24-size": "needs a different Service CIDR",
-		"--focus " + api + "," + uncheckedRequirement(t):                        "has no check; remove it",
+		"--focus " + api + "," + requirementWithoutChecks(t):                    "has no check; remove it",
 		"--shard 1/2 --focus " + api + "," + traffic:                            "",
 		"--suite proxy,allocation --focus " + traffic:                           "",
 		"--skip " + traffic + " --focus " + api + "," + traffic:                 "",
@@ -57,7 +57,7 @@ func TestWhatIsNamedRunsOrIsRefused(t *testing.T) {
 	}
 }
 
-func uncheckedRequirement(t *testing.T) string {
+func requirementWithoutChecks(t *testing.T) string {
 	t.Helper()
 	for _, r := range spec.Default().Requirements {
 		if r.Unchecked != "" {

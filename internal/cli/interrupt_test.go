@@ -29,12 +29,12 @@ import (
 func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
-		if signal.Ignored(sig) { // this test runs under nohup
+		if signal.Ignored(sig) { // the test binary runs under nohup, so its child would ignore the signal too
 			continue
 		}
 		for _, parallel := range []string{"1", "4"} {
 			t.Run(sig.String()+" to "+parallel, func(t *testing.T) {
-				run := startInterruptible(t, false, "--parallel", parallel, "--skip", "alloc-*band*,alloc-example-*,alloc-concurrent-*")
+				run := startInterruptibleRun(t, false, "--parallel", parallel, "--skip", "alloc-*band*,alloc-example-*,alloc-concurrent-*")
 				for range 20 { // after this many namespace events, every worker is busy
 					<-run.namespaceEvents.ResultChan()
 				}
@@ -50,7 +50,7 @@ func TestSignalToAllProcessesLeavesNothing(t *testing.T) {
 // The program must ignore SIGHUP if its parent process did.
 func TestRunUnderNohupOutlivesTheTerminal(t *testing.T) {
 	t.Parallel()
-	run := startInterruptible(t, true, "--parallel", "1", "--focus", "alloc-dynamic-assigned")
+	run := startInterruptibleRun(t, true, "--parallel", "1", "--focus", "alloc-dynamic-assigned")
 	<-run.namespaceEvents.ResultChan()
 	if code, out := run.signalGroupAndWait(syscall.SIGHUP); code != report.ExitConformant {
 		t.Errorf("exit code %d:\n%s", code, out)
@@ -66,7 +66,7 @@ type interruptibleRun struct {
 	namespaceEvents watch.Interface
 }
 
-func startInterruptible(t *testing.T, nohup bool, args ...string) *interruptibleRun {
+func startInterruptibleRun(t *testing.T, nohup bool, args ...string) *interruptibleRun {
 	t.Helper()
 	dir := t.TempDir()
 	kubeconfig := filepath.Join(dir, "kc")

@@ -20,12 +20,12 @@ import (
 
 // Time limits for shutting down after a signal.
 const (
-	// duplicateSignalWindow is the period in which repeated signals count as one. A terminal or timeout(1) signals both a process
-	// and the parents that forward signals to it.
+	// duplicateSignalWindow is the period in which repeated signals count as one. A single Ctrl-C or timeout(1) signal can reach a process
+	// twice: once directly, and once forwarded by its parent.
 	duplicateSignalWindow = time.Second
 	// shutdownTimeout is the time allowed for a graceful exit.
 	shutdownTimeout = 8 * time.Second
-	// cleanupTimeout replaces shutdownTimeout as long as the cluster being cleaned up responds. It fits in a pod's default grace period of 30s.
+	// cleanupTimeout replaces shutdownTimeout while the cluster still responds to the cleanup. It is shorter than a pod's default 30s grace period.
 	cleanupTimeout = 25 * time.Second
 	// childExitTimeout is the extra time allowed when the signal was forwarded to a child process.
 	childExitTimeout = 500 * time.Millisecond
@@ -118,7 +118,7 @@ func (i *interruptHandler) handleSignal(s os.Signal, now time.Time) {
 	case i.firstSignalAt.IsZero():
 		i.firstSignalAt = now
 		within := shutdownTimeout
-		if i.childSignals != nil { // the child process prints the message
+		if i.childSignals != nil { // print no message here, because the child process prints it
 			within += childExitTimeout
 		} else if os.Getenv(clusterrun.FollowsVariable) == "" {
 			over := ""
@@ -138,7 +138,7 @@ func (i *interruptHandler) handleSignal(s os.Signal, now time.Time) {
 	}
 }
 
-// awaitCleanup exits at the deadline, or as soon as the cluster stops responding.
+// awaitCleanup lets the cleanup continue until the deadline, or until the cluster stops responding. It then exits the process.
 func (i *interruptHandler) awaitCleanup(deadline time.Time) {
 	i.mu.Lock()
 	responds := i.clusterResponds
@@ -204,7 +204,7 @@ func (i *interruptHandler) disable() {
 	i.disabled = true
 }
 
-// setLeftoverWarning describes what an immediate exit would leave behind, apart from local processes and files. exitNow prints it.
+// setLeftoverWarning sets the warning that exitNow prints. The warning names what an immediate exit leaves behind, other than local processes and files.
 func (i *interruptHandler) setLeftoverWarning(what string) {
 	if i == nil {
 		return

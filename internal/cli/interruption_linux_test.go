@@ -26,22 +26,22 @@ const exitTimeout = 10*time.Second + 5*time.Second
 
 // signaledRun is a run that a test stops with a signal.
 type signaledRun struct {
-	t              *testing.T
-	cmd            *exec.Cmd
-	dir, markerEnv string
-	lines          chan string
-	printedText    bytes.Buffer // output, complete once the run has exited
+	t                   *testing.T
+	cmd                 *exec.Cmd
+	dir, markerEnvEntry string
+	lines               chan string
+	printedText         bytes.Buffer // output, complete once the run has exited
 }
 
 func startSignaledRun(t *testing.T, args ...string) *signaledRun {
 	t.Helper()
 	r := &signaledRun{t: t, dir: t.TempDir(), lines: make(chan string, 1)}
-	r.markerEnv = "CONFORMANCE_TEST_RUN=" + r.dir
+	r.markerEnvEntry = "CONFORMANCE_TEST_RUN=" + r.dir
 	if err := os.Mkdir(r.tmpDir(), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	r.cmd = exec.CommandContext(t.Context(), os.Args[0], append(args, "--report-dir", r.reportDir())...)
-	r.cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", r.markerEnv, "TMPDIR="+r.tmpDir(), "HOME="+r.dir)
+	r.cmd.Env = append(os.Environ(), runAsProgramEnvVar+"=1", r.markerEnvEntry, "TMPDIR="+r.tmpDir(), "HOME="+r.dir)
 	out, in, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func (r *signaledRun) processes() (left []string) {
 	paths, _ := filepath.Glob("/proc/[0-9]*")
 	for _, path := range paths {
 		env, err := os.ReadFile(filepath.Join(path, "environ"))
-		if err == nil && slices.ContainsFunc(bytes.Split(env, []byte{0}), func(v []byte) bool { return string(v) == r.markerEnv }) {
+		if err == nil && slices.ContainsFunc(bytes.Split(env, []byte{0}), func(v []byte) bool { return string(v) == r.markerEnvEntry }) {
 			left = append(left, path)
 		}
 	}
@@ -114,7 +114,6 @@ func (r *signaledRun) awaitProcesses(n int) {
 	}
 }
 
-// expectNoLeftovers asserts that no process and no temporary file is left.
 func (r *signaledRun) expectNoLeftovers() {
 	r.t.Helper()
 	files, err := os.ReadDir(r.tmpDir())
@@ -174,7 +173,7 @@ func TestASignalBeforeTheWorkersListenIsNotLost(t *testing.T) {
 	}
 }
 
-// The server stalls the request that creates a check's namespace, which the check does not cancel on a signal.
+// The server stalls the request that creates a check's namespace. A signal does not cancel that request, but the run must still end.
 func TestARunThatServersHoldUpEnds(t *testing.T) {
 	t.Parallel()
 	for _, parallel := range []string{"1", "2"} {
@@ -187,7 +186,7 @@ func TestARunThatServersHoldUpEnds(t *testing.T) {
 					return
 				}
 				body, _ := io.ReadAll(r.Body)
-				if regexp.MustCompile(`conformance-admission-|-trial|conformance-\w+-run`).Match(body) { // created before any check starts
+				if regexp.MustCompile(`conformance-admission-|-trial|conformance-\w+-run`).Match(body) { // do not stall the namespaces that are created before any check starts
 					r.Body = io.NopCloser(bytes.NewReader(body))
 					return
 				}
@@ -276,7 +275,7 @@ func TestABrokenConnectionIsNoInterruption(t *testing.T) {
 	}
 }
 
-// The test polls a pipe before and after its reader closes, and a regular file.
+// The test calls pipeClosed on a pipe before and after its reader closes, and on a regular file.
 func TestAPipeThatNobodyReadsIsToldFromOtherOutput(t *testing.T) {
 	out, in, err := os.Pipe()
 	if err != nil {

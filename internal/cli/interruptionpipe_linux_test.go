@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/report"
 )
 
-// Ctrl-C on `conformance run | tee log` ends tee too. The fake cluster deletes so slowly that the workers are stopped before they have cleaned up.
+// Ctrl-C on `conformance run | tee log` also ends tee. The fake cluster deletes objects so slowly that the workers are stopped in mid-cleanup.
 func TestCtrlCOnAPipelineReportsAndCleansUp(t *testing.T) {
 	t.Parallel()
 	var creates atomic.Int64

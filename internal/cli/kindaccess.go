@@ -42,11 +42,11 @@ func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan,
 		}
 	}()
 	capacity := preflight.KindCapacity(ctx)
-	t.cores = cmp.Or(t.cores, capacity.Cores())
+	t.cpuCoreShare = cmp.Or(t.cpuCoreShare, capacity.Cores())
 	servers, err := kindcluster.OpenServers(ctx, t.kindName, runner.NewRunID(), filepath.Dir(t.kubeconfig))
 	if opened("per-check API servers", err, spec.ChosenServiceCIDR, spec.SmallServiceCIDR, spec.ExhaustibleRange, spec.DualStack, spec.SingleStack, spec.RestartControlPlane, spec.SeveralAPIServers, spec.ServiceCIDRController) {
 		o.Servers = servers
-		servers.Limit(schedule.Servers(t.cores))
+		servers.Limit(schedule.Servers(t.cpuCoreShare))
 		if capacity.Remote() && p.Traffic {
 			memory.MirrorPressure(ctx, t.kubeconfig+".pressure", servers.MemoryPressure)
 		}

@@ -21,9 +21,9 @@ func (t *kindTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) 
 	if err != nil {
 		return nil, err
 	}
-	findings := []preflight.Finding{checkCountFinding(p, nil)}
+	findings := []preflight.Finding{selectedChecksFinding(p, nil)}
 	if len(clusters) > 0 {
-		findings[0] = newFinding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, countRunnableChecks(p, t.units)), nil)
+		findings[0] = newFinding("checks", fmt.Sprintf("%d selected, of which up to %d will run", p.Checks, countRunnableChecks(p, t.plannedClusters)), nil)
 	}
 	for _, c := range clusters {
 		text := fmt.Sprintf("a %d-node cluster with Service CIDR %s", 1+c.Workers+c.Spares, spec.ServiceCIDRs(c.ServiceCIDRs))
@@ -60,10 +60,10 @@ func countTrafficChecks(p *pipeline.Plan) (n int) {
 	return n
 }
 
-// countTrafficNodes returns the number of nodes that can run test pods, which tolerate NoSchedule taints on kind.
+// countTrafficNodes returns the number of nodes that can run test pods. The control plane counts, because test pods on kind tolerate its taint.
 func countTrafficNodes(c *kindcluster.Options) int { return 1 + c.Workers - c.TaintedWorkers() }
 
-// countRunnableChecks counts the selected checks whose required capabilities at least one of the planned clusters is expected to have.
+// countRunnableChecks counts the selected checks that at least one of the planned clusters is expected to be able to run.
 func countRunnableChecks(p *pipeline.Plan, units []schedule.Unit) (n int) {
 	runs := map[string]int{}
 	note := func(what *candidate.Description, traffic bool) {

@@ -151,7 +151,7 @@ func (t *kindTier) clusterFromFile(path string) (o kindcluster.Options, err erro
 	return t.clusterOptionsFor(file)
 }
 
-// readFile reads path, or standard input for "-". It keeps the content for addToBundle, because a pipe cannot be read twice.
+// readFile reads path, or standard input for "-". It keeps the content for addConfigFilesToBundle, because a pipe cannot be read twice.
 func (t *kindTier) readFile(path string) (data []byte, err error) {
 	file := io.NopCloser(os.Stdin)
 	if path != "-" {
@@ -171,7 +171,7 @@ func (t *kindTier) readFile(path string) (data []byte, err error) {
 // credentialKeyPattern matches the keys under which containerd and kubeadm take secrets.
 var credentialKeyPattern = regexp.MustCompile(`(?i)\b(password|auth|identitytoken|token)"?\s*[=:]`)
 
-func (t *kindTier) addToBundle(out io.Writer, dir string) error {
+func (t *kindTier) addConfigFilesToBundle(out io.Writer, dir string) error {
 	for i, data := range t.fileContents {
 		name := "kind-config.yaml"
 		if i > 0 {

@@ -72,7 +72,7 @@ func TestTheBundleHoldsTheKindConfig(t *testing.T) {
 	}
 	var out strings.Builder
 	dir := t.TempDir()
-	if err := f.kind.addToBundle(&out, dir); err != nil {
+	if err := f.kind.addConfigFilesToBundle(&out, dir); err != nil {
 		t.Fatal(err)
 	}
 	if got, _ := os.ReadFile(filepath.Join(dir, "kind-config.yaml")); string(got) != testKindConfig || !strings.Contains(out.String(), "credential") {
@@ -90,7 +90,7 @@ func TestDoctorCountsOnlyWhatTheKindClustersCanRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return countRunnableChecks(p, f.kind.units)
+		return countRunnableChecks(p, f.kind.plannedClusters)
 	}
 	if got := count("--focus proxy-sctp-forwarded"); got != 0 {
 		t.Errorf("%d checks of SCTP, which kind does not offer", got)

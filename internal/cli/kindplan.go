@@ -21,17 +21,17 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	if err != nil {
 		return nil, err
 	}
-	t.units = schedule.Units(p.Selection, all)
-	t.hasSeveralServiceCIDRs = len(t.units) > 1
+	t.plannedClusters = schedule.Units(p.Selection, all)
+	t.hasSeveralServiceCIDRs = len(t.plannedClusters) > 1
 	if p.Shard.Of > 0 {
-		t.units, p.ShardPlan = schedule.Shard(t.units, p.Shard)
+		t.plannedClusters, p.ShardPlan = schedule.Shard(t.plannedClusters, p.Shard)
 	}
-	if len(t.units) == 0 {
+	if len(t.plannedClusters) == 0 {
 		return nil, harnessError("no selected check was assigned to a cluster")
 	}
 	var unused []string
 	for _, c := range all {
-		if !slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return slices.Equal(u.Cluster.ServiceCIDRs, c.ServiceCIDRs) }) {
+		if !slices.ContainsFunc(t.plannedClusters, func(u schedule.Unit) bool { return slices.Equal(u.Cluster.ServiceCIDRs, c.ServiceCIDRs) }) {
 			unused = append(unused, spec.ServiceCIDRs(c.ServiceCIDRs).String())
 		}
 	}
@@ -40,11 +40,11 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	}
 	t.chooseConcurrency(f, p.Out)
 	nodes := 0
-	for _, u := range t.units {
+	for _, u := range t.plannedClusters {
 		clusters, nodes = append(clusters, u.Options()), max(nodes, u.Nodes())
 	}
-	// Only --quick can lower its worker count to fit the inotify limit. Other checks need more pods, or restart kube-proxy, which
-	// exits if it gets no inotify instance.
+	// Only a --quick run can fit the inotify limit by using fewer workers. The checks that --quick omits need more pods, or restart
+	// kube-proxy, which exits if it cannot get an inotify instance.
 	if fit := t.capacity.QuickWorkers(nodes, countTrafficChecks(p)); p.Quick != nil && p.Parallel <= fit {
 		t.trafficWorkers = fit
 	}
@@ -54,22 +54,22 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	return clusters, err
 }
 
-// chooseConcurrency orders t.units, and chooses how many clusters exist at once. On a large machine it spreads the checks over
-// copies of their clusters, unless the user customizes or keeps the clusters, because a copy could then clash with the original.
+// chooseConcurrency orders t.plannedClusters, and chooses how many clusters exist at once. On a large machine, it spreads the checks over copies of
+// the clusters. It makes no copies if the user customizes or keeps the clusters, because a copy could then clash with the original.
 func (t *kindTier) chooseConcurrency(f *runFlags, out io.Writer) {
-	t.units, t.machine = schedule.Ordered(t.units), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.maxClusters}
+	t.plannedClusters, t.machine = schedule.Ordered(t.plannedClusters), schedule.Machine{Cores: t.capacity.Cores(), Clusters: t.maxClusters}
 	large, chosen := t.machine, f.flagSet.Changed("kind-parallel")
 	if !chosen {
 		large.Clusters = large.Cores
 	}
 	fits := func(units []schedule.Unit) bool { return t.capacity.Shortage(large, units) == "" }
-	custom := f.keep || t.setUpCommand != "" || slices.ContainsFunc(t.units, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
-	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.units) {
-		t.units, t.machine = large.Spread(t.units, fits), large
+	custom := f.keep || t.setUpCommand != "" || slices.ContainsFunc(t.plannedClusters, func(u schedule.Unit) bool { return u.Cluster.Base != nil })
+	if !custom && (chosen || t.capacity.KnowsInotify()) && large.Cores > defaultMaxClusters && fits(t.plannedClusters) {
+		t.plannedClusters, t.machine = large.Spread(t.plannedClusters, fits), large
 		return
 	}
-	asked, why := min(t.maxClusters, len(t.units)), t.capacity.Shortage(t.machine, t.units)
-	for t.machine.Clusters = asked; t.machine.Clusters > 1 && t.capacity.Shortage(t.machine, t.units) != ""; {
+	asked, why := min(t.maxClusters, len(t.plannedClusters)), t.capacity.Shortage(t.machine, t.plannedClusters)
+	for t.machine.Clusters = asked; t.machine.Clusters > 1 && t.capacity.Shortage(t.machine, t.plannedClusters) != ""; {
 		t.machine.Clusters--
 	}
 	if t.machine.Clusters < asked {

@@ -74,7 +74,7 @@ func newLabDown() *cobra.Command {
 			return nil
 		},
 	}
-	registerLabName(cmd, &name)
+	addLabNameFlag(cmd, &name)
 	return cmd
 }
 
@@ -115,7 +115,7 @@ func newLabList() *cobra.Command {
 	}
 }
 
-func registerLabName(cmd *cobra.Command, name *string) {
+func addLabNameFlag(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "name", standing.DefaultName, "lab name; labs with different names can run at the same time")
 }
 
@@ -161,7 +161,7 @@ func saveLogs(out io.Writer, l programRunner, dir string) (ended []report.EndedP
 	return ended
 }
 
-// programCPUTimes returns the CPU time of the lab's programs, or nil unless this run started the lab.
+// programCPUTimes returns the CPU time of each of the lab's programs. It returns nil if this run did not start the lab.
 func programCPUTimes(c candidate.Candidate) (programs []report.Program) {
 	l, own := c.(*lab.Lab)
 	if !own {
@@ -220,7 +220,7 @@ func withForwardedSignals(ctx context.Context, run func(<-chan os.Signal) (int, 
 	return run(signals)
 }
 
-// labErrorWithExitCode gives a lab error its exit code. A lab that cannot start is a usage error, unless it was interrupted.
+// labErrorWithExitCode wraps the error of a lab that could not start as a usage error, or as an interruption if the start was interrupted.
 func labErrorWithExitCode(ctx context.Context, err error) error {
 	if e := errorIfInterrupted(ctx, err); e != nil {
 		return e

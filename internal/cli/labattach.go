@@ -61,7 +61,7 @@ as they would after a crash. Pods, Services and the API server are not affected.
 			return restartProxies(cmd.Context(), cmd.OutOrStdout(), name, args)
 		},
 	}
-	registerLabName(cmd, &name)
+	addLabNameFlag(cmd, &name)
 	return cmd
 }
 

@@ -17,7 +17,7 @@ func warnIfSendBufferSmall(proxy dataplane.ProxyOptions) {
 	if proxy.Mode != candidate.NFTables || os.Geteuid() == 0 {
 		return
 	}
-	text, _ := os.ReadFile("/proc/sys/net/core/wmem_default") // some containers hide this file, and then get no warning
+	text, _ := os.ReadFile("/proc/sys/net/core/wmem_default") // if a container hides this file, no warning is printed
 	if size, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && size < preflight.SendBuffer {
 		fmt.Fprintf(os.Stderr, "warning: without root, nft may reject updates larger than %d bytes (\"Message too long\"), which fails checks with many Services or endpoints.\n"+
 			"Run as root, or run: sudo sysctl -w net.core.wmem_default=%[2]d net.core.wmem_max=%[2]d\n", size, preflight.SendBuffer)

@@ -111,7 +111,7 @@ func (r *releaseServer) countRequests(name string) (n int) {
 
 var noHTTPProxyEnv = []string{"HTTPS_PROXY=", "https_proxy=", "HTTP_PROXY=", "http_proxy=", "NO_PROXY=", "no_proxy=", "ALL_PROXY=", "all_proxy="}
 
-func fetchEnvironment(t *testing.T, dir string, more ...string) []string {
+func envForLabFetch(t *testing.T, dir string, more ...string) []string {
 	t.Helper()
 	return append(append([]string{"HOME=" + dir, "XDG_CACHE_HOME=" + filepath.Join(dir, "cache"), "TMPDIR=" + privateTempDir(t)}, noHTTPProxyEnv...), more...)
 }
@@ -120,7 +120,7 @@ func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
 	server := httptest.NewServer(newReleaseServer(t))
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
-	stdout, stderr, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", server.URL)
+	stdout, stderr, code := runConformanceWithEnv(t, dir, envForLabFetch(t, dir), "lab", "fetch", "--from", server.URL)
 	if code != 0 || stderr != "" {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -134,7 +134,7 @@ func TestLabFetchSaysWhatIsThereAndWhatIsNot(t *testing.T) {
 	if strings.ContainsAny(stdout, "\r\x1b") {
 		t.Errorf("a pipe gets what is for a terminal: %q", stdout)
 	}
-	if stdout, _, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "nothing to fetch") {
+	if stdout, _, code := runConformanceWithEnv(t, dir, envForLabFetch(t, dir), "lab", "fetch", "--from", "http://127.0.0.1:1"); code != 0 || !strings.Contains(stdout, "nothing to fetch") {
 		t.Errorf("the second time: exit code %d\n%s", code, stdout)
 	}
 }
@@ -167,7 +167,7 @@ func TestLabFetchTellsAMistakeInOneLine(t *testing.T) {
 				}
 				args = append(args, "--sha256-file", file)
 			}
-			_, stderr, code := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir), args...)
+			_, stderr, code := runConformanceWithEnv(t, dir, envForLabFetch(t, dir), args...)
 			if code != report.ExitUsage || !strings.Contains(stderr, c.want) || strings.Count(stderr, "\n") != 1 {
 				t.Errorf("exit code %d, %q", code, stderr)
 			}
@@ -185,7 +185,7 @@ func TestTwoProcessesFetchOnce(t *testing.T) {
 	dir := t.TempDir()
 	var both sync.WaitGroup
 	for range 2 {
-		env := fetchEnvironment(t, dir)
+		env := envForLabFetch(t, dir)
 		both.Go(func() {
 			if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", server.URL); code != 0 {
 				t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
@@ -210,7 +210,7 @@ func TestLabFetchContinuesAfterItsEnd(t *testing.T) {
 			t.Cleanup(server.Close)
 			defer close(r.stallUntil)
 			dir := t.TempDir()
-			env := fetchEnvironment(t, dir)
+			env := envForLabFetch(t, dir)
 			cmd := exec.CommandContext(t.Context(), os.Args[0], "lab", "fetch", "--from", server.URL)
 			cmd.Env = append(append(os.Environ(), runAsProgramEnvVar+"=1"), env...)
 			var outputText bytes.Buffer
@@ -283,7 +283,7 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 		here.Close()
 	}))
 	t.Cleanup(proxy.Close)
-	env := fetchEnvironment(t, dir, "HTTPS_PROXY="+proxy.URL, "SSL_CERT_FILE="+authority)
+	env := envForLabFetch(t, dir, "HTTPS_PROXY="+proxy.URL, "SSL_CERT_FILE="+authority)
 	if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", "https://example.com"); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -294,14 +294,14 @@ func TestLabFetchHeedsTheVariablesOfAProxy(t *testing.T) {
 	plain := httptest.NewUnstartedServer(newReleaseServer(t))
 	plain.Listener.Close()
 	var err error
-	if plain.Listener, err = net.Listen("tcp", "0.0.0.0:0"); err != nil { // loopback addresses bypass the proxy, so listen on the others too
+	if plain.Listener, err = net.Listen("tcp", "0.0.0.0:0"); err != nil { // listen on all addresses, because a loopback URL would bypass the proxy
 		t.Fatal(err)
 	}
 	plain.Start()
 	t.Cleanup(plain.Close)
 	_, port, _ := net.SplitHostPort(plain.Listener.Addr().String())
 	dir = t.TempDir()
-	env = fetchEnvironment(t, dir, "HTTP_PROXY=http://127.0.0.1:1", "NO_PROXY=0.0.0.0")
+	env = envForLabFetch(t, dir, "HTTP_PROXY=http://127.0.0.1:1", "NO_PROXY=0.0.0.0")
 	if stdout, stderr, code := runConformanceWithEnv(t, dir, env, "lab", "fetch", "--from", "http://0.0.0.0:"+port); code != 0 {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -314,7 +314,7 @@ func TestALabRunDownloadsFromTheMirrorUnlessThatIsOff(t *testing.T) {
 	t.Cleanup(server.Close)
 	dir := t.TempDir()
 	with := func(sources string, args ...string) string {
-		stdout, stderr, _ := runConformanceWithEnv(t, dir, fetchEnvironment(t, dir, "PATH="+t.TempDir(), programs.SourcesVariable+"="+sources), args...)
+		stdout, stderr, _ := runConformanceWithEnv(t, dir, envForLabFetch(t, dir, "PATH="+t.TempDir(), programs.SourcesVariable+"="+sources), args...)
 		return stdout + stderr
 	}
 	run := []string{"run", "--tier", "lab", "--focus", "alloc-any-port", "--parallel", "1"}

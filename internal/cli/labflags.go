@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-func proxyModeOption(mode *string) options.Table {
+func proxyModeOptionTable(mode *string) options.Table {
 	return options.Table{{Name: "proxy-mode", Value: mode, Help: "kube-proxy mode: iptables (default), nftables or ipvs"}}
 }
 

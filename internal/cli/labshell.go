@@ -41,6 +41,6 @@ KUBECONFIG is set for use on the nodes. The command's exit code is passed throug
 			return nil
 		},
 	}
-	registerLabName(cmd, &name)
+	addLabNameFlag(cmd, &name)
 	return cmd
 }

@@ -85,7 +85,7 @@ func TestStayingLabServesTheAuthorOfAProxy(t *testing.T) {
 	l.expect(t, report.ExitUsage, `has no node "node-9"; its nodes are node-1`, "lab", "restart-proxy", "--name", l.name, "node-9")
 }
 
-// Two labs can run at once, and --attach tests the one that it names.
+// Two labs can run at once, and a run must test only the lab that its --attach flag names.
 func TestStayingLabsOfTwoNamesAreJudgedApart(t *testing.T) {
 	working := startLab(t, "test-working")
 	idle := startLab(t, "test-idle", "--proxy-command", "GREETING=none sh -c 'sleep 100000'; echo over")
@@ -129,7 +129,7 @@ func TestStayingLabForgetsAKilledRun(t *testing.T) {
 	l.expect(t, report.ExitConformant, "conformant", l.attachArgs("--focus", "proxy-tcp-forwarded")...)
 }
 
-// The test resolves a short name from a pod and from a node.
+// A short DNS name must resolve from a pod and from a node.
 func TestStayingLabHasDNS(t *testing.T) {
 	l := startLab(t, "test-dns")
 	api, err := cluster.Connect(filepath.Join(l.dir, "kc"))

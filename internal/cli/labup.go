@@ -87,8 +87,8 @@ If you cannot create network namespaces, only the control plane starts, as with 
 	flags.StringVar(&o.Kubeconfig, "kubeconfig", "", "path of the kubeconfig to create; must not exist")
 	flags.StringVar(&cidrs, "service-cidr", spec.DefaultServiceCIDRs.String(), "Service CIDR, or a comma-separated pair for dual-stack")
 	flags.IntVar(&o.Nodes, "nodes", 3, "number of nodes; 0 starts only the control plane")
-	registerLabName(cmd, &o.Name)
-	proxyModeOption(&o.Proxy.Mode).Register(flags)
+	addLabNameFlag(cmd, &o.Name)
+	proxyModeOptionTable(&o.Proxy.Mode).Register(flags)
 	proxyOptions(&o.Proxy).Register(flags)
 	serverOptions(&o.Servers).Register(flags)
 	return cmd

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// kube-apiserver leaks the node port of an interrupted update. That must fail no other requirement, and hide no bug.
+// kube-apiserver leaks the node port of an interrupted update. That leak must not fail unrelated requirements, nor hide other bugs.
 func TestLeakedNodePorts(t *testing.T) {
 	t.Parallel()
 	const (

@@ -28,7 +28,7 @@ implementation lacks what they need, and the slow ones on a real server unless i
 		Args: rejectArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if slices.ContainsFunc(selectionFlags, f.flagSet.Changed) {
-				return f.listSelected(cmd.OutOrStdout(), format)
+				return f.listSelectedChecks(cmd.OutOrStdout(), format)
 			}
 			out, catalogue, checks := cmd.OutOrStdout(), spec.Default(), checksByRequirement()
 			switch format {
@@ -73,11 +73,11 @@ implementation lacks what they need, and the slow ones on a real server unless i
 	return cmd
 }
 
-// selectionFlags are the flags of run that list also accepts.
+// selectionFlags are the flags of `conformance run` that `conformance list` also accepts.
 var selectionFlags = []string{"suite", "focus", "skip", "smoke", "quick", "shard", "service-cidr", "implementation", "feature", "profile"}
 
-// listSelected prints the checks that a run with these flags selects, except those for features or profiles that are not claimed.
-func (f *runFlags) listSelected(out io.Writer, format string) error {
+// listSelectedChecks prints the checks that a run with these flags selects, except those for features or profiles that are not claimed.
+func (f *runFlags) listSelectedChecks(out io.Writer, format string) error {
 	if format != "table" && format != "json" {
 		return usage("a selection has no format %q; use table or json", format)
 	}
@@ -116,7 +116,7 @@ func checksByRequirement() map[spec.ID][]check.Declaration {
 	return byID
 }
 
-// renderSpecification renders docs/reference/specification.md.
+// renderSpecification returns the text of docs/reference/specification.md.
 func renderSpecification() string {
 	checks := checksByRequirement()
 	return spec.Default().Markdown(func(id spec.ID) []string {

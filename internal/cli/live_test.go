@@ -151,7 +151,7 @@ func TestCertifyRefusesAClaimThatItCannotComplete(t *testing.T) {
 	}
 	const doctor = "doctor --implementation claim.yaml --disposable --agent-image agent"
 	expectOutput(t, dir, s.arguments(doctor), report.ExitUnknown, "problem  certificate", "expected time: ", "deletes the DNS Service")
-	expectOutput(t, dir, s.arguments(doctor+" --suite proxy"), 0, "warning  certificate") // doctor accepts the flags of run
+	expectOutput(t, dir, s.arguments(doctor+" --suite proxy"), 0, "warning  certificate") // doctor must accept --suite, like the run command
 }
 
 func TestEveryPrintedNameSelectsItsCheck(t *testing.T) {

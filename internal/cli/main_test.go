@@ -32,12 +32,12 @@ func TestMain(m *testing.M) {
 		os.Exit(Main())
 	}
 	if os.Getenv(runAsRecorderEnvVar) != "" {
-		os.Exit(recordChecks())
+		os.Exit(runChecksAndPrintRequests())
 	}
 	os.Unsetenv("KUBERNETES_SERVICE_HOST")                                            // otherwise a test in a pod could run against its own cluster
 	os.Setenv("KUBECONFIG", filepath.Join(os.TempDir(), "conformance-no-kubeconfig")) // never use the developer's cluster
 	os.Setenv(programs.SourcesVariable, "off")                                        // no test may contact the real download hosts
-	check.All()                                                                       // the first call must precede the parallel tests
+	check.All()                                                                       // fill the cache of checks now, because the first call is not safe for concurrent use
 	if digest, err := executableDigest(); err == nil {
 		os.Setenv(programDigestEnvVar, digest)
 	}
@@ -52,12 +52,11 @@ const runAsProgramEnvVar, programDigestEnvVar = "CONFORMANCE_TEST_AS_PROGRAM", "
 // yamlCacheDirEnvVar passes yamlcache.Dir to child processes.
 const yamlCacheDirEnvVar = "CONFORMANCE_TEST_DECODED_FIXTURES"
 
-// largeFillChecks matches the checks that fill a large Service CIDR with Services. Checks of smaller CIDRs send the same kinds of requests.
+// largeFillChecks matches the checks that fill a large Service CIDR. Tests can skip them, because checks of small CIDRs send the same kinds of requests.
 var largeFillChecks = []string{"*divides added*", "* of 10.96.0.0/19?*", "* of 10.96.0.0/20", "* of 10.96.0.0/21", "* of 10.96.0.0/22"}
 
 var skipLargeFillsFlag = " --skip " + strings.ReplaceAll(strings.Join(largeFillChecks, ","), " ", "?")
 
-// runConformance runs the program in dir, and returns its output and its exit code.
 func runConformance(t *testing.T, dir string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
 	return runConformanceWithEnv(t, dir, isolatedEnv(t, dir), args...)
@@ -147,7 +146,7 @@ func TestSlowChecksRunOnTheReferenceUnlessTurnedOff(t *testing.T) {
 	}
 }
 
-// Runs with one worker and with two workers must give the same report. The flags change verdicts, so a worker that ignored them would be noticed.
+// Runs with one worker and with two workers must give the same report. The test passes flags that change verdicts, to expose a worker that ignores them.
 func TestWorkersBuildTheSameReference(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -223,7 +222,7 @@ func TestFailFastEndsWithTheFirstFailure(t *testing.T) {
 	}
 }
 
-// The fault breaks a requirement other than the one that the check is mainly about.
+// The fault breaks a secondary requirement of the check. The check's main requirement must still pass.
 func TestAnAddressTakenAgainLeavesTheOthersDecided(t *testing.T) {
 	t.Parallel()
 	stdout, stderr, code := runConformance(t, t.TempDir(), "run", "--focus", "alloc-downgrade-releases-secondary", "--fault", "freed-address-taken-again")

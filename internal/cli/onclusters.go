@@ -22,7 +22,7 @@ func (f *runFlags) clusterServiceCIDRs() []string {
 	return f.ServiceCIDRs
 }
 
-// provisionClusters provisions a run that tests each cluster in a child process. openClusters prepares the clusters. Each child gets extraFlags.
+// provisionClusters returns the target for a run that tests each cluster in a child process. Each child process gets extraFlags.
 func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, openClusters func(clusterrun.Options) (*clusterrun.Run, error)) (*pipeline.Target, error) {
 	clusters, err := openClusters(clusterrun.Options{
 		Keep: f.keep, Selection: p.Selection, Traffic: p.Traffic, AgentImage: f.agentImage, ReportDir: p.ReportDir,
@@ -37,7 +37,7 @@ func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open
 		return nil, usage("%w", err)
 	}
 	signalHandler.setLeftoverWarning(clusters.Leaves)
-	if f.Tier == tierKind || f.keep { // always extend the cleanup, because a child stops waiting for an unresponsive cluster by itself
+	if f.Tier == tierKind || f.keep { // no need to probe the cluster: the child process gives up on an unresponsive one
 		signalHandler.extendCleanupWhile(func() bool { return true })
 	}
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil

@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/owned"
 )
 
-// writeErrorWithExitCode wraps err as a usage error if a file that this program did not write is in the way, and otherwise as an internal error.
-func writeErrorWithExitCode(err error) error {
+// wrapWriteError wraps err as a usage error if a file that this program did not write is in the way, and otherwise as an internal error.
+func wrapWriteError(err error) error {
 	if foreign := (*owned.ForeignError)(nil); errors.As(err, &foreign) {
 		return usage("%w", err)
 	}
@@ -42,7 +42,7 @@ func writeFileOrPrint(out io.Writer, kind *owned.Kind, outputPath string, text [
 func writeCollectionFiles(dir string, files map[string][]byte) error {
 	err := owned.Collection.Update(dir, func(d *owned.Dir) error { return d.Write(files) })
 	if err = errors.Join(err, owned.Forget(dir)); err != nil {
-		return writeErrorWithExitCode(err)
+		return wrapWriteError(err)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func writeSite(dir string, files map[string][]byte) error {
 		return d.Remove(stale...)
 	})
 	if err != nil {
-		return writeErrorWithExitCode(err)
+		return wrapWriteError(err)
 	}
 	return nil
 }

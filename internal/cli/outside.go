@@ -28,9 +28,9 @@ import (
 )
 
 type outsideFlags struct {
-	source       kubeconfig.Source
-	cidrs, nodes []string
-	out, listen  string
+	source                    kubeconfig.Source
+	cidrs, nodes              []string
+	outputPath, listenAddress string
 }
 
 func newOutside() *cobra.Command {
@@ -54,19 +54,19 @@ adds 32 addresses for each, and routes their traffic through that node. On exit 
 	cmd.Flags().StringVar(&f.source.Context, "context", "", "kubeconfig context (default: the current context)")
 	cmd.Flags().StringSliceVar(&f.cidrs, "client-cidr", nil, "addresses in the subnet of the nodes that nothing else uses; one CIDR for each IP family of the nodes")
 	cmd.Flags().StringSliceVar(&f.nodes, "node", nil, "nodes to use as gateways (default all)")
-	cmd.Flags().StringVar(&f.out, "out", "outside.yaml", "file to write, which must not exist")
-	cmd.Flags().StringVar(&f.listen, "listen", "", "IP `address:port` at which the run reaches the agent (default: this machine's address on the subnet, and a free port)")
+	cmd.Flags().StringVar(&f.outputPath, "out", "outside.yaml", "file to write, which must not exist")
+	cmd.Flags().StringVar(&f.listenAddress, "listen", "", "IP `address:port` at which the run reaches the agent (default: this machine's address on the subnet, and a free port)")
 	return cmd
 }
 
 func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	var listen netip.AddrPort
-	if f.listen != "" {
-		if listen, err = netip.ParseAddrPort(f.listen); err != nil || listen.Addr().IsUnspecified() {
-			return usage("--listen %s: specify one IP address of this machine and a port, such as 127.0.0.1:9599", f.listen)
+	if f.listenAddress != "" {
+		if listen, err = netip.ParseAddrPort(f.listenAddress); err != nil || listen.Addr().IsUnspecified() {
+			return usage("--listen %s: specify one IP address of this machine and a port, such as 127.0.0.1:9599", f.listenAddress)
 		}
 	}
-	if err := checkNewFile(f.out); err != nil {
+	if err := checkNewFile(f.outputPath); err != nil {
 		return usage("--out: %w", err)
 	}
 	if listen.IsValid() && len(f.cidrs) == 0 {
@@ -90,7 +90,8 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	return f.serve(ctx, out, cmp.Or(listen, netip.AddrPortFrom(plan.Address(), 0)), plan.Clients())
 }
 
-// serve runs the agent on listenAddr. clients maps each node to the source addresses routed through it. Nil means this machine's own address.
+// serve runs the agent on listenAddr. clients maps each node to the source addresses routed through it. If clients is nil, the agent
+// sends from this machine's own address.
 func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listenAddr netip.AddrPort, clients map[string][]netip.Addr) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", listenAddr.String())
 	if err != nil {
@@ -98,11 +99,11 @@ func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listenAddr neti
 	}
 	defer listener.Close()
 	file := cluster.Outside{URL: "http://" + listener.Addr().String(), Token: rand.Text(), Gateways: slices.Sorted(maps.Keys(clients)), Direct: clients == nil}
-	if err := writeOutsideFile(f.out, &file); err != nil {
+	if err := writeOutsideFile(f.outputPath, &file); err != nil {
 		return usage("--out: %w", err)
 	}
-	defer os.Remove(f.out)
-	fmt.Fprintf(out, "the agent is at %s\npass --outside %s to run or certify; press Ctrl-C to stop\n", file.URL, f.out)
+	defer os.Remove(f.outputPath)
+	fmt.Fprintf(out, "the agent is at %s\npass --outside %s to run or certify; press Ctrl-C to stop\n", file.URL, f.outputPath)
 	config := agent.Config{TokenDigest: agent.TokenDigest(file.Token), Pod: candidate.PodName{Namespace: "outside", Name: "client"}, Outside: clients}
 	if err := agent.Serve(ctx, config, listener); err != nil {
 		return harnessError("%w", err)
@@ -146,7 +147,7 @@ func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
 	return plan, nil
 }
 
-// writeOutsideFile writes the --outside file. It holds a token, so only its owner can read it. Under sudo, the owner is the calling user.
+// writeOutsideFile writes the --outside file, readable only by its owner because it holds a token. Under sudo, the user who ran sudo owns the file.
 func writeOutsideFile(path string, o *cluster.Outside) error {
 	text, err := yaml.Marshal(o)
 	if err == nil {

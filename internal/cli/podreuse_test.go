@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// One pod serves a series of checks. Each must get the state that it requested, whatever the previous check left.
+// One pod is reused by a series of checks. Each check must find the pod in the state that it requested, whatever the previous check did.
 func TestAReusedPodKeepsNothingOfEarlierChecks(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -103,7 +103,7 @@ func TestTheEndOfACheckClosesItsConnectionsOnlyWhereItHasSentFrom(t *testing.T) 
 	var ended []string
 	r.mu.Lock()
 	for _, request := range r.requests {
-		// A request that ends the lease "none" only tests that the agent is reachable.
+		// Skip requests for the lease "none", which end nothing and only test that the agent is reachable.
 		if strings.Contains(request.URI, agent.PathEnd+"?") && !strings.Contains(request.URI, "lease=none") {
 			ended = append(ended, strings.Split(request.URI, ":")[1])
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/proxyset"
 )
 
-// validateProxyDaemonSet checks --proxy-daemonset. It accepts --tier cluster only in the child process that tests a kind cluster.
+// validateProxyDaemonSet checks --proxy-daemonset. With --tier cluster, the flag is valid only in the child process that tests a kind cluster.
 func (f *runFlags) validateProxyDaemonSet() error {
 	switch {
 	case !f.flagSet.Changed("proxy-daemonset"):

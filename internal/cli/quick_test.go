@@ -44,7 +44,7 @@ func TestAQuickRunDecidesEveryBehavior(t *testing.T) {
 	}
 }
 
-// Without --slow, a run on kind must catch every fault of the six behaviors that it catches with --slow.
+// A run on kind without --slow must catch the same faults in the six main Service behaviors as a run with --slow.
 func TestSlowChecksRefuseNoFurtherFaultOfTheSixBehaviors(t *testing.T) {
 	effort.Sweep(t)
 	t.Setenv(runAsProgramEnvVar, "1")

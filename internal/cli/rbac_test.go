@@ -47,7 +47,6 @@ type recordedRequest struct {
 	Code        int    `json:"code"`
 }
 
-// requestRecorder collects requests. It is safe for concurrent use.
 type requestRecorder struct {
 	mu       sync.Mutex
 	requests []recordedRequest
@@ -72,8 +71,8 @@ func (r recordingTransport) RoundTrip(request *http.Request) (*http.Response, er
 	return response, err
 }
 
-// hybridCandidate looks like an existing cluster to the checks. Its control plane is the cluster tier, connected to a fake cluster.
-// Its data plane is the reference implementation, limited to the capabilities of the cluster tier.
+// hybridCandidate looks like an existing cluster to the checks. API checks go through the cluster tier to a fake cluster.
+// Traffic checks use the reference implementation, limited to the capabilities of the cluster tier.
 type hybridCandidate struct {
 	*cluster.Cluster
 	reference *reference.Reference
@@ -83,26 +82,27 @@ type hybridCandidate struct {
 func (c *hybridCandidate) Describe() candidate.Description {
 	d := c.Cluster.Describe()
 	d.Capabilities = append(slices.Clone(d.Capabilities), spec.VirtualClock) // the reference's clock advances only on request
-	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // the proxy is the reference, not the fake cluster's kube-proxy
-	delete(d.Declarations, spec.LoadBalancers)                               // load balancer checks label nodes, which the RBAC role does not allow
+	d.Declarations = maps.Clone(c.reference.Describe().Declarations)         // the reference implementation acts as the proxy, so use its declarations
+	delete(d.Declarations, spec.LoadBalancers)                               // skip the load balancer checks, because RBAC forbids them to label nodes
 	return d
 }
 
 func (c *hybridCandidate) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
-	request.LendNamespace = false // the reference creates its pods in separate namespaces
-	request.LoadBalancers = 0     // the reference provides load balancers, and this lease may never be released
+	request.LendNamespace = false // do not borrow a pooled namespace, because the reference creates its pods in separate ones
+	request.LoadBalancers = 0     // reserve none in the cluster, which may never get them back; the reference has its own
 	own, err := c.Cluster.DataPlane(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	if c.Cluster.Describe().Disposable { // release the lease, or checks that need the whole cluster would wait for it
+	if c.Cluster.Describe().Disposable { // release the cluster's data plane, so that checks that need the whole cluster do not wait for it
 		defer own.Release()
 	}
 	plane, err := c.reference.DataPlane(ctx, request)
 	return &hybridLease{plane, c.recorder, own.Access().Metadata}, err
 }
 
-// hybridLease delegates to the reference, but offers no dedicated nodes, like the cluster tier.
+// hybridLease is the data plane that one check gets. It wraps the reference implementation's data plane, and records the check's API requests.
+// Like the cluster tier, it cannot give a check nodes for exclusive use.
 type hybridLease struct {
 	candidate.DataPlane
 	recorder *requestRecorder
@@ -129,7 +129,7 @@ type recording struct {
 	Results []check.Result    `json:"results"`
 }
 
-func recordChecks() int {
+func runChecksAndPrintRequests() int {
 	var r requestRecorder
 	var out recording
 	err := func() error {
@@ -172,9 +172,9 @@ func recordChecks() int {
 	return 0
 }
 
-// recordCheckRequests runs the checks on a fake cluster and returns their requests. If thorough is true, it adds the slow checks and
-// those that fill large Service CIDRs, whose kinds of requests are the same on every cluster. It also makes admission control
-// require labels, which must change no verdict although some checks set the same label keys.
+// recordCheckRequests runs the checks on a fake cluster and returns their requests. If thorough is true, it also runs the slow checks and
+// the checks that fill large Service CIDRs. Those send the same kinds of requests on every cluster, so one thorough run is enough.
+// A thorough run also makes admission control require labels. That must not change any verdict, although some checks set the same label keys.
 func recordCheckRequests(t *testing.T, clusterOptions fakeClusterOptions, thorough bool) []recordedRequest {
 	t.Helper()
 	var r requestRecorder
@@ -214,7 +214,7 @@ func runRecorderProcess(t *testing.T, o recorderOptions) recording {
 		case check.Conformant:
 			decided++
 		case check.NotApplicable, check.NotJudged:
-		default: // a check that stopped early has not sent all its requests
+		default: // any other verdict means that the check stopped early, so some of its requests are not recorded
 			t.Errorf("%s is %s: %s %+v", result.Check, result.Verdict, result.Reason, result.Failure)
 		}
 	}
@@ -549,7 +549,7 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 		for _, s := range append(recordCheckRequests(t, clusterOptions, i == 0), recordTierRequests(t, clusterOptions)...) {
 			for _, a := range rbacAttributesOf(t, s) {
 				if !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return slices.Contains(rule.ResourceNames, a.name) }) {
-					a.name = "" // otherwise each object would get its own entry
+					a.name = "" // drop a name that no rule mentions, so that requests for different objects share one entry
 				}
 				used[a] = s.By
 			}
@@ -562,12 +562,12 @@ func TestRBACGrantsWhatIsSentAndNothingElse(t *testing.T) {
 			used[a] = s.By
 		}
 	}
-	// Cleanup looks for objects that only --disposable creates, and treats Forbidden as finding none.
+	// The role need not grant these two requests. Cleanup sends them to find objects that only --disposable creates, and ignores Forbidden.
 	maps.DeleteFunc(used, func(a rbacAttributes, by string) bool {
 		return by == "conformance" && (a.String() == "list ipaddresses.networking.k8s.io" || a.String() == "get configmaps")
 	})
 	for a, by := range used {
-		// These two checks try a dry run first and skip themselves if it is forbidden, so the role need not, and should not, grant their writes.
+		// The role should not grant the writes of these two checks. They try a dry run first, and skip themselves if the dry run is forbidden.
 		optional := a.verb != "get" && (strings.Contains(by, "(alloc-ip-address-parent)") || strings.Contains(by, "(alloc-service-cidr-validation)")) &&
 			strings.Contains(a.String(), ".networking.k8s.io")
 		if !allowedForEveryUser(a) && !optional && !slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool { return ruleGrants(rule, a) }) {

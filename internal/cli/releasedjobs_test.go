@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// newlyDetectedFailures maps "release/job" to a MUST requirement that the job's fault breaks but that release missed. These jobs now fail.
+// newlyDetectedFailures lists the released CI jobs that now fail. It maps "release/job" to the broken MUST requirement that the release missed.
 var newlyDetectedFailures = map[string]string{
 	// With this fault, a client also stays pinned to a remote endpoint when the traffic policy becomes Local.
 	"38256140/affinity-to-lost-endpoint": "proxy-internal-local-node-endpoints",

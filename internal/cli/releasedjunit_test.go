@@ -51,7 +51,7 @@ func TestReleasedJUnitCasesKeepTheirClasses(t *testing.T) {
 			}
 		}
 	}
-	if compared < len(released)*9/10 { // the names of some cases include the Service CIDR
+	if compared < len(released)*9/10 { // allow some misses, because the names of some cases include the Service CIDR
 		t.Errorf("only %d of %d released cases were found", compared, len(released))
 	}
 }

@@ -78,7 +78,7 @@ The partial results of a killed run can be rendered too.
 				err = bundle.Sum(to)
 			}
 			if err != nil {
-				return writeErrorWithExitCode(err)
+				return wrapWriteError(err)
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), strings.Join(paths, "\n"))
 			return nil

@@ -91,7 +91,7 @@ func flagsFromReport(r *report.Report) *runFlags {
 	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
 		command = s.Arguments
 	}
-	_ = f.flagSet.Parse(command[1:]) // the flags before a malformed one still count
+	_ = f.flagSet.Parse(command[1:]) // ignore an error, because the flags before the malformed flag are still set
 	f.optionTable.TrimLists()
 	f.setFlag("seed", r.Seed)
 	if command[0] == "certify" {
@@ -106,8 +106,8 @@ func (f *runFlags) reproducerPolicy() (reproducer.Policy, error) {
 	if err := flags.parse(); err != nil {
 		return reproducer.Policy{}, &reproducer.NoScriptError{Reason: "the command line in the report is malformed: " + plaintext.Line(err.Error())}
 	}
-	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.pods.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
-	if f.Tier != tierCluster { // tolerate the control plane, which serves as the third node on kind
+	p := reproducer.Policy{Metadata: flags.metadata, Resources: *flags.podOptions.Resources, NodeSelector: flags.nodeSelector, Tolerations: flags.tolerations}
+	if f.Tier != tierCluster { // on kind, the control plane node serves as the third node, so tolerate its taint
 		p.Tolerations = []string{"node-role.kubernetes.io/control-plane:NoSchedule"}
 	}
 	if f.flagSet.Changed("base-image") && flags.baseImage != noBaseImage {

@@ -38,14 +38,14 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 			if err != nil {
 				return harnessError("%w", err)
 			}
-			v := bundleVerifier{suite: suite, otherPath: against}
+			v := bundleVerifier{suite: suite, comparedPath: against}
 			if public != "" {
 				if v.key, err = bundle.ReadPublicKey(public); err != nil {
 					return usage("--key: %w", err)
 				}
 			}
 			if against != "" {
-				if v.otherReport, err = readVerifiedReport(against); err != nil {
+				if v.comparedReport, err = readVerifiedReport(against); err != nil {
 					return usage("--against: %w", err)
 				}
 			}
@@ -89,13 +89,13 @@ Exit codes: 0 the bundle is valid, whatever its verdict; 1 there are findings; 2
 }
 
 type bundleVerifier struct {
-	suite       bundle.Suite
-	key         *bundle.PublicKey
-	otherPath   string
-	otherReport *report.Report // read from otherPath
+	suite          bundle.Suite
+	key            *bundle.PublicKey
+	comparedPath   string
+	comparedReport *report.Report
 }
 
-// verify checks a bundle or a plain report. The error means that the path could not be read.
+// verify checks a bundle or a plain report. It returns an error only if path cannot be read.
 func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes []string, err error) {
 	var files bundle.Files
 	if _, err := os.Stat(path); err != nil || isBundle(path) {
@@ -104,7 +104,7 @@ func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes 
 		}
 		r, findings, notes = bundle.Verify(files, v.suite)
 	} else if r, err = report.Open(path); err != nil {
-		if filepath.Ext(reportJSONPath(path)) != ".json" { // the file is not even JSON by name, so it is the wrong path and not a corrupt report
+		if filepath.Ext(reportJSONPath(path)) != ".json" { // a file without the .json extension is a wrong path, not a corrupt report
 			return nil, nil, nil, err
 		}
 		findings = []string{strings.TrimPrefix(err.Error(), path+": ")}
@@ -118,9 +118,9 @@ func (v *bundleVerifier) verify(path string) (r *report.Report, findings, notes 
 	} else if _, signed := files[bundle.SignatureFile]; signed {
 		notes = append(notes, "it is signed: verify the signature with --key")
 	}
-	if v.otherReport != nil && r != nil {
-		for _, difference := range bundle.Compare(r, v.otherReport) {
-			findings = append(findings, "differs from "+v.otherPath+": "+difference)
+	if v.comparedReport != nil && r != nil {
+		for _, difference := range bundle.Compare(r, v.comparedReport) {
+			findings = append(findings, "differs from "+v.comparedPath+": "+difference)
 		}
 	}
 	return r, findings, notes, nil

@@ -71,7 +71,7 @@ func (f *runFlags) selectChecksToRerun() (bool, error) {
 	return len(f.Focus) > 0, nil
 }
 
-// addRequirementChecksToFocus adds the checks of the given requirements to --focus, as far as the other flags allow.
+// addRequirementChecksToFocus adds the checks of the given requirements to --focus. It omits checks that flags such as --skip or --quick rule out.
 func (f *runFlags) addRequirementChecksToFocus(ids []spec.ID, earlier *report.Selection) {
 	if len(ids) == 0 {
 		return

@@ -47,7 +47,7 @@ Exit codes:
 		return f.setResultsAsideOnError(rejectArguments(cmd, args))
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		// Parsing has stopped at the error, possibly before the flags that name the report directory.
+		// Parsing stopped at the error, so parse again to find the report directory, whose old results must be set aside.
 		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
 		rest.AddFlag(f.flagSet.Lookup("report-dir"))
@@ -69,7 +69,7 @@ Exit codes:
 	return cmd
 }
 
-// setResultsAsideOnError returns err. If err is not nil, it first moves older results aside, so that CI does not publish them as this run's.
+// setResultsAsideOnError returns err. If err is not nil, it first moves older results aside, so that CI does not mistake them for new results.
 func (f *runFlags) setResultsAsideOnError(err error) error {
 	buildsOnThem := f.resume || f.rerunReportPath != "" || slices.ContainsFunc(os.Args, func(a string) bool { return strings.HasPrefix(a, "--resume") || strings.HasPrefix(a, "--rerun") })
 	if err != nil && !buildsOnThem {
@@ -98,7 +98,7 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	if err := p.SetAside(); err != nil {
 		return usage("%w", err)
 	}
-	_, _ = removeLeftovers() // the lab and kind tiers report what they cannot remove
+	_, _ = removeLeftovers() // ignore the error; the lab and kind tiers report leftovers that they cannot remove
 	done, enterErr := f.lab.reexecIfNeeded(ctx, f, p)
 	if done {
 		return enterErr
@@ -129,7 +129,7 @@ func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.enabled {
 		return
 	}
-	folder, err := report.OpenFolder(p.ReportDir) // it fails if another run is writing there
+	folder, err := report.OpenFolder(p.ReportDir) // this fails if another run is writing to the directory
 	if err != nil {
 		return
 	}
@@ -167,7 +167,7 @@ func exitErrorFor(ctx context.Context, result *report.Report, err error) error {
 // plan validates the flags, fills in the rest of f.Config, and returns the plan of the run.
 func (f *runFlags) plan(out io.Writer) (*pipeline.Plan, error) {
 	f.Out, f.Terminal = out, isTerminal(out)
-	f.Palette, f.Rerun, f.Part = paletteFor(f.Terminal), f.rerunCommand, f.cluster.reportedTier != ""
+	f.Palette, f.Rerun, f.Part = paletteFor(f.Terminal), f.rerunCommand, f.cluster.tierNameInReport != ""
 	f.OnStart, f.OnVerdict = f.sonobuoy.progress.Expect, f.sonobuoy.onVerdict
 	if to := f.cluster.parentOutputKind; to != "" {
 		relay := clusterrun.Relay{Out: out}

@@ -22,7 +22,7 @@ const (
 	tierCluster   = "cluster"
 )
 
-// runFlags holds the flags of run. The commands doctor, init and certify take the same flags.
+// runFlags holds the flags of `conformance run`. The commands doctor, init and certify take the same flags.
 type runFlags struct {
 	pipeline.Config
 	reference referenceTier
@@ -38,7 +38,7 @@ type runFlags struct {
 	strict, keep, quick, smoke, resume    bool
 
 	reportWritten        bool
-	warnAboutCertifyGaps bool // set by init: warn about what certify could not test on this cluster
+	warnAboutCertifyGaps bool // set by `conformance init`, which warns about what certify could not test on this cluster
 
 	optionTable   options.Table
 	appliedConfig options.Applied
@@ -97,7 +97,7 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "print-report", Value: &f.PrintReport, Traits: local | once | uncertified, Help: "also print report.json on one line, for example to read it from the log of a pod"},
 		}.About(topicReports),
 		f.kindOptions(),
-		proxyModeOption(&f.proxyMode).For(local, tierKind, tierLab),
+		proxyModeOptionTable(&f.proxyMode).For(local, tierKind, tierLab),
 		f.clusterOptions(),
 		options.Table{
 			{Name: "resume", Value: &f.resume, Hint: "other tiers start new clusters, so use --rerun", Help: "continue the interrupted or inconclusive run in the report or bundle directory; its passes and failures stand"},
@@ -122,15 +122,15 @@ func (f *runFlags) buildOptionTable() options.Table {
 			{Name: "without", Value: &f.reference.disabledFeatures, Hint: "use --feature=-NAME for what another implementation lacks", Help: `optional features to disable; "proxy:NAME" disables one in the proxy only`},
 		}.For(local|uncertified, tierReference),
 		options.Table{
-			{Name: "tier-name", Value: &f.cluster.reportedTier, Help: "name of the tier in reports"},
+			{Name: "tier-name", Value: &f.cluster.tierNameInReport, Help: "name of the tier in reports"},
 			{Name: "parent-output", Value: &f.cluster.parentOutputKind, Help: `the parent process shows the progress, on a "terminal" or a "pipe"`},
 			{Name: "deleted-after", Value: &f.cluster.deletedAfterRun, Help: "skip cleanup, because the cluster is deleted after the run"},
 			{Name: "set-up", Value: &f.cluster.ranSetUpCommand, Help: "the user's setup command may have installed a load balancer controller"},
 			{Name: "of-kind", Value: &f.cluster.kindName, Help: "name of the kind cluster"},
-			{Name: "cores", Value: &f.cluster.cores, Help: "this cluster's share of the machine"},
+			{Name: "cores", Value: &f.cluster.cpuCoreShare, Help: "this cluster's share of the machine"},
 			{Name: "traffic-workers", Value: &f.cluster.maxTrafficWorkers, Help: "how many checks have room for their pods at once"},
-			{Name: "others", Value: &f.cluster.otherChecksFile, Help: "file with the checks that other clusters and shards run"},
-			{Name: "sharing", Value: &f.cluster.sharingClasses, Help: "classes of checks that run on this cluster (check.Sharing)"},
+			{Name: "others", Value: &f.cluster.checksRunElsewhereFile, Help: "file with the checks that other clusters and shards run"},
+			{Name: "sharing", Value: &f.cluster.checkClassesToRun, Help: "classes of checks that run on this cluster (check.Sharing)"},
 			{Name: "elsewhere", Value: &f.Elsewhere, Traits: repeated, Help: "Service CIDR of another cluster of the same run"},
 		}.For(local|once|options.Internal, tierCluster),
 	)
@@ -143,7 +143,7 @@ func (f *runFlags) setFlag(name string, value any) {
 	}
 }
 
-// rerunCommand returns a command that tests ids with the flags of this run. If ids is empty, the command uses --rerun.
+// rerunCommand returns a command line that repeats this run for only the given IDs. If ids is empty, the command uses --rerun.
 func (f *runFlags) rerunCommand(ids []string) string {
 	arguments := append([]string{"run"}, f.optionTable.Arguments(f.flagSet, options.NoRerun)...)
 	if len(ids) == 0 {

@@ -34,7 +34,7 @@ func TestAFocusOnItsBehaviorClearsAFixedBug(t *testing.T) {
 	const run = "run --smoke --suite allocation --seed 1 --report-dir "
 	expectExit(t, dir, 1, run+"a --fault lower-band-first")
 	expectExit(t, dir, 0, run+"b --focus upper-band-first")
-	runConformance(t, dir, "report", "merge", "a", "b", "--out", "conformance-report") // the fault breaks other behaviors too
+	runConformance(t, dir, "report", "merge", "a", "b", "--out", "conformance-report") // ignore the exit code, because the fault breaks other behaviors too
 	if v := openDefaultReport(t, dir).ByID()["alloc-upper-band-first"]; v.Verdict != "conformant" {
 		t.Errorf("the merged report has %+v", v)
 	}

@@ -37,7 +37,7 @@ func splitCheckPatterns(given []string) (patterns []string) {
 	return patterns
 }
 
-// isTitleWithCommas reports whether pattern is one check title and not a list: it matches a check as a whole, but one of its parts does not.
+// isTitleWithCommas reports whether the commas in pattern belong to a check title: the whole pattern matches a check, but some part matches none.
 func isTitleWithCommas(pattern string) bool {
 	matchesNothing := func(p string) bool {
 		p = spec.DefaultCheckNames().Resolve(strings.TrimSpace(p))
@@ -80,19 +80,19 @@ func (f *runFlags) selectChecks(c *pipeline.Config) error {
 			}
 		}
 	}
-	if f.cluster.otherChecksFile != "" {
-		text, err := os.ReadFile(f.cluster.otherChecksFile)
+	if f.cluster.checksRunElsewhereFile != "" {
+		text, err := os.ReadFile(f.cluster.checksRunElsewhereFile)
 		if err = cmp.Or(err, json.Unmarshal(text, &c.Done)); err != nil {
 			return fmt.Errorf("--others: %w", err)
 		}
 	}
-	for _, s := range f.cluster.sharingClasses {
+	for _, s := range f.cluster.checkClassesToRun {
 		c.Sharing = append(c.Sharing, check.Sharing(s))
 	}
 	if f.Tier == tierReference && len(f.reference.faults) == 0 && f.Explore == 0 && !f.flagSet.Changed("slow") {
 		c.Slow = true // slow checks take only seconds on the reference
 	}
-	c.OtherRanges = f.Tier == tierKind || f.cluster.kindName != "" // per-check API servers can have any Service CIDR
+	c.OtherRanges = f.Tier == tierKind || f.cluster.kindName != "" // on kind, a check can start its own API server with any Service CIDR
 	c.Smoke = f.smoke
 	if f.quick || f.smoke {
 		c.Quick = quickOrSmokeChecks(f.smoke)
@@ -108,7 +108,7 @@ func quickOrSmokeChecks(smoke bool) []string {
 	return quick.Checks()
 }
 
-// withoutFeature removes a feature, and those that need it, from a claim. An empty claim has all features.
+// withoutFeature returns the claimed features without the named feature and those that depend on it. An empty list claims all features.
 func withoutFeature(claimed []string, name string) ([]string, error) {
 	all, rest := spec.Default().FeaturesWithout(), spec.Default().FeaturesWithout(name)
 	if !slices.Contains(all, name) {

@@ -37,12 +37,12 @@ type selftestFlags struct {
 	scorecardFile       string
 	listFaults          bool
 	quick               bool
-	complete            bool
+	findFaultPerCheck   bool
 	resume              bool
 	parallel            int
-	catchTableFile      string
+	cheapestChecksFile  string
 	shard               string
-	sample              int
+	faultSampleSize     int
 	seed                uint64
 }
 
@@ -76,12 +76,12 @@ failure, and lists the faults that each declared value hides.
 	cmd.Flags().StringSliceVar(&f.lackingCapabilities, "lacking", nil, lackingFlagHelp)
 	cmd.Flags().StringSliceVar(&f.declarations, "declaration", nil, "declarations whose values to try")
 	cmd.Flags().BoolVar(&f.quick, "quick", false, "check only law 1, and only with all capabilities; with --complete, only that every check can fail")
-	cmd.Flags().BoolVar(&f.complete, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
+	cmd.Flags().BoolVar(&f.findFaultPerCheck, "complete", false, "also find a fault that makes each check fail, and name the checks that have none")
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "keep the catches and the results of --complete that this binary wrote to the selftest.json of --report-dir")
 	cmd.Flags().StringVar(&f.scorecardFile, "write", "", "also write the scorecard to this Markdown file")
 	cmd.Flags().StringVar(&f.reportDir, "report-dir", "conformance-report", "directory for selftest.json")
-	cmd.Flags().StringVar(&f.catchTableFile, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
-	cmd.Flags().IntVar(&f.sample, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
+	cmd.Flags().StringVar(&f.cheapestChecksFile, "write-table", "", "search for the cheapest check of each fault, and write the table to this `file`")
+	cmd.Flags().IntVar(&f.faultSampleSize, "sample", 5, "number of faults for law 2, for laws 3 and 4, and that --complete runs against every check")
 	cmd.Flags().Uint64Var(&f.seed, "seed", 1, "seed of the sample and of the second faults")
 	cmd.Flags().StringVar(&f.shard, "shard", "", "check all laws on part `i/n` of the faults, features and declarations")
 	cmd.Flags().BoolVar(&f.listFaults, "list", false, "list the faults with the requirements that they break, and exit")
@@ -115,7 +115,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	o.Out = out
-	if err := owned.Catches.Check(f.catchTableFile); f.catchTableFile != "" && err != nil {
+	if err := owned.Catches.Check(f.cheapestChecksFile); f.cheapestChecksFile != "" && err != nil {
 		return usage("--write-table: %w", err)
 	}
 	if err := os.MkdirAll(f.reportDir, 0o755); err != nil {
@@ -131,7 +131,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 		if err != nil {
 			return usage("--resume: cannot use %s: %w; run a full self-test first", path, err)
 		}
-	} else if err := owned.Selftest.SetAside(path); err != nil { // a resumed run leaves the file in place, in case that run fails too
+	} else if err := owned.Selftest.SetAside(path); err != nil { // with --resume, the file stays in place in case this run fails too
 		return usage("--report-dir: %w", err)
 	}
 	if err := owned.Scorecard.Check(f.scorecardFile); f.scorecardFile != "" && err != nil {
@@ -165,7 +165,7 @@ func (f *selftestFlags) run(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-// save writes the files of a self-test. If the self-test ended early, it writes only what --resume needs.
+// save writes the result files of a self-test. If the self-test ended early, save writes only what --resume needs.
 func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) error {
 	data, err := json.MarshalIndent(card, "", "  ")
 	if err == nil && (finished || len(card.Faults)+len(card.FailsWith)+len(card.NeverFailed) > 0) {
@@ -174,13 +174,13 @@ func (f *selftestFlags) save(card *selftest.Card, path string, finished bool) er
 	if finished && f.scorecardFile != "" {
 		err = errors.Join(err, owned.Scorecard.Write(f.scorecardFile, []byte(card.Markdown())))
 	}
-	if finished && f.catchTableFile != "" {
+	if finished && f.cheapestChecksFile != "" {
 		if len(f.faults) > 0 { // keep the stored entries of the faults that were not tested
 			others := maps.Clone(catches.Stored())
 			maps.DeleteFunc(others, func(k catches.Key, _ catches.Entry) bool { return slices.Contains(f.faults, k.Fault) })
 			maps.Copy(card.Table, others)
 		}
-		err = errors.Join(err, owned.Catches.Write(f.catchTableFile, card.Table.Text()))
+		err = errors.Join(err, owned.Catches.Write(f.cheapestChecksFile, card.Table.Text()))
 	}
 	return err
 }
@@ -192,15 +192,15 @@ func itemsOfShard[T any](all []T, s candidate.Shard) (part []T) {
 	return part
 }
 
-// selectSetupsAndFaults sets the simulated cluster setups in o, and the faults for laws 2 to 4 of "selftest --help". fullTest is true unless
-// a flag narrowed the self-test.
+// selectSetupsAndFaults sets in o the simulated clusters to test on, and the faults with which to test laws (invariants) 2 to 4 of
+// `selftest --help`. fullTest is true unless a flag narrowed the self-test.
 func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool) error {
 	switch {
-	case f.sample < 0:
-		return usage("--sample %d: must not be negative", f.sample)
-	case f.catchTableFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lackingCapabilities) > 0 || len(o.Faults) == 0):
+	case f.faultSampleSize < 0:
+		return usage("--sample %d: must not be negative", f.faultSampleSize)
+	case f.cheapestChecksFile != "" && (f.quick || f.resume || f.shard != "" || len(f.lackingCapabilities) > 0 || len(o.Faults) == 0):
 		return usage("--write-table needs every setup; of the flags that select, it accepts only --fault")
-	case f.shard != "" && (!fullTest || f.quick && !f.complete || f.scorecardFile != ""):
+	case f.shard != "" && (!fullTest || f.quick && !f.findFaultPerCheck || f.scorecardFile != ""):
 		return usage("--shard divides a full self-test; remove --quick, --write, --fault, --without, --lacking and --declaration")
 	case f.shard != "":
 		var s candidate.Shard
@@ -209,21 +209,21 @@ func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool
 		}
 		o.CanFail = itemsOfShard(o.CanFail, s)
 		o.Faults, o.Without, o.Declarations = itemsOfShard(o.Faults, s), itemsOfShard(absent.Names(), s), itemsOfShard(slices.Sorted(maps.Keys(spec.Declarables)), s)
-	case fullTest && !f.quick || f.catchTableFile != "":
+	case fullTest && !f.quick || f.cheapestChecksFile != "":
 		o.Setups = selftest.Setups()
 	}
-	if f.complete && fullTest {
-		o.Audited = selftest.Shuffled(o.Faults, f.seed)[:min(f.sample, len(o.Faults))]
+	if f.findFaultPerCheck && fullTest {
+		o.Audited = selftest.Shuffled(o.Faults, f.seed)[:min(f.faultSampleSize, len(o.Faults))]
 	}
-	if f.complete && f.quick && fullTest {
+	if f.findFaultPerCheck && f.quick && fullTest {
 		o.Faults, o.Without, o.Declarations = nil, nil, nil
 	}
-	if f.quick || f.catchTableFile != "" {
+	if f.quick || f.cheapestChecksFile != "" {
 		return nil
 	}
 	o.Lenient, o.Strict = selftest.Shuffled(selftest.Lenient(o.Faults), f.seed), selftest.Shuffled(selftest.Strict(o.Faults), f.seed)
 	if fullTest && f.shard == "" {
-		o.Lenient, o.Strict = o.Lenient[:min(f.sample, len(o.Lenient))], o.Strict[:min(f.sample, len(o.Strict))]
+		o.Lenient, o.Strict = o.Lenient[:min(f.faultSampleSize, len(o.Lenient))], o.Strict[:min(f.faultSampleSize, len(o.Strict))]
 	}
 	return nil
 }
@@ -239,13 +239,13 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 	}
 	o := &selftest.Options{
 		Worker: []string{program, "selftest", "worker"}, Parallel: f.parallel, Seed: f.seed, Sharded: f.shard != "",
-		Lacks: spec.Lacking(f.lackingCapabilities), Without: f.disabledFeatures, Complete: f.complete, Search: f.complete || f.catchTableFile != "",
+		Lacks: spec.Lacking(f.lackingCapabilities), Without: f.disabledFeatures, Complete: f.findFaultPerCheck, Search: f.findFaultPerCheck || f.cheapestChecksFile != "",
 	}
 	all := len(f.faults)+len(f.disabledFeatures)+len(f.lackingCapabilities)+len(f.declarations) == 0
 	if all {
 		o.Faults = fault.All()
 	}
-	if all && f.complete {
+	if all && f.findFaultPerCheck {
 		for _, d := range check.All() {
 			o.CanFail = append(o.CanFail, d.Name)
 		}
@@ -272,12 +272,12 @@ func (f *selftestFlags) options() (*selftest.Options, error) {
 		return nil, usage("--without: %w", err)
 	}
 	switch {
-	case f.complete && len(f.faults) > 0:
+	case f.findFaultPerCheck && len(f.faults) > 0:
 		return nil, usage("--complete and --fault cannot be used together")
-	case f.complete && len(f.disabledFeatures) > 0:
+	case f.findFaultPerCheck && len(f.disabledFeatures) > 0:
 		return nil, usage("--complete and --without cannot be used together")
 	}
-	if f.resume && (f.quick && !f.complete || !all) {
+	if f.resume && (f.quick && !f.findFaultPerCheck || !all) {
 		return nil, usage("--resume continues a default or --complete self-test; remove --quick, --fault, --without, --lacking and --declaration")
 	}
 	if f.scorecardFile != "" && (f.quick || !all) {

@@ -50,7 +50,7 @@ The exit code is 1 otherwise.`,
 	})
 }
 
-// addSeededRunFlags adds --runs and --seed to cmd, and makes it run test once for each seed. runsNoun is what the output calls those runs.
+// addSeededRunFlags adds --runs and --seed to cmd, and makes cmd run the given test once per seed. runsNoun is the output's word for those runs.
 func addSeededRunFlags(test *disturbance.Test, runsNoun string, cmd *cobra.Command) *cobra.Command {
 	runs := cmd.Flags().Uint64("runs", 50, "number of "+runsNoun)
 	seed := cmd.Flags().Uint64("seed", 1, "seed of the first run; the others count up")

@@ -160,7 +160,7 @@ func normalizedReport(t *testing.T, reportDir string) []byte {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		c.Seconds, c.Evidence, c.Convergence = 0, nil, nil
-		c.Passed.Terms, c.Passed.Masks = "", "" // these fields depend on which addresses are reused
+		c.Passed.Terms, c.Passed.Masks = "", "" // clear these fields, because they vary with the addresses that a run happens to reuse
 		for k := range c.Outcomes {
 			o := &c.Outcomes[k]
 			o.Evidence, o.Cases, o.Observations, o.Context = "", nil, nil, nil
@@ -176,8 +176,8 @@ func normalizedReport(t *testing.T, reportDir string) []byte {
 	return data
 }
 
-// The test compares an unsharded run of the reference with three merged shards. It does so without a fault, and with a
-// proxy fault that blocks requirements in other shards.
+// The test compares an unsharded run of the reference with three merged shards. It does so once without a fault, and once with a
+// proxy fault whose failure keeps requirements in other shards from being tested.
 func TestARunInShardsIsTheRun(t *testing.T) {
 	effort.Sweep(t)
 	t.Parallel()
@@ -219,7 +219,7 @@ func firstDifference(got, want []byte) string {
 	return fmt.Sprintf("%d lines, want %d", len(a), len(b))
 }
 
-// The only known deviation covers checks in all shards, so no single shard can conclude that it passed unexpectedly.
+// The expectations file lists a requirement whose checks are spread over all shards. Only the merge can tell that the requirement passed unexpectedly.
 func TestAnExpectedFailureThatPassesIsDecidedOverAllShards(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -274,7 +274,7 @@ func TestMergeWritesNothingUnlessAllShardsFit(t *testing.T) {
 	if err != nil || len(after) != len(before) {
 		t.Errorf("it left %v: %v", after, err)
 	}
-	// Merge plain files, as extracted from pod logs.
+	// Merge a bare report.json, such as one extracted from a pod log, with a report directory that has logs.
 	if err := os.MkdirAll(filepath.Join(dir, "1", report.LogsFolder), 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -103,7 +103,7 @@ func TestASignedBundleIsVerifiedByItsKeyAlone(t *testing.T) {
 func TestAKeyThatCannotBeUsedIsToldBeforeTheRun(t *testing.T) {
 	t.Parallel()
 	plain, public := generateKeyPair(t)
-	encrypted, err := filepath.Abs("testdata/encrypted.key") // stored, because a key from minisign.EncryptKey takes seconds and 1 GiB to decrypt
+	encrypted, err := filepath.Abs("testdata/encrypted.key") // use a stored key, because decrypting a key from minisign.EncryptKey takes seconds and 1 GiB
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -142,8 +142,8 @@ func (a *fakeSonobuoy) lastUpdate() sonobuoy.Update {
 }
 
 type junitSummary struct {
-	cases       int
-	failed      []string // names of test cases with a failure or an error
+	caseCount   int
+	failedCases []string // names of test cases with a failure or an error
 	failureText string   // the messages of those test cases
 }
 
@@ -174,16 +174,16 @@ func summarizeJUnit(t *testing.T, files map[string][]byte) junitSummary {
 		}
 		for _, s := range read.Suites {
 			for _, one := range s.Cases {
-				c.cases++
+				c.caseCount++
 				for _, m := range []*message{one.Failure, one.Error} {
 					if m != nil {
-						c.failed, c.failureText = append(c.failed, one.Name), c.failureText+m.Message+"\n"
+						c.failedCases, c.failureText = append(c.failedCases, one.Name), c.failureText+m.Message+"\n"
 					}
 				}
 			}
 		}
 	}
-	slices.Sort(c.failed)
+	slices.Sort(c.failedCases)
 	return c
 }
 
@@ -201,8 +201,8 @@ func TestSonobuoyGetsAConformantRun(t *testing.T) {
 	if err := json.Unmarshal(files[report.JSONFile], &r); err != nil || len(r.Checks) == 0 {
 		t.Fatalf("report.json has %d checks: %v", len(r.Checks), err)
 	}
-	if c := summarizeJUnit(t, files); c.cases != len(r.Checks)+1 || len(c.failed) > 0 {
-		t.Errorf("Sonobuoy counts %d cases for %d checks and the run, failed %v", c.cases, len(r.Checks), c.failed)
+	if c := summarizeJUnit(t, files); c.caseCount != len(r.Checks)+1 || len(c.failedCases) > 0 {
+		t.Errorf("Sonobuoy counts %d cases for %d checks and the run, failed %v", c.caseCount, len(r.Checks), c.failedCases)
 	}
 	if u := a.lastUpdate(); u.Total != len(r.Checks) || u.Completed != u.Total || len(u.Failures) > 0 || !strings.HasPrefix(u.Message, "conformant in part") {
 		t.Errorf("the last update is %+v, there were %d checks", u, len(r.Checks))
@@ -225,15 +225,15 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 	// A failure reported during the run may later turn out to be blocked by another failure. JUnit then lists that check as skipped.
 	reported := slices.DeleteFunc(append(slices.Clone(u.Failures), wholeRunTestCase), func(name string) bool {
 		return slices.ContainsFunc(r.Checks, func(x report.CheckVerdict) bool {
-			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failed, name)
+			return x.StableName() == name && len(x.BlockedBy) > 0 && !slices.Contains(c.failedCases, name)
 		})
 	})
 	slices.Sort(reported)
-	if len(u.Failures) == 0 || !slices.Equal(reported, c.failed) {
-		t.Errorf("progress tells of %v, JUnit of %v", reported, c.failed)
+	if len(u.Failures) == 0 || !slices.Equal(reported, c.failedCases) {
+		t.Errorf("progress tells of %v, JUnit of %v", reported, c.failedCases)
 	}
-	if u.Completed+len(u.Failures) != u.Total || c.cases != u.Total+1 {
-		t.Errorf("the last update is %+v, there are %d test cases", u, c.cases)
+	if u.Completed+len(u.Failures) != u.Total || c.caseCount != u.Total+1 {
+		t.Errorf("the last update is %+v, there are %d test cases", u, c.caseCount)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestSonobuoyGetsTheFailuresOfARun(t *testing.T) {
 func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	a, held := startFakeSonobuoy(t), make(chan struct{})
 	var mu sync.Mutex
-	seen := map[string]bool{} // user agents, which name the check
+	seen := map[string]bool{} // the set of User-Agent headers seen; each header names a check
 	cluster := startFakeCluster(t, fakeClusterOptions{cidrs: "10.96.0.0/16", proxyMode: "iptables", beforeRequest: func(r *http.Request) {
 		if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/services") ||
 			!isFromAPICheck(r) {
@@ -254,7 +254,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 		hold := another && len(seen) == 2
 		mu.Unlock()
 		if hold {
-			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server would not notice that the client is gone
+			_, _ = io.Copy(io.Discard, r.Body) // drain the body, or the server would not notice when the client disconnects
 			close(held)
 			<-r.Context().Done()
 			panic(http.ErrAbortHandler)
@@ -287,7 +287,7 @@ func TestSonobuoyGetsAnInterruptedRun(t *testing.T) {
 	if err != nil || !r.Interrupted || decided == 0 || r.NotRun == 0 {
 		t.Errorf("report.json does not tell of the interruption: %v\n%s", err, files[report.JSONFile])
 	}
-	if c := summarizeJUnit(t, files); !slices.Contains(c.failed, wholeRunTestCase) || !strings.Contains(c.failureText, "interrupted") {
+	if c := summarizeJUnit(t, files); !slices.Contains(c.failedCases, wholeRunTestCase) || !strings.Contains(c.failureText, "interrupted") {
 		t.Errorf("Sonobuoy would take the run for a whole one: %+v", c)
 	}
 	if u := a.lastUpdate(); u.Completed != decided || u.Total <= decided || len(u.Failures) > 0 || !strings.Contains(u.Message, "interrupted") {
@@ -318,13 +318,13 @@ func TestSonobuoyIsToldOfARunThatCannotBegin(t *testing.T) {
 			a := startFakeSonobuoy(t)
 			_, stderr, code := runConformance(t, t.TempDir(), append([]string{"run", "--sonobuoy"}, strings.Fields(args)...)...)
 			wantCode, unreachable := report.ExitUsage, strings.Contains(args, kubeconfig)
-			if unreachable { // then every check is an error too
+			if unreachable { // with an unreachable cluster, every check is also reported as an error
 				wantCode = report.ExitUnknown
 			}
 			if code != wantCode || !strings.Contains(stderr, want) {
 				t.Errorf("exit code %d, %q, want %d and %q", code, stderr, wantCode, want)
 			}
-			if c := summarizeJUnit(t, a.results(t)); !slices.Contains(c.failed, wholeRunTestCase) || (len(c.failed) > 1) != unreachable || !strings.Contains(c.failureText, want) {
+			if c := summarizeJUnit(t, a.results(t)); !slices.Contains(c.failedCases, wholeRunTestCase) || (len(c.failedCases) > 1) != unreachable || !strings.Contains(c.failureText, want) {
 				t.Errorf("Sonobuoy counts %+v, want one that says %q", c, want)
 			}
 			if u := a.lastUpdate(); !strings.Contains(u.Message, want) {
@@ -351,7 +351,7 @@ func TestSonobuoyIsToldOfAHarnessThatBroke(t *testing.T) {
 			if (panicked != nil) != (name == "a panic") {
 				t.Errorf("panicked with %v", panicked)
 			}
-			if c := summarizeJUnit(t, a.results(t)); !slices.Equal(c.failed, []string{wholeRunTestCase}) || !strings.Contains(c.failureText, "a worker died") {
+			if c := summarizeJUnit(t, a.results(t)); !slices.Equal(c.failedCases, []string{wholeRunTestCase}) || !strings.Contains(c.failureText, "a worker died") {
 				t.Errorf("Sonobuoy counts %+v", c)
 			}
 		})

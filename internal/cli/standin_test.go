@@ -60,8 +60,8 @@ type fakeClusterOptions struct {
 	proxyMode string
 	nodePorts spec.PortRange
 	faults    fault.Set
-	// proxySettings, if set, replace the clusterCIDR in the configuration of kube-proxy.
-	proxySettings string
+	// clusterCIDRSetting, if set, is the YAML that replaces the clusterCIDR line in the configuration of kube-proxy.
+	clusterCIDRSetting string
 	// noStreamingLists disables streaming lists, so clients must list and then watch.
 	noStreamingLists bool
 	// Optional hooks. beforeRequest may stall a request, shouldTimeOut makes the server respond with 504, and afterRequest gets the status code.
@@ -167,7 +167,7 @@ func (s *fakeCluster) serve(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(corev1.ConfigMap{
 			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: metav1.ObjectMeta{Name: parts[5], Namespace: namespace},
-			Data: map[string]string{"config.conf": cmp.Or(s.proxySettings, "clusterCIDR: 10.244.0.0/16,fd00:10:244::/56") + "\nmode: " + s.proxyMode},
+			Data: map[string]string{"config.conf": cmp.Or(s.clusterCIDRSetting, "clusterCIDR: 10.244.0.0/16,fd00:10:244::/56") + "\nmode: " + s.proxyMode},
 		})
 	case resource == "pods" && namespace == metav1.NamespaceSystem && r.Method == http.MethodGet:
 		list := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}

@@ -27,7 +27,7 @@ import (
 // clusterTier tests an existing cluster through a kubeconfig, or the clusters that --cluster-command creates.
 type clusterTier struct {
 	kubeconfig      string
-	context         string
+	contextName     string
 	outsideFile     string
 	allowDisruptive bool
 	cidrPool        []string
@@ -35,20 +35,20 @@ type clusterTier struct {
 	policy          policyFlags
 
 	// Hidden flags, for a child process that tests one of several clusters.
-	reportedTier      string
-	parentOutputKind  string
-	deletedAfterRun   bool
-	maxTrafficWorkers int
-	ranSetUpCommand   bool // --kind-setup installed the implementation
-	proxyDaemonSet    string
-	kindName          string // name of the kind cluster
-	sharingClasses    []string
-	otherChecksFile   string
-	cores             int
+	tierNameInReport       string
+	parentOutputKind       string
+	deletedAfterRun        bool
+	maxTrafficWorkers      int
+	ranSetUpCommand        bool // --kind-setup installed the implementation
+	proxyDaemonSet         string
+	kindName               string // name of the kind cluster
+	checkClassesToRun      []string
+	checksRunElsewhereFile string
+	cpuCoreShare           int
 
 	disposable bool
 
-	kubeconfigErr error // validate stores this error and open returns it later, so that JUnit can list the selected checks as errors
+	kubeconfigErr error // set by validate, but not returned until open is called, so that JUnit can list the selected checks as errors
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
@@ -67,7 +67,7 @@ func (t *clusterTier) validate(f *runFlags) error {
 	if err := t.commands.validate(f); err != nil || t.commands.create != "" {
 		return err
 	}
-	f.KeepFailed, f.FailFast = f.keep, f.FailFast || f.keep // kept objects could affect later checks
+	f.KeepFailed, f.FailFast = f.keep, f.FailFast || f.keep // --keep stops at the first failure, because kept objects could affect later checks
 	implicit := t.kubeconfig == ""
 	if implicit {
 		t.kubeconfig = kubeconfig.Default()
@@ -75,22 +75,22 @@ func (t *clusterTier) validate(f *runFlags) error {
 	switch {
 	case len(f.ServiceCIDRs) > 1:
 		return usage("--tier cluster tests one cluster; specify at most one --service-cidr")
-	case t.kubeconfig == "" && t.context == "" && inPod():
+	case t.kubeconfig == "" && t.contextName == "" && inPod():
 		return nil
-	case implicit && t.disposable && t.context == "":
+	case implicit && t.disposable && t.contextName == "":
 		return usage("--disposable can break a cluster, so it never uses the default context; select the cluster with --context or --kubeconfig")
 	case t.kubeconfig == "":
 		t.kubeconfigErr = usage("no kubeconfig found; set KUBECONFIG, or use --kubeconfig or --cluster-command")
 		return nil
 	}
-	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.context}.Load()
+	config, pinned, err := kubeconfig.Source{Files: t.kubeconfig, Context: t.contextName}.Load()
 	if err != nil {
 		t.kubeconfigErr = usage("%w", err)
 		return nil
 	}
 	f.setFlag("context", pinned.Context)
 	if implicit {
-		fmt.Fprintf(f.Out, "using context %q with server %s, from %s\n", t.context, config.Host, t.kubeconfig)
+		fmt.Fprintf(f.Out, "using context %q with server %s, from %s\n", t.contextName, config.Host, t.kubeconfig)
 	}
 	return nil
 }
@@ -111,14 +111,14 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	if t.kubeconfigErr != nil {
 		return nil, t.kubeconfigErr
 	}
-	// Pass on which cluster the resumed run used, so that its leftovers are removed only if this is the same cluster.
+	// With --resume, find the cluster that the earlier run used. That run's leftovers are removed only if this run uses the same cluster.
 	var resumes string
 	if p.Earlier != nil && len(p.Earlier.Parts) > 0 {
 		resumes = p.Earlier.Parts[0].Cluster
 	}
 	o := cluster.Options{
-		Kubeconfig: t.kubeconfig, Context: t.context, AgentImage: f.agentImage, AllowDisruptive: t.allowDisruptive, Disposable: t.disposable,
-		Tier: t.reportedTier, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfterRun && !t.ranSetUpCommand,
+		Kubeconfig: t.kubeconfig, Context: t.contextName, AgentImage: f.agentImage, AllowDisruptive: t.allowDisruptive, Disposable: t.disposable,
+		Tier: t.tierNameInReport, Shard: p.Shard, Fenced: t.kindName != "", NoLoadBalancers: t.kindName != "" && t.deletedAfterRun && !t.ranSetUpCommand,
 	}
 	o.NodePorts, o.SafeNodePorts, o.HostPorts = t.policy.nodePorts.PortRange, t.policy.safeNodePorts.PortRange, t.policy.hostPorts.PortRange
 	o.Alone, o.Resumes, o.Log, o.KeepPods = !p.Part, resumes, os.Stderr, p.KeepFailed
@@ -157,9 +157,9 @@ func (t *clusterTier) open(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 
 func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
 	if t.commands.create != "" {
-		return []preflight.Finding{checkCountFinding(p, nil), newFinding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
+		return []preflight.Finding{selectedChecksFinding(p, nil), newFinding("creates", "one cluster for each Service CIDR; --cluster-command was not tried", nil)}, nil
 	}
-	if p.Submitter != nil && f.flagRejectedByCertify() == "" && !f.keep { // doctor must predict what certify would do
+	if p.Submitter != nil && f.flagRejectedByCertify() == "" && !f.keep { // plan as certify would, so that doctor can predict its result
 		p.Certificate, p.Essential, p.Slow = true, f.essentialFlagForCertify(), true
 		p.Count()
 	}
@@ -190,7 +190,7 @@ func (t *clusterTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Pla
 	if warning := spec.VersionWarning(what.Version); warning != "" {
 		server.Severity, server.Detail = preflight.Warning, warning
 	}
-	return append([]preflight.Finding{server, checkCountFinding(p, &what)}, findings...), nil
+	return append([]preflight.Finding{server, selectedChecksFinding(p, &what)}, findings...), nil
 }
 
 func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan) (*pipeline.Target, error) {
@@ -204,7 +204,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	if !t.deletedAfterRun {
 		signalHandler.extendCleanupWhile(func() bool { return apiServerResponds(ctx, c.Client()) })
 	}
-	if !p.Part { // a child process gets a cluster that was created for this run, which has no leftovers
+	if !p.Part { // skip this in a child process, because its cluster is new and has no leftovers
 		signalHandler.setLeftoverWarning("namespaces: `conformance cleanup` removes them")
 		sweepOldLeftovers(ctx, p.Out, c.Client())
 	}
@@ -215,7 +215,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		}
 		if err := printWarnings(p.Out, findings); err != nil {
 			pipeline.Close(c)
-			if p.Certificate { // write no bundle, which would be in the way of the next attempt
+			if p.Certificate { // stop without a report, because an incomplete bundle would block the next certify attempt
 				return nil, &exitError{report.ExitUnknown, fmt.Errorf("the claim cannot be completed from here:\n%w", err)}
 			}
 			return nil, &pipeline.EnvironmentError{Err: err}
@@ -227,7 +227,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		target.Workers = c.TrafficWorkers()
 	}
 	if what := c.Describe(); t.kindName != "" && t.disposable && !what.Has(spec.DataPlane) {
-		target.Workers = localAPIWorkerCount(target.Workers, t.cores)
+		target.Workers = localAPIWorkerCount(target.Workers, t.cpuCoreShare)
 	}
 	target.SpareNodes = c.SpareNodeCount()
 	if stays {
@@ -249,7 +249,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 	return target, nil
 }
 
-// keepFailedNamespaces implements --keep: if failed checks keep their namespaces, it skips the run's final cleanup and prints their names.
+// keepFailedNamespaces implements --keep. If a failed check kept its namespace, the run skips its final cleanup and prints the kept namespaces.
 func keepFailedNamespaces(ctx context.Context, p *pipeline.Plan, target *pipeline.Target) {
 	var kept []string
 	onVerdict, removeRun := p.OnVerdict, target.RemoveRun
@@ -310,7 +310,6 @@ func sweepOldLeftovers(ctx context.Context, out io.Writer, client apiclient.Inte
 	}
 }
 
-// apiServerResponds reports whether the API server responds within two seconds.
 func apiServerResponds(ctx context.Context, client apiclient.Interface) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// kindTier tests kind clusters that the run creates, or the existing one that --reuse names.
+// kindTier tests the kind clusters that the run creates, or the existing kind cluster that --reuse names.
 type kindTier struct {
 	nodeImage      string
 	workers        int // worker nodes per cluster
@@ -28,7 +28,7 @@ type kindTier struct {
 	capacity preflight.Capacity
 
 	// Set by planClusters, and passed to clusterrun.Kind.
-	units                  []schedule.Unit
+	plannedClusters        []schedule.Unit
 	machine                schedule.Machine
 	hasSeveralServiceCIDRs bool
 
@@ -47,7 +47,7 @@ func (t *kindTier) validate(f *runFlags) error {
 		return usage("--kind-parallel %d: at least one cluster is needed", t.maxClusters)
 	case t.reusedCluster != "" && (shaped || f.keep || f.proxyMode != "" || t.setUpCommand != ""):
 		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --kind-config, --proxy-mode, --kind-parallel, --kind-setup and --keep")
-	case f.binDir == "" && f.flagSet.Changed("kubernetes-bin-dir"): // a script may pass an unset variable, and would then silently test the node image
+	case f.binDir == "" && f.flagSet.Changed("kubernetes-bin-dir"): // reject this, or an unset shell variable would silently test the node image
 		return usage("--kubernetes-bin-dir is empty; specify a directory or omit the flag")
 	case t.reusedCluster != "" && f.binDir != "":
 		return usage("--reuse takes a cluster as it is; omit --kubernetes-bin-dir")
@@ -83,7 +83,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 		return nil, err
 	}
 	if t.reusedCluster == "" {
-		p.Placed = schedule.Placed(t.units, t.hasSeveralServiceCIDRs)
+		p.Placed = schedule.Placed(t.plannedClusters, t.hasSeveralServiceCIDRs)
 	}
 	if err := printWarnings(p.Out, t.preflightFindings(ctx, p, clusters)); err != nil {
 		return nil, usage("%w", err)
@@ -97,7 +97,7 @@ func (t *kindTier) provision(ctx context.Context, f *runFlags, p *pipeline.Plan)
 		if t.reusedCluster != "" {
 			return clusterrun.Existing(ctx, o, t.reusedCluster, strings.Join(f.ServiceCIDRs, "")) // without --service-cidr, the CIDR is read from the cluster
 		}
-		return clusterrun.Kind(ctx, o, t.units, t.machine, t.hasSeveralServiceCIDRs)
+		return clusterrun.Kind(ctx, o, t.plannedClusters, t.machine, t.hasSeveralServiceCIDRs)
 	})
 }
 

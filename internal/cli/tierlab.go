@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// labTier tests a lab that the run starts, or the running one that --attach names.
+// labTier tests a lab that the run starts, or the already running lab that --attach names.
 type labTier struct {
-	surroundings    string // value of --surroundings
+	surroundings    string // how the lab's upstream network treats unused addresses (--surroundings)
 	attachName      string // name of a running lab
 	proxy           dataplane.ProxyOptions
 	proxyConfigText string // the content of the file that proxy.Configuration names
@@ -65,7 +65,7 @@ func (t *labTier) reexecIfNeeded(ctx context.Context, f *runFlags, p *pipeline.P
 }
 
 func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
-	findings := []preflight.Finding{checkCountFinding(p, nil)}
+	findings := []preflight.Finding{selectedChecksFinding(p, nil)}
 	if t.attachName != "" {
 		up, err := standing.List("")
 		if err == nil {
@@ -86,7 +86,7 @@ func (t *labTier) diagnose(ctx context.Context, f *runFlags, p *pipeline.Plan) (
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var warnings []string
-	o.Compiling, o.Progress = cancel, func(string, int, int) { cancel() } // doctor builds nothing
+	o.Compiling, o.Progress = cancel, func(string, int, int) { cancel() } // cancel as soon as a build starts, because doctor must not build
 	o.Say = func(line string) { warnings = append(warnings, strings.TrimPrefix(line, "warning: ")) }
 	_, _, err := lab.ProgramsOf(ctx, o)
 	binaries := newFinding("binaries", "all present", err)

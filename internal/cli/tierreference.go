@@ -38,7 +38,7 @@ func (t *referenceTier) validate(*runFlags) error {
 }
 
 func (*referenceTier) diagnose(_ context.Context, _ *runFlags, p *pipeline.Plan) ([]preflight.Finding, error) {
-	return []preflight.Finding{checkCountFinding(p, nil), newFinding("creates", "only reports", nil)}, nil
+	return []preflight.Finding{selectedChecksFinding(p, nil), newFinding("creates", "only reports", nil)}, nil
 }
 
 const lackingFlagHelp = "test as on a cluster without these capabilities: three-nodes, two-nodes, routed-client, external-client, large-service-cidr"

@@ -160,7 +160,7 @@ func TestAQuickRunWithoutTheFillOfTheMaximumPassesOnlyInPart(t *testing.T) {
 	expectOutput(t, t.TempDir(), []string{"run", "--quick", "--focus", "alloc-example-*", "--parallel", "1"}, report.ExitConformant, "band offsets       passed in part")
 }
 
-// Cilium drops traffic from external clients to cluster IPs by default, and no Kubernetes document promises that it works.
+// No check may send from an external client to a cluster IP: Kubernetes does not promise that this works, and Cilium drops such traffic by default.
 func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testing.T) {
 	t.Parallel()
 	r, _ := runOnReference(t, "--seed", "1", "--focus", "proxy-restart-keeps-traffic-1")
@@ -183,7 +183,7 @@ func TestAnExternalClientSendsNothingToAClusterIPWhileTheProxyRestarts(t *testin
 	}
 }
 
-// With this seed, a node already serves a newer Service while it is still programming a recreated one.
+// With this seed, a node serves a newer Service while it is still programming a recreated Service. The check must wait before it times session affinity.
 func TestNoSessionIsTimedWhileAProxyIsStillSyncing(t *testing.T) {
 	t.Parallel()
 	expectOutput(t, t.TempDir(), strings.Fields("run --slow=false --seed 25 --variant families-lag,nodes-lag,ports-lag --focus proxy-affinity-timeout-6"), report.ExitConformant)

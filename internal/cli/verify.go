@@ -47,7 +47,7 @@ func newVerify() *cobra.Command {
 				}
 				if write {
 					if err := writePage(page, want); err != nil {
-						return writeErrorWithExitCode(err)
+						return wrapWriteError(err)
 					}
 				} else if got, err := os.ReadFile(page); err != nil {
 					return usage("%w", err)
@@ -55,7 +55,7 @@ func newVerify() *cobra.Command {
 					problems = append(problems, fmt.Errorf("%s is stale: run make generate", page))
 				}
 			}
-			// Adding check names changes the catalogue's digest, so update the index only when this binary was built with all of the names.
+			// Skip the index while this binary's embedded check names are out of date, because updating them will change the catalogue's digest.
 			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(allCheckNames()) == nil {
 				if err := writeOrCheckCatalogueIndex(write); err != nil {
 					problems = append(problems, err)
@@ -78,7 +78,7 @@ func newVerify() *cobra.Command {
 }
 
 func writePage(page, text string) error {
-	if filepath.Base(page) == "README.md" { // only the text between its markers changes
+	if filepath.Base(page) == "README.md" { // the README is not generated as a whole, so skip the check for a generated file
 		return wholefile.Write(page, []byte(text), 0o644)
 	}
 	return owned.Generated.Write(page, []byte(text))

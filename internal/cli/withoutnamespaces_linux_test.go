@@ -19,7 +19,7 @@ import (
 const withoutNamespacesEnvVar = "CONFORMANCE_TEST_WITHOUT_NAMESPACES"
 
 func init() {
-	if isolation.Isolated() { // started by isolation.Works
+	if isolation.Isolated() { // this process is the probe that isolation.Works starts
 		os.Setenv(runAsProgramEnvVar, "1")
 	}
 	if os.Getenv(withoutNamespacesEnvVar) == "" {

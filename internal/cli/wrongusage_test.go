@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// wrongUsageGoldenFile lists invalid commands with their expected output. UPDATE_GOLDEN=1 rewrites the output.
+// wrongUsageGoldenFile lists invalid commands with their expected output. Run the test with UPDATE_GOLDEN=1 to regenerate that output.
 const wrongUsageGoldenFile = "testdata/wrongusage.golden"
 
 func TestWrongUsageIsOneClearLineAndExit64(t *testing.T) {

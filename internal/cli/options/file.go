@@ -36,7 +36,7 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 	if err != nil {
 		return applied, err
 	}
-	given := map[string]bool{} // true for command-line flags with a non-default value
+	given := map[string]bool{} // maps each flag on the command line to whether its value differs from the default
 	flags.Visit(func(flag *pflag.Flag) { given[flag.Name] = flag.Value.String() != flag.DefValue })
 	otherTier := ""
 	for _, s := range settings {
@@ -62,7 +62,8 @@ func (t Table) ApplyFile(flags *pflag.FlagSet, file string, data []byte) (applie
 	return applied, nil
 }
 
-// overridingFlag returns the command-line flag that overrides the named file option, or "". tier is "" unless --tier overrides the file's.
+// overridingFlag returns the command-line flag that overrides the named option of the configuration file, or "".
+// The tier parameter is the value of --tier if that differs from the tier in the file, and "" otherwise.
 func (t Table) overridingFlag(name string, given map[string]bool, tier string) string {
 	for _, o := range t {
 		switch {

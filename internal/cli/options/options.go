@@ -60,7 +60,7 @@ type Option struct {
 // Table lists options in the order of the help.
 type Table []Option
 
-// For restricts every option in t to tiers, and adds traits to it.
+// For restricts every option in t to the given tiers, and adds the given traits to each option.
 func (t Table) For(traits Trait, tiers ...string) Table {
 	for i := range t {
 		t[i].Tiers, t[i].Traits = tiers, t[i].Traits|traits
@@ -115,7 +115,7 @@ func (t Table) Register(flags *pflag.FlagSet) {
 	}
 }
 
-// singleValue wraps the value of a flag, and remembers the values that a repeat of the flag replaced.
+// singleValue wraps the value of a flag. If the flag is given more than once, singleValue remembers the values that were overwritten.
 type singleValue struct {
 	pflag.Value
 	replacedValues []string
@@ -151,7 +151,7 @@ func (t Table) TrimLists() {
 	}
 }
 
-// CheckTier returns an error if a given option does not apply to tier. If that option has its default value, it returns only a warning.
+// CheckTier returns an error if the user set an option that does not apply to tier. Setting such an option to its default value gives only a warning.
 func (t Table) CheckTier(flags *pflag.FlagSet, tier string) (warnings []string, err error) {
 	for _, o := range t {
 		if !flags.Changed(o.Name) || len(o.Tiers) == 0 || slices.Contains(o.Tiers, tier) {

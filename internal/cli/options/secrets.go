@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// secretPattern matches a literal value of a variable or flag that is named like a credential, a bearer token, or the password
-// of a URL. It does not match a value that the shell expands from a variable or a command.
+// secretPattern matches three kinds of literal secret: the value of a variable or flag that is named like a credential, a bearer token, and the
+// password in a URL. It does not match a value that the shell expands from a variable or a command.
 var secretPattern = regexp.MustCompile(`(?i)(?:(?:key|token|secret|password|passwd)=|--[\w-]*(?:key|token|secret|password) +|bearer +)["']?[\w+]|://[^\s/:@]+:[^\s/@$][^\s/@]*@`)
 
 // SecretWarnings returns a warning for each shell command that seems to hold a secret. It does not repeat the secret.

@@ -11,7 +11,7 @@ import (
 // outcomeFile is written next to the JUnit file of the checks. Sonobuoy reads every XML file in the results.
 const outcomeFile = "junit_run.xml"
 
-// Outcome is how a run ended as a whole.
+// Outcome describes how a run ended as a whole.
 type Outcome struct {
 	// Failed means that the implementation is not conformant. Broken means that the run was inconclusive or hit an error.
 	Failed, Broken bool

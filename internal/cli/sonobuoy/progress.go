@@ -38,12 +38,12 @@ type Progress struct {
 
 	mu            sync.Mutex
 	update        Update
-	updatePending chan struct{} // signals that an update is pending
+	updatePending chan struct{}
 	stop          chan struct{}
 	done          chan struct{}
 	sendCtx       context.Context
-	cancelSend    context.CancelFunc // cancels sendCtx
-	lastErr       error              // error of the latest update; only the run method may access it until the done channel is closed
+	cancelSend    context.CancelFunc
+	lastErr       error // error of the latest update; only the run method may access it until the done channel is closed
 }
 
 const (
@@ -83,8 +83,8 @@ func (p *Progress) Done(name string, failed bool, verdict string) {
 	})
 }
 
-// Stop sends a final update with the message, and waits a few seconds at most. It returns only the error of that
-// update: each update carries the full state, so earlier losses do not matter.
+// Stop sends a final update with the message, and waits a few seconds at most. It returns only the error of the final
+// update. Earlier failed updates do not matter, because each update carries the full state.
 func (p *Progress) Stop(message string) error {
 	if p == nil {
 		return nil

@@ -69,7 +69,7 @@ func TestTheLastUpdateTellsEverything(t *testing.T) {
 	}
 }
 
-// Updates are coalesced while the worker stalls on a request. The test would hang if a caller waited for an update.
+// The fake worker stalls on a request, so updates must be coalesced. The test would hang if a Progress method waited for its update to be sent.
 func TestNobodyWaitsForAnUpdate(t *testing.T) {
 	stallUntil := make(chan struct{})
 	w := startFakeWorker(t, stallUntil)

@@ -61,7 +61,7 @@ func OpenResults() (*Results, error) {
 	return r, nil
 }
 
-// removeOldResults removes earlier results from dir. It fails if another program's file has the name of a result, which would mislead Sonobuoy.
+// removeOldResults removes earlier results from dir. It fails if another program's file has a result's name, because Sonobuoy would collect that file.
 func removeOldResults(dir string, layout owned.Layout) error {
 	names := slices.Sorted(maps.Keys(layout))
 	return layout.Update(dir, func(d *owned.Dir) error { return errors.Join(d.Remove(names...), d.Check(names...)) })
