@@ -89,13 +89,13 @@ func (e Engine) Info(ctx context.Context) (Info, error) {
 		return Info{}, err
 	}
 	var raw struct {
-		// Docker and nerdctl
+		// Docker and nerdctl report the fields below.
 		ServerVersion, OSType, OperatingSystem, Architecture, KernelVersion, CgroupVersion string
 		MemTotal                                                                           int64
 		NCPU                                                                               int
 		FirewallBackend                                                                    struct{ Driver string }
 		SecurityOptions, ServerErrors                                                      []string
-		// Podman
+		// Podman reports the fields below.
 		Version struct{ Version string }
 		Host    struct {
 			OS, Arch, Kernel, CgroupVersion string

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// installFakeCommands sets PATH to a directory with a command for each key of outputs. Each command prints the map's value for its key.
+// installFakeCommands sets PATH to a directory of fake commands. outputs maps the name of each command to the text that it prints.
 func installFakeCommands(t *testing.T, outputs map[string]string) {
 	t.Helper()
 	dir := t.TempDir()

@@ -21,7 +21,7 @@ type Kind struct {
 func textKind(name, pattern string) *Kind    { return &Kind{name, false, regexp.MustCompile(pattern)} }
 func archiveKind(name, pattern string) *Kind { return &Kind{name, true, regexp.MustCompile(pattern)} }
 
-// The kinds of output. A pattern must match the output of every release: add alternatives, and never remove one.
+// These are the kinds of output file. Each pattern must also match the output of all earlier releases, so add alternatives but never remove any.
 var (
 	JSON      = textKind("a JSON report", `^\{\s*"schemaVersion": ?\d+,(?s:.*)"suiteVersion":`)
 	Partial   = textKind("a list of results", `^$|^\{.*"(suiteVersion|requirements)":`)
@@ -81,7 +81,7 @@ func archiveListing(file io.ReaderAt) (list []byte) {
 		if err != nil {
 			break
 		}
-		head, _ := io.ReadAll(io.LimitReader(entries, maxEntryBytes)) // Next reports the same error
+		head, _ := io.ReadAll(io.LimitReader(entries, maxEntryBytes)) // if this read fails, the following entries.Next call fails too
 		list = append(append(list, "\n"+header.Name+"\n"...), head...)
 	}
 	return list

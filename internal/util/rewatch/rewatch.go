@@ -47,7 +47,7 @@ func Start(ctx context.Context, open Open, options metav1.ListOptions) (*Watch, 
 // ResultChan returns the channel of events. It is closed when the watch is stopped or cannot be resumed.
 func (w *Watch) ResultChan() <-chan watch.Event { return w.events }
 
-// Err returns the reason why ResultChan was closed. Call it only after that.
+// Err returns the reason why the watch ended. Call it only after the channel from ResultChan is closed.
 func (w *Watch) Err() error { return w.err }
 
 // Stop ends the watch.

@@ -23,8 +23,7 @@ type Folder struct {
 	ownerLock *Lock
 }
 
-// sweepHooks holds the functions that OnSweep registered.
-var sweepHooks sync.Map // maps a directory kind to a func(path string) error
+var sweepHooks sync.Map // maps a directory kind to the func(path string) error that OnSweep registered
 
 // OnSweep registers hook to be called before an orphaned directory of the given kind is removed, so that it can delete the resources that are listed
 // there. If hook fails, the directory stays, and the next process tries again.
@@ -41,7 +40,7 @@ func sweepHookFor(path string) (hook func(string) error) {
 	return hook
 }
 
-// ownedDirs is the set of *Folder values that this process has created and not yet removed or kept.
+// ownedDirs is the set of *Folder values that this process has created, and on which it has called neither Remove nor Keep.
 var ownedDirs sync.Map
 
 // Abandon removes this process's directories just before a forced exit. Directories with an OnSweep hook stay, so that the next process can delete the
@@ -81,7 +80,7 @@ func newFolder(parent, kind string) (*Folder, error) {
 // Remove deletes the directory. It ignores errors, and leaves what it cannot delete to a later sweep.
 func (f *Folder) Remove() {
 	ownedDirs.Delete(f)
-	f.ownerLock.Unlock() // some systems do not remove open files
+	f.ownerLock.Unlock() // close the lock file first, because some systems cannot remove open files
 	_ = os.RemoveAll(f.Path)
 }
 

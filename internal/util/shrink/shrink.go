@@ -43,7 +43,7 @@ type Path []any
 // Every stands for all elements of a list in a Path.
 type Every struct{}
 
-// KeyOf identifies an element of a list: by its "id" if it has one, because its index may differ between lists.
+// KeyOf returns the key of a list element: its "id" field, or else its index. The id is preferred because the index may differ between lists.
 func KeyOf(index int, element any) any {
 	if object, ok := element.(map[string]any); ok && object["id"] != nil {
 		return fmt.Sprint("id ", object["id"])
@@ -51,7 +51,8 @@ func KeyOf(index int, element any) any {
 	return index
 }
 
-// Paths returns the path of every value below node, except under skippedKeys. Later list elements come first, so removals do not shift other paths.
+// Paths returns the path of every value below node, except under skippedKeys.
+// It lists the elements of a list last to first, so that removing one element does not invalidate the paths that follow.
 func Paths(node any, skippedKeys ...string) (all []Path) {
 	add := func(step, child any) {
 		all = append(all, Path{step})

@@ -21,8 +21,8 @@ func (v *Virtual) Sleep(d time.Duration) {
 	v.Advance(d)
 }
 
-// Stopwatch is a real-time Clock that leaves out periods in which this process was suspended or starved of CPU. A system under test on the same
-// machine makes no progress in those periods either.
+// Stopwatch is a real-time Clock that leaves out periods in which this process was suspended or starved of CPU. It would be unfair to count
+// those periods, because a system under test on the same machine was stalled too.
 type Stopwatch struct {
 	sleep   func(time.Duration)
 	stopped chan struct{}
@@ -73,7 +73,7 @@ func (w *Stopwatch) readAt(now time.Time) time.Duration {
 	if passed > maxCountedGap {
 		passed = stopwatchTick
 	}
-	if passed > 0 { // negative if a concurrent caller with a later time got the lock first
+	if passed > 0 { // passed is negative if a concurrent caller with a later timestamp got the lock first
 		w.countedTime += passed
 		w.lastRead = now
 	}

@@ -23,11 +23,12 @@ type Clock interface {
 // Wait configures polling for an expected state, for up to Limit. Its function fields are optional.
 type Wait struct {
 	Limit time.Duration
-	// Interval is the first pause. Pauses double up to ten Intervals or a tenth of the time waited, whichever is more. MaxPause caps them.
+	// Interval is the first pause between samples. Each later pause is twice as long, up to the larger of 10*Interval and a tenth of the
+	// time waited so far. No pause exceeds MaxPause, if that is set.
 	Interval, MaxPause time.Duration
 
-	// Confirm is called after a correct sample. It takes the given number of further samples, and reports whether all were correct. That number is
-	// large enough to find one wrong replica if all replicas respond equally often. Replicas is their number.
+	// Confirm is called after a correct sample. It takes the given number of further samples, and reports whether all were correct. Replicas is the
+	// number of replicas that may respond. Wait asks for enough samples to find one wrong replica, assuming that all respond equally often.
 	Confirm  func(samples int) bool
 	Replicas int
 
@@ -38,19 +39,19 @@ type Wait struct {
 	Extend func(limit time.Duration) time.Duration
 }
 
-// Result is how a wait ended.
+// Result describes how a wait ended.
 type Result struct {
 	Met bool
-	// Took is the time from the start of the wait to the last correct sample that began a confirmation.
+	// Took is the time from the start of the wait to the last correct sample. The extra samples that Confirm takes are not counted.
 	Took time.Duration
 	// Limit is the time limit that applied, without extensions.
 	Limit time.Duration
-	// Relapses counts the correct samples after which Confirm found a wrong one.
+	// Relapses counts how often a correct sample was followed by a wrong sample during Confirm.
 	Relapses int
 }
 
-// Until calls takeSample until it returns true and Confirm agrees, or the time is up. The argument decisive is true if a wrong result may fail the
-// wait. takeSample must then take a full sample, without shortcuts.
+// Until polls until takeSample returns true and Confirm agrees, or the time is up. It passes decisive == true to takeSample if a wrong result
+// could fail the wait. takeSample must then take a full sample, without shortcuts.
 func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result) {
 	deadline, pause := w.Limit, w.Interval
 	if w.Known != nil {
@@ -90,8 +91,8 @@ func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result
 	}
 }
 
-// confirmationSize returns the number of samples for the k-th call of Confirm. That call may overlook a wrong replica with probability
-// ErrorRate/(k(k+1)), so the probabilities add up to at most ErrorRate however long the wait lasts.
+// confirmationSize returns the number of samples for the k-th call of Confirm. With that many samples, the call overlooks a wrong replica with
+// a probability of at most ErrorRate/(k(k+1)). These probabilities add up to at most ErrorRate, however long the wait lasts.
 func (w *Wait) confirmationSize(k int) int {
 	if w.Replicas < 2 {
 		return 1

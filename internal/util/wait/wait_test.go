@@ -35,7 +35,7 @@ func simulateWait(random *rand.Rand, convergenceTimes ...time.Duration) (Result,
 func TestReplicasThatConvergeInTimeAlwaysPass(t *testing.T) {
 	random, mostRelapses := rand.New(rand.NewPCG(1, 0)), 0
 	for i := range 100_000 {
-		last := limit // the worst case
+		last := limit // when the slowest replica converges; the time limit is the worst case
 		if i%2 == 0 {
 			last = time.Duration(random.Int64N(int64(limit)))
 		}
@@ -59,7 +59,7 @@ func TestAReplicaThatStaysWrongNeverPasses(t *testing.T) {
 	}
 }
 
-// No simulation can observe a rate of 1e-9, so the formula is tested with ten replicas in place of three, where the rate is high.
+// No simulation can observe an error rate of 1e-9. To raise the rate, the test simulates ten replicas while the Wait assumes only three.
 func TestTheRateOfFalsePassesIsAsCalculated(t *testing.T) {
 	calculated := func(replicas float64, confirmations int) (rate float64) {
 		for k := range confirmations {

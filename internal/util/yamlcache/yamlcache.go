@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Dir is the cache directory, which only processes of the same binary may share. It is empty, disabling the cache, unless a TestMain sets it.
+// Dir is the cache directory. Only processes of the same binary may share it. Caching is off while Dir is empty; only a TestMain sets it.
 var Dir string
 
 // UnmarshalStrict is like the function of that name in sigs.k8s.io/yaml, but caches the result if Dir is set.
@@ -20,7 +20,7 @@ func UnmarshalStrict(data []byte, into any) error {
 		return yaml.UnmarshalStrict(data, into)
 	}
 	path := filepath.Join(Dir, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%T\n%s", into, data))))
-	if cached, err := os.ReadFile(path); err == nil && json.Unmarshal(cached, into) == nil { // a half-written file is invalid JSON
+	if cached, err := os.ReadFile(path); err == nil && json.Unmarshal(cached, into) == nil { // ignore a half-written cache file, which is invalid JSON
 		return nil
 	}
 	if err := yaml.UnmarshalStrict(data, into); err != nil {

@@ -29,7 +29,7 @@ func EditList(data []byte, keyName string, replacements map[int][]*yaml.Node, ne
 	if err != nil || root == nil || !utf8.Valid(data) || unsupportedLineBreakPattern.Match(data) {
 		return nil
 	}
-	text, hasBOM := strings.CutPrefix(string(data), bom)
+	text, hasBOM := strings.CutPrefix(string(data), byteOrderMark)
 	e := lineEditor{newline: "\n", indent: root.Column - 1}
 	if strings.Contains(text, "\r\n") {
 		e.newline = "\r\n"
@@ -58,7 +58,7 @@ func EditList(data []byte, keyName string, replacements map[int][]*yaml.Node, ne
 		e.editBlock(list, limit, replacements, newItems)
 	}
 	if hasBOM {
-		e.lines[0] = bom + e.lines[0]
+		e.lines[0] = byteOrderMark + e.lines[0]
 	}
 	return []byte(strings.Join(e.lines, ""))
 }
@@ -76,7 +76,7 @@ func SetMember(data []byte, keyName string, value *yaml.Node, nextKey string) []
 	if err != nil || key == nil && next == nil {
 		return nil
 	}
-	text, hasBOM := strings.CutPrefix(string(data), bom)
+	text, hasBOM := strings.CutPrefix(string(data), byteOrderMark)
 	e := lineEditor{lines: strings.SplitAfter(text, "\n"), newline: "\n", indent: root.Column - 1}
 	if strings.Contains(text, "\r\n") {
 		e.newline = "\r\n"
@@ -97,12 +97,12 @@ func SetMember(data []byte, keyName string, value *yaml.Node, nextKey string) []
 		e.lines = slices.Replace(e.lines, start, end, comments+added)
 	}
 	if hasBOM {
-		e.lines[0] = bom + e.lines[0]
+		e.lines[0] = byteOrderMark + e.lines[0]
 	}
 	return []byte(strings.Join(e.lines, ""))
 }
 
-const bom = "\ufeff"
+const byteOrderMark = "\ufeff"
 
 var (
 	unsupportedLineBreakPattern = regexp.MustCompile("\r([^\n]|$)|[\u0085\u2028\u2029]")
@@ -152,7 +152,8 @@ func (e *lineEditor) endOfNode(start, limit int) int {
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
-// lostComments returns the YAML comments in item and its source lines that are missing from replacement, one on each line.
+// lostComments returns the YAML comments that would be lost if the text replacement took the place of item, one comment per line.
+// It looks for comments in the nodes of item, and in lines, which is the source text of item.
 func (e *lineEditor) lostComments(item *yaml.Node, lines []string, replacement string) string {
 	var out strings.Builder
 	for _, comment := range append(slices.Clone(lines), item.LineComment) {
@@ -171,7 +172,7 @@ func (e *lineEditor) renderItems(items []*yaml.Node) string {
 	if len(items) == 0 {
 		return ""
 	}
-	data, _ := Encode(withoutCommentLines(&yaml.Node{Kind: yaml.SequenceNode, Content: items})) // the caller verifies the result
+	data, _ := Encode(withoutCommentLines(&yaml.Node{Kind: yaml.SequenceNode, Content: items})) // ignore the error, because the caller verifies the result
 	var out strings.Builder
 	for line := range strings.Lines(string(data)) {
 		out.WriteString(strings.Repeat(" ", e.indent) + strings.TrimSuffix(line, "\n") + e.newline)
@@ -188,12 +189,12 @@ func withoutCommentLines(n *yaml.Node) *yaml.Node {
 	return &out
 }
 
-// prependInFlow adds items to a [flow-style] list, at the start because the parser does not report where it ends. The items are valid JSON.
+// prependInFlow adds items, encoded as JSON, to the start of a [flow-style] list. It cannot append, because the parser does not report where a list ends.
 func (e *lineEditor) prependInFlow(list *yaml.Node, added []*yaml.Node) {
 	var items []string
 	for _, n := range added {
 		var value any
-		_ = n.Decode(&value) // the caller verifies the result
+		_ = n.Decode(&value) // ignore the error, because the caller verifies the edited file
 		data, _ := json.Marshal(value)
 		items = append(items, e.newline+"    "+string(data))
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// MaxSize is the size limit of a file in bytes, with each alias replaced by its value.
+	// MaxSize is the size limit of a file in bytes. An alias counts as the size of the value that it refers to.
 	MaxSize = 1 << 20
 	// maxKeys limits the keys of one mapping, because the decoder takes quadratic time to look for duplicates.
 	maxKeys = 1000
-	// maxItems limits the length of one list. It is higher than the number of known deviations that fit in MaxSize bytes.
+	// maxItems limits the length of one list. It is high enough that a list of known deviations reaches MaxSize first.
 	maxItems = 30_000
 	maxDepth = 100
 )
@@ -52,7 +52,7 @@ func checkSize(name string, data []byte) error {
 
 // limitChecker walks a document, following aliases as a decoder would, and stops as soon as the document exceeds a limit.
 type limitChecker struct {
-	name string
+	fileName string
 	// bytesLeft is how many bytes aliases may still add to the file.
 	bytesLeft int
 }
@@ -68,13 +68,13 @@ func (l *limitChecker) check(n, alias *yaml.Node, depth int) error {
 	switch {
 	case alias != nil && (l.bytesLeft < 0 || depth > maxDepth):
 		return fmt.Errorf("%s:%d: aliases refer to themselves or expand the file beyond %w of %d MiB; remove some",
-			l.name, alias.Line, ErrLimit, MaxSize>>20)
+			l.fileName, alias.Line, ErrLimit, MaxSize>>20)
 	case depth > maxDepth:
-		return fmt.Errorf("%s:%d: nested deeper than %w of %d levels", l.name, n.Line, ErrLimit, maxDepth)
+		return fmt.Errorf("%s:%d: nested deeper than %w of %d levels", l.fileName, n.Line, ErrLimit, maxDepth)
 	case n.Kind == yaml.MappingNode && len(n.Content) > 2*maxKeys:
-		return fmt.Errorf("%s:%d: a mapping has more keys than %w of %d", l.name, n.Line, ErrLimit, maxKeys)
+		return fmt.Errorf("%s:%d: a mapping has more keys than %w of %d", l.fileName, n.Line, ErrLimit, maxKeys)
 	case len(n.Content) > maxItems:
-		return fmt.Errorf("%s:%d: a list has more items than %w of %d", l.name, n.Line, ErrLimit, maxItems)
+		return fmt.Errorf("%s:%d: a list has more items than %w of %d", l.fileName, n.Line, ErrLimit, maxItems)
 	}
 	for _, child := range n.Content {
 		if err := l.check(child, alias, depth+1); err != nil {
@@ -84,7 +84,7 @@ func (l *limitChecker) check(n, alias *yaml.Node, depth int) error {
 	return nil
 }
 
-// checkDuplicateKeys returns an error for the first duplicate key only. The decoder would report every pair of duplicates.
+// checkDuplicateKeys returns an error for the first duplicate key. It exists because the YAML decoder's error lists every pair of duplicates.
 func checkDuplicateKeys(name string, n *yaml.Node) error {
 	if n.Kind == yaml.MappingNode {
 		lines := map[string]int{}

@@ -16,21 +16,21 @@ import (
 
 // errorLocator finds the line of a decoding error, which the decoder omits, by walking the document along with its target type.
 type errorLocator struct {
-	name string
+	fileName string
 	// decodeValues makes the visit method also decode each leaf value, to find type errors. That is slow.
-	decodeValues bool
-	warnings     []string
-	seen         map[[2]any]bool
+	decodeValues         bool
+	warnings             []string
+	visitedNodeTypePairs map[[2]any]bool
 }
 
 func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 	for n = cmp.Or(n.Alias, n); t.Kind() == reflect.Pointer; {
 		t = t.Elem()
 	}
-	if l.seen[[2]any{n, t}] {
+	if l.visitedNodeTypePairs[[2]any{n, t}] {
 		return nil
 	}
-	l.seen[[2]any{n, t}] = true
+	l.visitedNodeTypePairs[[2]any{n, t}] = true
 	switch {
 	case hasCustomUnmarshaler(t):
 	case n.Kind == yaml.ScalarNode && t.Kind() == reflect.String:
@@ -56,9 +56,9 @@ func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 		if n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {
 			found = "the quoted text " + found
 		}
-		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.name, n.Line, collapseWhitespace(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
+		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.fileName, n.Line, collapseWhitespace(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
 	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // ignore errors caused by an alias to an anchor outside this node
-		return fmt.Errorf("%s:%d: %s", l.name, n.Line, trimLibraryPrefix(err))
+		return fmt.Errorf("%s:%d: %s", l.fileName, n.Line, trimLibraryPrefix(err))
 	}
 	return nil
 }
@@ -80,14 +80,14 @@ func (l *errorLocator) visitMapping(n *yaml.Node, t reflect.Type) error {
 		case t.Kind() == reflect.Map:
 			member = t.Elem()
 		case i < 0:
-			return fmt.Errorf("%s:%d: unknown field %q; check its spelling and indentation", l.name, key.Line, key.Value)
+			return fmt.Errorf("%s:%d: unknown field %q; check its spelling and indentation", l.fileName, key.Line, key.Value)
 		default:
 			if first := given[i]; first != nil {
-				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %q repeats %q of line %d, and only one of them counts; remove the other", l.name, key.Line, key.Value, first.Value, first.Line))
+				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %q repeats %q of line %d, and only one of them counts; remove the other", l.fileName, key.Line, key.Value, first.Value, first.Line))
 			}
 			member, given[i] = fields[i].Type, key
 			if pair[1].Tag == "!!null" && member.Kind() != reflect.Slice {
-				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %s is empty, so it is ignored; give it a value, or remove it", l.name, key.Line, key.Value))
+				l.warnings = append(l.warnings, fmt.Sprintf("%s:%d: %s is empty, so it is ignored; give it a value, or remove it", l.fileName, key.Line, key.Value))
 			}
 		}
 		if err := l.visit(pair[1], member, key.Value); err != nil {

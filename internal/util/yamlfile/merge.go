@@ -11,8 +11,8 @@ func hasMergeKey(n *yaml.Node) bool {
 	return n.Tag == "!!merge" || slices.ContainsFunc(n.Content, hasMergeKey)
 }
 
-// expandAliases returns a copy of n with aliases and merge keys (<<) resolved. Otherwise the strict decoder would reject a key that overrides a
-// merged one as a duplicate. Parse has already rejected cycles.
+// expandAliases returns a copy of n with aliases and merge keys (<<) resolved. Without this step, the strict decoder would report a key that
+// overrides a merged key as a duplicate. The recursion ends, because Parse has already rejected cycles.
 func expandAliases(n *yaml.Node) *yaml.Node {
 	n = cmp.Or(n.Alias, n)
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style &^ yaml.FlowStyle, Tag: n.Tag, Value: n.Value, Line: n.Line}

@@ -34,7 +34,7 @@ func Parse(name string, data []byte) (root *yaml.Node, err error) {
 		case len(document.Content) == 0 || document.Content[0].Tag == "!!null":
 		case first:
 			root = document.Content[0]
-			limits := limitChecker{name: name, bytesLeft: MaxSize - len(data)}
+			limits := limitChecker{fileName: name, bytesLeft: MaxSize - len(data)}
 			if err := cmp.Or(limits.check(root, nil, 0), checkDuplicateKeys(name, root)); err != nil {
 				return nil, err
 			}
@@ -66,7 +66,7 @@ func Decode(name string, data []byte, into any) (root *yaml.Node, warnings []str
 		return nil, nil, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err))
 	}
 	err = k8syaml.UnmarshalStrict(data, into)
-	l := errorLocator{name: name, decodeValues: err != nil, seen: map[[2]any]bool{}}
+	l := errorLocator{fileName: name, decodeValues: err != nil, visitedNodeTypePairs: map[[2]any]bool{}}
 	if located := l.visit(root, reflect.TypeOf(into), "the file"); err != nil {
 		return nil, nil, cmp.Or(located, fmt.Errorf("%s: %s", name, trimLibraryPrefix(err)))
 	}

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-type sample struct {
+type sampleConfig struct {
 	Workers int `json:"workers"`
 }
 
 func TestCommonSpellingsAreRead(t *testing.T) {
 	for _, text := range []string{"workers: 2", "# head\n---\nworkers: 2\n...\n", "workers: 2\n---\n# nothing\n", "\ufeffworkers: 2\r\n", `{"workers": 2}`,
 		"<<: {workers: 3}\nworkers: 2", "workers: 2\n<<: {workers: 3}", "<<: [{workers: 2}, {workers: 3}]"} {
-		var got sample
+		var got sampleConfig
 		if err := Unmarshal("f", []byte(text), &got); err != nil || got.Workers != 2 {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}
@@ -36,7 +36,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"a: caf\xe9 x":                 "as UTF-8",
 		strings.Repeat("#", MaxSize+1): "limit of 1 MiB",
 	} {
-		if err := Unmarshal("f", []byte(text), &sample{}); err == nil || !strings.Contains(err.Error(), want) {
+		if err := Unmarshal("f", []byte(text), &sampleConfig{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %q", text, err, want)
 		}
 	}
@@ -45,7 +45,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 func FuzzUnmarshal(f *testing.F) {
 	f.Add([]byte("workers: 2\n---\n- &a [*a]"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if err := Unmarshal("f", data, &sample{}); err != nil && (!strings.HasPrefix(err.Error(), "f:") || strings.Contains(err.Error(), "\n")) {
+		if err := Unmarshal("f", data, &sampleConfig{}); err != nil && (!strings.HasPrefix(err.Error(), "f:") || strings.Contains(err.Error(), "\n")) {
 			t.Errorf("not one line that names the file: %q", err)
 		}
 	})
