@@ -47,7 +47,7 @@ func newUserCluster(t *testing.T, proxyMode string) *userCluster {
 	if err := c.LoadImageArchive(t.Context(), archive); err != nil {
 		t.Fatal(err)
 	}
-	// The context "limited" has only the published permissions, and gets its token from a credential plugin.
+	// The kubeconfig context "limited" has only the permissions in fixtures/rbac.yaml, and gets its token from a credential plugin.
 	runShell(t, `docker exec -i $1-control-plane kubectl apply -f - <fixtures/rbac.yaml`, c.Name)
 	token := strings.TrimSpace(c.runAsAdmin(t, `kubectl -n conformance create token conformance`))
 	const credentialAPI = "client.authentication.k8s.io/v1"
@@ -138,7 +138,7 @@ func TestFragileProxy(t *testing.T) {
   "containers":[{"name":"kube-proxy","volumeMounts":[{"name":"old","mountPath":"/usr/local/bin/kube-proxy"}]}]}}}}'; k rollout status daemonset kube-proxy`)
 
 	const selection = " --focus=proxy-endpoint-unusable-ignored,proxy-tcp-forwarded"
-	args := "run --context=limited" // the exit code is ignored, because this old kube-proxy lacks features of the newer API server
+	args := "run --context=limited" // its exit code is not checked, because this old kube-proxy lacks features of the newer API server
 	if testing.Short() {
 		args += selection
 	}

@@ -21,9 +21,9 @@ import (
 
 // Together, these checks use everything that the kind tier sets up. All must run and pass in every environment.
 var (
-	// These need extra API servers of both IP families, and the ServiceCIDR controller.
+	// These checks need extra API servers of both IP families, and the ServiceCIDR controller.
 	apiChecks = []string{"alloc-range-ipv4-29", "alloc-range-ipv6-124", "alloc-service-cidr-deletion-waits"}
-	// These need the external client, upstream DNS and a spare node.
+	// These checks need a client outside the cluster, an upstream DNS server and a spare node.
 	trafficChecks = []string{"proxy-nodeport-reachable", "proxy-dns-externalname", "proxy-neighbours-untouched"}
 )
 

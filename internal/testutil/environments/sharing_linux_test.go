@@ -94,7 +94,7 @@ func (n *simulatedCheck) reachedPods(ctx context.Context, protocol corev1.Protoc
 	return pods
 }
 
-// Three checks share a client pod. The second runs alongside the first, and the third reuses the first one's backends and cluster IP.
+// Three checks share a client pod. The second check runs alongside the first. The third reuses the first check's backends and cluster IP.
 func TestChecksThatSharePodsShareNoTrafficState(t *testing.T) {
 	g, ctx, c := gomega.NewWithT(t), t.Context(), openSingleNodeCluster(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)

@@ -318,7 +318,7 @@ func fakeBuildOutput(name string) []byte {
 		Check(err)
 		return program
 	}
-	dir, err := os.MkdirTemp(filepath.Dir(self), "built") // beside the fake go command, in a directory of the test
+	dir, err := os.MkdirTemp(filepath.Dir(self), "built") // create it next to the fake go command, which is in a temporary directory of the test
 	Check(err)
 	Check(os.Symlink(self, filepath.Join(dir, name)))
 	return fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", shellescape.Quote(filepath.Join(dir, name)))

@@ -23,7 +23,7 @@ func TestLeftGoroutinesFail(t *testing.T) {
 	}
 }
 
-func lasts(end <-chan struct{}) { <-end }
+func lasts(end <-chan struct{}) { <-end } // blocks, to simulate a leaked goroutine
 
 func TestLastingGoroutinesAreNamed(t *testing.T) {
 	end := make(chan struct{})
