@@ -112,7 +112,7 @@ func stripIntro(name, sentence string) string {
 	return strings.Join(words, " ")
 }
 
-// diffLines returns the removed and added lines, compared by key(line). The "- " or "+ " prefix also stops a line from closing a code block.
+// diffLines returns the removed and added lines, compared by key(line). Each gets a "- " or "+ " prefix, so none can close a Markdown code block.
 func diffLines(before, after []string, key func(string) string) string {
 	var b strings.Builder
 	only := func(prefix string, these, others []string) {

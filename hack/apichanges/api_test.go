@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-const document = `{"definitions": {
+const sampleOpenAPI = `{"definitions": {
 	"Service": {"properties": {"ports": {"type": "array", "items": {"$ref": "#/definitions/Port"}}}},
 	"Port": {"required": ["port"], "properties": {
 		"port": {"type": "integer", "description": "The port. It is immutable."},
@@ -16,7 +16,7 @@ func TestCompare(t *testing.T) {
 	section := func(heading string, lines ...string) string {
 		return heading + "\n\n```diff\n" + strings.Join(lines, "\n") + "\n```\n"
 	}
-	before, err := parseOpenAPI([]byte(document), []string{"Service"})
+	before, err := parseOpenAPI([]byte(sampleOpenAPI), []string{"Service"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func TestCompare(t *testing.T) {
 		"a renamed field": {`"owner"`, `"parent"`, section("`Port.owner`: removed", `- $ref: "#/definitions/Service"`) +
 			section("`Port.parent`: added", `+ $ref: "#/definitions/Service"`)},
 	} {
-		after, err := parseOpenAPI([]byte(strings.Replace(document, c.old, c.replacement, 1)), []string{"Service"})
+		after, err := parseOpenAPI([]byte(strings.Replace(sampleOpenAPI, c.old, c.replacement, 1)), []string{"Service"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,13 +42,13 @@ func TestCompare(t *testing.T) {
 }
 
 func TestMissingTypeIsAnError(t *testing.T) {
-	if _, err := parseOpenAPI([]byte(document), []string{"ServiceCIDR"}); err == nil || !strings.Contains(err.Error(), "does not define ServiceCIDR") {
+	if _, err := parseOpenAPI([]byte(sampleOpenAPI), []string{"ServiceCIDR"}); err == nil || !strings.Contains(err.Error(), "does not define ServiceCIDR") {
 		t.Errorf("error %v", err)
 	}
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add([]byte(document))
+	f.Add([]byte(sampleOpenAPI))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if a, err := parseOpenAPI(text, []string{"Service"}); err == nil && len(compareAPIs(a, a)) > 0 {
 			t.Error("an API differs from itself")

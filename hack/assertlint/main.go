@@ -115,7 +115,7 @@ func stringConstant(info *types.Info, e ast.Expr) (string, bool) {
 	return "", false
 }
 
-// hasField reports whether a JSON path such as "spec.ports[0].port" leads to a field of type t.
+// hasField reports whether type t contains a field at a JSON path such as "spec.ports[0].port".
 func hasField(t types.Type, path string) bool {
 	path = strings.TrimPrefix(path, ".")
 	if path == "" {

@@ -33,6 +33,6 @@ func compareWithBudget(out io.Writer, used, budget usageCounts) (exceeded bool) 
 			fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d%%\t%s\n", group, q.name, got, allowed, tolerance, note)
 		}
 	}
-	_ = table.Flush() // the result does not depend on the table
+	_ = table.Flush() // ignore a write error, because the table is only informational
 	return exceeded
 }

@@ -26,16 +26,16 @@ const trafficWorkers = 8
 // server is stopped and then needed again, so a real run starts more.
 type kindModel struct {
 	candidate.Candidate
-	isSerialByCheck map[string]bool // keyed by check name
+	checkIsSerial map[string]bool
 
 	mu                sync.Mutex
 	worker            uint32           // index of the worker that runs the current check
 	podsByCause       map[string]int64 // number of pods started, by cause
-	idleBackends      map[backendPool]int
+	idleBackendCounts map[backendPool]int
 	clientsByNode     map[string]int // number of client pods, keyed by node
 	extraServerRanges map[apiservers.Ranges]bool
 	serverRestarts    int64 // number of API servers that were restarted, or added to share another server's storage
-	requests          int64
+	requestCount      int64
 
 	liveBackends, peakBackends int // the running check's current and highest number of backend pods
 	peakBackendsByCheck        map[string]int
@@ -58,17 +58,17 @@ const (
 const spareNodeCount = 2
 
 func newKindModel(c candidate.Candidate) *kindModel {
-	m := &kindModel{Candidate: c, isSerialByCheck: map[string]bool{}, peakBackendsByCheck: map[string]int{}, podsByCause: map[string]int64{}, idleBackends: map[backendPool]int{}, clientsByNode: map[string]int{}, extraServerRanges: map[apiservers.Ranges]bool{}}
+	m := &kindModel{Candidate: c, checkIsSerial: map[string]bool{}, peakBackendsByCheck: map[string]int{}, podsByCause: map[string]int64{}, idleBackendCounts: map[backendPool]int{}, clientsByNode: map[string]int{}, extraServerRanges: map[apiservers.Ranges]bool{}}
 	for _, d := range check.All() {
-		m.isSerialByCheck[d.Name] = d.SerialOn("", "")
+		m.checkIsSerial[d.Name] = d.SerialOn("", "")
 	}
 	return m
 }
 
-// beginCheck assigns a check to a worker by a hash of its name, so that adding a check does not move the others.
+// beginCheck assigns a check to a worker by a hash of the check's name, so that adding a check does not reassign the existing checks.
 func (m *kindModel) beginCheck(name string) {
 	m.worker = crc32.ChecksumIEEE([]byte(name)) % trafficWorkers
-	if m.isSerialByCheck[name] {
+	if m.checkIsSerial[name] {
 		m.worker = 0
 	}
 }
@@ -78,7 +78,7 @@ func (m *kindModel) endCheck(r *check.Result, usedByCheck map[string]int64) {
 	m.peakBackendsByCheck[r.Check], m.liveBackends, m.peakBackends = m.peakBackends, 0, 0
 	m.serverRestarts += max(0, usedByCheck["servers"]-1) // the first API server is the one that the check started with, not a restart
 	if budgetGroupOf(r) != racingGroup {
-		m.requests += usedByCheck["requests"]
+		m.requestCount += usedByCheck["requests"]
 	}
 }
 
@@ -90,7 +90,7 @@ func (m *kindModel) printTotals(out io.Writer) map[string]int64 {
 		fmt.Fprintf(out, "%4d pods on kind: %s\n", m.podsByCause[cause], cause)
 	}
 	fmt.Fprintf(out, "%4d API servers on kind: with other ranges\n%4d API servers on kind: restarted, or added to the same storage\n\n", len(m.extraServerRanges), m.serverRestarts)
-	return map[string]int64{"pods": podsByCause, "servers": int64(len(m.extraServerRanges)) + m.serverRestarts, "requests": m.requests}
+	return map[string]int64{"pods": podsByCause, "servers": int64(len(m.extraServerRanges)) + m.serverRestarts, "requests": m.requestCount}
 }
 
 // anyCIDRSizeVersion is a spec.Version that accepts Service CIDRs of any size.
@@ -163,8 +163,8 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 	return p, err
 }
 
-// countSharedClient counts a new client pod only if this lease needs more client pods on kindNode than any earlier lease did, because they are reused.
-// referenceNode is the name of that node in the reference implementation. The caller holds l.model.mu.
+// countSharedClient records that this lease uses one more client pod on kindNode. Client pods are reused, so it counts a new pod only if no earlier
+// lease needed as many. referenceNode is the name of kindNode in the reference implementation. The caller holds l.model.mu.
 func (l *kindLease) countSharedClient(cause, kindNode, referenceNode string) {
 	l.clientsByNode[referenceNode]++
 	if l.clientsByNode[referenceNode] > l.model.clientsByNode[kindNode] {
@@ -176,8 +176,8 @@ func (l *kindLease) countSharedClient(cause, kindNode, referenceNode string) {
 // takeFromPool reuses an idle backend of the pool, or else counts a new pod. The caller holds l.model.mu.
 func (l *kindLease) takeFromPool(name candidate.PodName, from backendPool) {
 	l.pooledBackends[name] = from
-	if l.model.idleBackends[from] > 0 {
-		l.model.idleBackends[from]--
+	if l.model.idleBackendCounts[from] > 0 {
+		l.model.idleBackendCounts[from]--
 	} else {
 		l.model.podsByCause[causePooledBackend]++
 	}
@@ -214,7 +214,7 @@ func (l *kindLease) Remove(ctx context.Context, name candidate.PodName) error {
 
 func (l *kindLease) Release() {
 	for _, to := range l.pooledBackends {
-		l.model.idleBackends[to]++
+		l.model.idleBackendCounts[to]++
 	}
 	l.kindDataPlane.Release()
 }

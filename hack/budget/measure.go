@@ -61,8 +61,8 @@ func bytesAllocated() int64 {
 	return int64(sample[0].Value.Uint64())
 }
 
-// measureUsage runs all checks on the reference implementation, then those of a default kind run with the reference imitating kind. They run one at a
-// time. Each gets a separate API server, so that its counts do not depend on the checks before it.
+// measureUsage runs all checks on the reference implementation. It then runs the checks of a default kind run, with the reference imitating kind.
+// Checks run one at a time, each on a separate API server, so that a check's counts do not depend on earlier checks.
 func measureUsage(out io.Writer) (usageCounts, error) {
 	options := reference.Options{Seed: seed, Apart: true}
 	whole, err := reference.New(options)

@@ -1,4 +1,4 @@
-// Command durations records how long each check took on the default kind matrix and, with --slow, in published runs.
+// Command durations records how long each check took. It reads the reports of default runs on kind, and of published runs that used --slow.
 package main
 
 import (
@@ -34,7 +34,7 @@ func openReport(path string) (*report.Report, error) {
 	return report.Open(path)
 }
 
-// updateDurations stores the check durations of the reports. A --slow or --essential run adds a duration only if it is far from the stored one.
+// updateDurations stores the check durations from the reports. For a --slow or --essential run, it skips a duration that is close to the stored value.
 func updateDurations(paths []string) error {
 	var all durations.Records
 	stored, err := os.ReadFile(durationsFile)

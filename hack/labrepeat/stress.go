@@ -40,7 +40,6 @@ var stresses = []stress{
 	{name: "writer", during: writeUnrelatedServices},
 }
 
-// parseStresses returns the stresses in a comma-separated list of names.
 func parseStresses(names string) (chosen []stress, err error) {
 	if names == "" {
 		return stresses[:1], nil
@@ -90,8 +89,8 @@ func hoardMemory(ctx context.Context, _ *exec.Cmd, _ *rand.Rand) string {
 	return fmt.Sprintf("%d MiB held", len(held)>>20)
 }
 
-// workerName is the kernel's name for a worker process: conformance.test, truncated as in proc_pid_stat(5).
-const workerName = "conformance.tes"
+// workerProcessName is the kernel's name for a worker process: conformance.test, truncated as in proc_pid_stat(5).
+const workerProcessName = "conformance.tes"
 
 // killWorker repeatedly kills a random worker process of the run.
 func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
@@ -104,7 +103,7 @@ func killWorker(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 			return fmt.Sprintf("%d workers killed", killed)
 		case <-time.After(time.Duration(5+random.IntN(20)) * time.Second):
 		}
-		if workers := descendantPIDs(run.Process.Pid, workerName); len(workers) > 0 && syscall.Kill(workers[random.IntN(len(workers))], syscall.SIGKILL) == nil {
+		if workers := descendantPIDs(run.Process.Pid, workerProcessName); len(workers) > 0 && syscall.Kill(workers[random.IntN(len(workers))], syscall.SIGKILL) == nil {
 			killed++
 		}
 	}

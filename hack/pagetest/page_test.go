@@ -100,7 +100,6 @@ func openPage(t *testing.T, ctx context.Context, v view, url string) (requests, 
 	return copied(&asked), copied(&wrong)
 }
 
-// evaluate runs a script in the page and returns its result.
 func evaluate[T any](t *testing.T, ctx context.Context, script string) (value T) {
 	t.Helper()
 	if err := chromedp.Run(ctx, chromedp.Evaluate(script, &value)); err != nil {

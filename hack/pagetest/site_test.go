@@ -9,7 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// sitePages has the path of one sample page for each kind of page on the website.
+// sitePages maps each kind of page on the website to the path of a sample page.
 var sitePages = map[string]string{
 	"overview":       "index.html",
 	"earlier":        "earlier.html",
@@ -45,7 +45,7 @@ func TestPagesOfTheSiteFitTheScreenHaveNoErrorsAndAreAccessible(t *testing.T) {
 				}
 				screenshot(t, ctx, "site-"+name, v)
 				if name != "report" { // TestPagesAreAccessible covers reports
-					evaluate[bool](t, ctx, "([...document.querySelectorAll('.row')].slice(30).forEach(r => r.remove()), true)") // the other rows are similar
+					evaluate[bool](t, ctx, "([...document.querySelectorAll('.row')].slice(30).forEach(r => r.remove()), true)") // keep only 30 rows, because the rest are similar
 					checkAccessibility(t, ctx)
 				}
 			})
@@ -86,7 +86,7 @@ func TestTheSiteFindsRequirementsAndSpeaksThreeLanguages(t *testing.T) {
 			continue
 		}
 		for _, v := range []view{views[0], views[2]} {
-			other := newTab(t) // a new tab keeps the chosen language, which the browser stores for all pages
+			other := newTab(t) // the browser stores the chosen language for all pages, so a new tab inherits it
 			openPage(t, other, v, siteURL(t, page))
 			for _, language := range []string{"zh", "ja", "en"} {
 				evaluate[bool](t, other, fmt.Sprintf(`(() => { const f = document.getElementById('language'); f.value = %q; f.dispatchEvent(new Event('change', {bubbles: true})); return true })()`, language))

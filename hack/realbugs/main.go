@@ -27,15 +27,15 @@ import (
 //go:embed bugs.yaml
 var bugsYAML []byte
 
-type options struct{ conformance, servers, work, depths, match string }
+type options struct{ conformanceBinary, labBinDir, workDir, runModes, bugPattern string }
 
 func main() {
 	var o options
-	flag.StringVar(&o.conformance, "conformance", "bin/conformance", "the program to score")
-	flag.StringVar(&o.servers, "servers", "", "directory with the lab's other programs, of Kubernetes "+kubernetesVersion)
-	flag.StringVar(&o.work, "work", "bin/_realbugs", "directory for the programs and reports")
-	flag.StringVar(&o.depths, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug; with none, the bugs stay on in WORK/bin")
-	flag.StringVar(&o.match, "match", "", "score only the bugs whose name or behavior matches this regular expression")
+	flag.StringVar(&o.conformanceBinary, "conformance", "bin/conformance", "the program to score")
+	flag.StringVar(&o.labBinDir, "servers", "", "directory with the lab's other programs, of Kubernetes "+kubernetesVersion)
+	flag.StringVar(&o.workDir, "work", "bin/_realbugs", "directory for the programs and reports")
+	flag.StringVar(&o.runModes, "depths", "smoke,quick", "the runs to try in turn, until one catches the bug; with none, the bugs stay on in WORK/bin")
+	flag.StringVar(&o.bugPattern, "match", "", "score only the bugs whose name or behavior matches this regular expression")
 	flag.Parse()
 	if err := o.run(); err != nil {
 		log.Fatal(err)
@@ -46,19 +46,19 @@ func (o *options) run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	var bugs []bug
-	match, err := regexp.Compile(o.match)
-	if err = errors.Join(err, yaml.UnmarshalStrict(bugsYAML, &bugs), o.linkServers()); err != nil {
+	match, err := regexp.Compile(o.bugPattern)
+	if err = errors.Join(err, yaml.UnmarshalStrict(bugsYAML, &bugs), o.linkLabBinaries()); err != nil {
 		return err
 	}
-	if err := buildWithBugs(ctx, o.work, bugs); err != nil {
+	if err := buildWithBugs(ctx, o.workDir, bugs); err != nil {
 		return err
 	}
 	left := slices.DeleteFunc(bugs, func(b bug) bool { return !match.MatchString(b.Name) && !match.MatchString(b.Behavior) })
-	if o.depths == "" {
-		return enableBugs(filepath.Join(o.work, "bin"), left...)
+	if o.runModes == "" {
+		return enableBugs(filepath.Join(o.workDir, "bin"), left...)
 	}
 	total := len(left)
-	for depth := range strings.SplitSeq(o.depths, ",") {
+	for depth := range strings.SplitSeq(o.runModes, ",") {
 		if len(left) == 0 {
 			break
 		}
@@ -82,18 +82,18 @@ func (o *options) run() error {
 // suitesByProgram maps each binary to the --suite value that tests it.
 var suitesByProgram = map[string]string{"kube-apiserver": "allocation,apischema", "kube-proxy": "proxy"}
 
-// linkServers adds symbolic links in work/bin to the lab's other binaries, which get no bugs.
-func (o *options) linkServers() error {
-	dir, err := filepath.Abs(o.servers)
-	entries, unreadable := os.ReadDir(o.servers)
-	if err = errors.Join(err, unreadable, os.MkdirAll(filepath.Join(o.work, "bin"), 0o755)); err != nil {
+// linkLabBinaries adds symbolic links in work/bin to the lab's other binaries, which get no bugs.
+func (o *options) linkLabBinaries() error {
+	dir, err := filepath.Abs(o.labBinDir)
+	entries, unreadable := os.ReadDir(o.labBinDir)
+	if err = errors.Join(err, unreadable, os.MkdirAll(filepath.Join(o.workDir, "bin"), 0o755)); err != nil {
 		return fmt.Errorf("-servers: %w; `conformance lab build` prints such a directory", err)
 	}
 	for _, e := range entries {
 		if suitesByProgram[e.Name()] != "" || filepath.Ext(e.Name()) != "" {
 			continue
 		}
-		if err := os.Symlink(filepath.Join(dir, e.Name()), filepath.Join(o.work, "bin", e.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := os.Symlink(filepath.Join(dir, e.Name()), filepath.Join(o.workDir, "bin", e.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 	}
@@ -102,11 +102,11 @@ func (o *options) linkServers() error {
 
 // runAgainstBug enables only b, and runs the suites that test its binary until the first failure. It prints and returns the exit code.
 func (o *options) runAgainstBug(ctx context.Context, b bug, depth string) (int, error) {
-	bin, dir := filepath.Join(o.work, "bin"), filepath.Join(o.work, depth, b.Name)
+	bin, dir := filepath.Join(o.workDir, "bin"), filepath.Join(o.workDir, depth, b.Name)
 	if err := enableBugs(bin, b); err != nil {
 		return 0, err
 	}
-	cmd := exec.Command(o.conformance, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // no context, so that the run can clean up after Ctrl-C
+	cmd := exec.Command(o.conformanceBinary, "run", "--tier=lab", "--"+depth, "--fail-fast", "--seed=1", "--kubernetes-bin-dir", bin, "--report-dir", dir) // no context, so that the run can clean up after Ctrl-C
 	if b.Program != "" {
 		cmd.Args = append(cmd.Args, "--suite", suitesByProgram[b.Program])
 	}

@@ -97,8 +97,8 @@ func selectFaults(names []string, sampleSize int, seed uint64) ([]*fault.Fault, 
 	return faults, nil
 }
 
-// checkTotals prints the totals. If all faults were tried, it enforces minScriptShare and minProvenShare. A sample is too small for those, so it
-// only has to reproduce half of its faults.
+// checkTotals prints the totals. If all faults were tried, it enforces minScriptShare and minProvenShare. A sample of faults is too small for
+// those thresholds, so only half of the sampled faults must be reproduced.
 func checkTotals(counts map[outcome]int, faults int, all, dryRun bool) error {
 	scripts := counts[outcomeProven] + counts[outcomeMissedFault] + counts[outcomeFalsePositive]
 	fmt.Printf("%d faults, %d with a script", faults, scripts)

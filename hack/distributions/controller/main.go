@@ -81,7 +81,7 @@ func main() {
 	}
 }
 
-// startInformer calls onChange for each event. The first argument of onChange is nil for a new object, and the second for a deleted object.
+// startInformer calls onChange(old, now) for each event. old is nil for a new object, and now is nil for a deleted object.
 func startInformer[T runtime.Object](ctx context.Context, source cache.ListerWatcher, kind T, onChange func(old, now T)) cache.Store {
 	var none T
 	store, informer := cache.NewInformerWithOptions(cache.InformerOptions{ListerWatcher: source, ObjectType: kind, Handler: cache.ResourceEventHandlerFuncs{

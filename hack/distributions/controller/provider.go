@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// provider is a fake load balancer controller. Its finalizer blocks a Service's deletion until the load balancer is gone. It ignores a deleted
-// Service. Without a hostname, it publishes the node IPs as ingress, so that all traffic stays local.
+// provider is a fake load balancer controller. Its finalizer blocks a Service's deletion until the load balancer is gone. It does not clean up
+// after a Service that no longer exists. If hostname is empty, it publishes the node IPs as ingress, so that all traffic stays local.
 type provider struct {
 	finalizer, class, hostname string
 	// takenPorts are host ports that are already in use. If the list is set, a load balancer stays pending while a port that it needs is in use.
@@ -120,7 +120,8 @@ func (p *provider) desiredIngress(ctx context.Context, svc *corev1.Service, b *l
 	return all
 }
 
-// clearForeignStatus imitates updateStatus in k3s-io/k3s, pkg/cloudprovider/servicelb.go, which does not look at the class.
+// clearForeignStatus clears the load balancer status of a Service that this provider does not manage. It imitates updateStatus in
+// k3s-io/k3s, pkg/cloudprovider/servicelb.go, which ignores loadBalancerClass.
 func (p *provider) clearForeignStatus(ctx context.Context, namespace, name string) {
 	services := p.client.CoreV1().Services(namespace)
 	if svc, err := services.Get(ctx, name, metav1.GetOptions{}); err == nil && !p.ownsService(svc) && len(svc.Status.LoadBalancer.Ingress) > 0 {
