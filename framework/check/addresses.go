@@ -17,8 +17,8 @@ type Addresses struct {
 // maxRecordedAddresses is the size of a /20. Longer lists would bloat the report.
 const maxRecordedAddresses = 1 << 12
 
-// RecordAddresses adds allocated addresses to the evidence, summarized by the parameter words. The parameter concurrent is how many of the first
-// addresses were allocated concurrently. For more than 4096 addresses, or a CIDR with more than 31 host bits, only the summary is kept.
+// RecordAddresses adds allocated addresses to the evidence. The parameter words summarizes them, and the parameter concurrent counts the leading
+// addresses that were allocated concurrently. For more than 4096 addresses, or a CIDR with more than 31 host bits, only the summary is kept.
 func RecordAddresses(name, words string, cidr netip.Prefix, addresses []netip.Addr, concurrent int) {
 	if current == nil {
 		return

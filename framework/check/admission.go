@@ -102,15 +102,15 @@ func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, wha
 			} else {
 				found.Warnings = a.Warnings
 			}
-			// Fields that the API server itself defaults, such as sessionAffinity, appear in the client's managedFields, and are under
-			// test. A loadBalancerClass that does not appear there was added by admission control.
+			// The API server's own defaults, such as sessionAffinity, are listed in the client's managedFields entry. So a loadBalancerClass
+			// that is not listed there was added by admission control, not by the API server under test.
 			owns := func(field string) bool { return bytes.Contains(a.Body, []byte("f:"+field)) }
 			if class := a.Service.Spec.LoadBalancerClass; class != nil && owns("sessionAffinity") && !owns("loadBalancerClass") {
 				found.Restrict(candidate.DefaultClass, *class)
 			}
 			found.Labels = withAddedKeys(found.Labels, a.Service.Labels, t.service.Labels)
 			found.Annotations = withAddedKeys(found.Annotations, a.Service.Annotations, t.service.Annotations)
-			if t.service.Spec.Type != corev1.ServiceTypeLoadBalancer { // a load balancer provider adds its own finalizers
+			if t.service.Spec.Type != corev1.ServiceTypeLoadBalancer { // on a LoadBalancer Service, finalizers may come from the provider instead
 				found.Finalizers = sortedUnion(found.Finalizers, a.Service.Finalizers)
 			}
 		case t.feature == "":

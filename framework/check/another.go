@@ -31,7 +31,6 @@ func (cp *ControlPlane) Another(ctx context.Context, gates map[string]bool) *Con
 	return other
 }
 
-// secondServerLease wraps a lease so that its requests go to a second API server.
 type secondServerLease struct {
 	candidate.ControlPlane
 	access candidate.Access

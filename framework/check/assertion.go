@@ -94,7 +94,7 @@ func (a *recordingAssertion) Error() gomega.Assertion {
 }
 
 func (a *recordingAssertion) match(m types.GomegaMatcher, want bool, description []any) bool {
-	if !slices.ContainsFunc(a.extra, func(v any) bool { return v != nil }) { // Gomega fails on a non-nil extra value first
+	if !slices.ContainsFunc(a.extra, func(v any) bool { return v != nil }) { // if an extra value is not nil, Gomega fails without running the matcher
 		matched, err := m.Match(a.actual)
 		if matched == want && err == nil {
 			return true
@@ -122,7 +122,6 @@ type evaluatedMatcher struct {
 
 func (d evaluatedMatcher) Match(any) (bool, error) { return d.matched, d.err }
 
-// failedAssertion holds everything that is needed to record a failure as a verdict.Case.
 type failedAssertion struct {
 	*recordingAssertion
 	matcher     types.GomegaMatcher
@@ -161,7 +160,7 @@ func (f *failedAssertion) toCase(step string) (c verdict.Case) {
 	if subject == nil {
 		subject = As("%s", label)
 	} else if subject.object != nil {
-		subject.remark = label
+		subject.assertionDescription = label
 	}
 	if subject.response != nil {
 		noteMismatch(*subject.response, "", nil)

@@ -15,9 +15,9 @@ import (
 // casePoller holds the state of a polling loop that sends traffic cases until they all have their expected result.
 type casePoller struct {
 	*Network
-	cases  []Case
-	probes []candidate.Probe // one for each case
-	within time.Duration
+	cases     []Case
+	probes    []candidate.Probe // one for each case
+	timeLimit time.Duration
 	// A scout is a single request that is sent before a case's full sample. scoutTimeout is the timeout of the next scouts, and
 	// timedOutScouts holds the outcomes of the latest scouts that timed out, keyed by case index.
 	scoutTimeout   time.Duration
@@ -28,7 +28,7 @@ type casePoller struct {
 	stages []pollStage
 	// isAnyNodeLagging cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
 	isAnyNodeLagging func() bool
-	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall is set by verifyKnownFirewall.
+	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall limits the early firewall test to one per wait.
 	elapsed           time.Duration
 	hasTestedFirewall bool
 	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll with full samples.
@@ -48,12 +48,11 @@ const (
 	stageVerified
 )
 
-// casesBeforeStage returns the indexes of the cases that have not reached stage s.
 func (p *casePoller) casesBeforeStage(s pollStage) []int {
 	return slices.DeleteFunc(indexesUpTo(len(p.cases)), func(i int) bool { return p.stages != nil && p.stages[i] >= s })
 }
 
-// advanceStage moves the cases that were sent to stage s, and then resets the unmet ones to the start. Both slices hold case indexes.
+// advanceStage sets the stage of the sent cases to s, and then resets the stage of the unmet cases. Both slices hold case indexes.
 func (p *casePoller) advanceStage(s pollStage, sent, unmet []int) {
 	if p.stages == nil {
 		return
@@ -80,7 +79,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
-	p := &casePoller{Network: n, cases: cases, within: within, scoutTimeout: firstScoutTimeout, mayPassByChance: make([]bool, len(cases))}
+	p := &casePoller{Network: n, cases: cases, timeLimit: within, scoutTimeout: firstScoutTimeout, mayPassByChance: make([]bool, len(cases))}
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
 		if within == 0 && !cases[i].Want.Silent {
@@ -114,31 +113,31 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case !r.Met:
 		return p.outcomes, p.sent, r
 	case within > 0:
-		recordConvergence(what, p.elapsed) // the duration of the last poll is not convergence time
+		recordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
 	}
 	n.verifySilentClients(ctx, cases)
-	n.noteServed(cases)
+	n.noteServedPaths(cases)
 	return p.outcomes, nil, r
 }
 
 func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	all := indexesUpTo(len(p.cases))
 	var silent map[int][]candidate.Outcome
-	if p.within > 0 {
+	if p.timeLimit > 0 {
 		var unmet []int
 		open := p.casesBeforeStage(stageScouted)
 		silent, unmet = p.sendScouts(ctx, open)
 		p.advanceStage(stageScouted, open, unmet)
 		if len(unmet) > 0 && !decisive {
 			p.timedOutScouts = silent
-			p.verifyKnownFirewall(ctx)
+			p.verifyNoFirewallEarly(ctx)
 			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.sendScouts(ctx, some); return still })
 			return false
 		}
 	}
 	// A scout (a case's single advance request) has a short timeout, so its timeout counts only if the previous scout timed out too.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutScouts[i] == nil })
-	if p.stages != nil && len(silent) > 0 { // so many requests can overflow the socket buffer of a backend that is short of CPU
+	if p.stages != nil && len(silent) > 0 { // with this many cases, the scouts themselves can overflow the socket buffer of a busy backend, so resend the lost ones
 		again := make([][]candidate.Outcome, len(p.cases))
 		for i := range silent {
 			again[i] = silent[i]
@@ -153,14 +152,14 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 			known[i] = p.fullOutcomes[i]
 		}
 	}
-	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendUnlessKnown(ctx, known, p.probes))
+	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
 	if !allCasesMet(p.cases, p.outcomes) && (decisive || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
-		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.within, p.cases, p.outcomes))
+		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes))
 	}
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
 	p.fullOutcomes = p.outcomes
 	p.advanceStage(stageSampled, p.casesBeforeStage(stageSampled), unmet)
-	for _, i := range unmet { // cases with slow requests (Interval, Payload, Wire) get a larger sample only if a confirmation fails
+	for _, i := range unmet { // failed cases need a larger sample to confirm; slow ones (Interval, Payload, Wire) only after a failed confirmation
 		c := &p.cases[i]
 		p.mayPassByChance[i] = p.mayPassByChance[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
 	}
@@ -168,13 +167,13 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	return len(unmet) == 0
 }
 
-// confirm reports whether the cases still pass with a few more requests. A case that may have passed by chance gets at least
-// as many requests as the parameter samples says. Each case goes through a single node, so a working proxy cannot hide a broken one.
+// confirm reports whether the cases still pass with a few more requests. The parameter samples is the minimum number of requests for a
+// case that may have passed by chance. Each case goes through a single node, so a working proxy cannot hide a broken one.
 func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
 	for open := p.casesBeforeStage(stageVerified); len(open) > 0; {
 		again, seen := p.recheckCases(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
-		seen = p.discountRouterErrors(ctx, again, p.retryLostRequests(ctx, p.within, again, seen))
+		seen = p.discountRouterErrors(ctx, again, p.retryLostRequests(ctx, p.timeLimit, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
 		}
@@ -196,7 +195,7 @@ func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 // broken environment, and returns extra time if a proxy is still starting or is short of CPU.
 func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
-	done := p.within == 0 || p.virtual // on a virtual clock, no node can be slow
+	done := p.timeLimit == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
 		p.verifySilentClients(ctx, p.cases)
 		p.verifyUnansweredClients(ctx, p.sent, p.outcomes)
@@ -254,7 +253,7 @@ func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[in
 		i := cases[k]
 		still, ok := p.cases[i].Want.recheckExpectation()
 		switch {
-		case ok && still.Met(os): // a timeout can meet the expectation too, as on the former address of a load balancer
+		case ok && still.Met(os): // the scout passed; even a timeout can pass, such as on the former address of a load balancer
 		case os[0].Result == candidate.Dropped:
 			silent[i], unmet = os, append(unmet, i)
 		case ok:
@@ -274,7 +273,7 @@ func (p *casePoller) sendFullSamples(ctx context.Context, some []int) []int {
 	return unmetIndexes(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...)))
 }
 
-func (n *Network) sendUnlessKnown(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
+func (n *Network) sendProbesWithoutOutcomes(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	var rest []candidate.Probe
 	for i, p := range probes {
@@ -303,7 +302,7 @@ func (n *Network) recheckCases(ctx context.Context, cases []Case, probes []candi
 				still.Text, still.readableText = cases[i].Want.Text, cases[i].Want.readableText
 			}
 			still.AboutSource, still.AboutPort = cases[i].Want.AboutSource, cases[i].Want.AboutPort
-			cases[i].Want, probes[i].Count = still, min(probes[i].Count, recheckRequests)
+			cases[i].Want, probes[i].Count = still, min(probes[i].Count, maxRecheckRequests)
 		}
 	}
 	return cases, n.Send(ctx, probes...)

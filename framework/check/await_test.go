@@ -13,8 +13,8 @@ import (
 
 var _ = ginkgo.Describe("polling in real time", func() {
 	second := netip.AddrPortFrom(serviceVIP.Addr(), 81)
-	// lagging returns cases for two ports of a slow proxy. Pod "old" answers on both until the first port has had three requests, and before
-	// counts those early requests by port. After that, "backend" answers on the first port, and the pod in secondBy on the second.
+	// lagging returns cases for two ports of a slow proxy. Pod "old" answers on both until the first port has had three requests. After that,
+	// "backend" answers on the first port, and the pod named by secondBy on the second. The returned map counts the early requests per port.
 	lagging := func(net *Network, secondBy string) (cases []Case, before map[uint16]int) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{serviceVIP.Addr().String()}
@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("polling in real time", func() {
 		want := NotBy(podNamed("backend"))
 		want.Silent = false
 		net.ExpectWithin(ctx, "the Service is deleted", 5*time.Second, Case{From: Host("node-0"), To: serviceVIP, Want: want})
-		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // one advance request, the poll and the confirmation
+		gomega.Expect(requests).To(gomega.Equal(1 + 2*want.Shots)) // one preliminary request (the scout), then want.Shots each for the poll and the confirmation
 	}, wantResult{verdict: Conformant})
 
 	declareCheck("fails such a case if a backend answers after a timeout", func(ctx context.Context, net *Network) {

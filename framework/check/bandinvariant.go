@@ -30,18 +30,19 @@ type bandInvariant struct {
 	mu                    sync.Mutex
 }
 
-// bandedPool is a Service CIDR or the node port range.
+// bandedPool is a range that the server allocates from, split into a lower and an upper band: a Service CIDR or the node port range.
 type bandedPool struct {
-	requirement              spec.ID
-	upperBand                string
-	size                     int
+	requirement              spec.ID // the requirement that the upper band is used first
+	upperBandText            string
+	upperBandSize            int
 	inLowerBand, inUpperBand func(writes.Value) bool
-	// taken holds each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
-	taken    map[writes.Value]bool
-	violated bool
+	// takenValues holds each value of the upper band that was ever seen in use, because a server may be slow to notice a release.
+	takenValues      map[writes.Value]bool
+	isViolationFound bool
 }
 
-// sharedHeadroom is a safety margin on a shared server: other clients may release this many values before we can list their Services.
+// sharedHeadroom is how many values of the upper band must look free on a shared server before a lower-band allocation counts as a bug.
+// Other clients may release that many values between the allocation and the listing of their Services.
 const sharedHeadroom = 128
 
 func (b *bandInvariant) initPools(cp *ControlPlane) {
@@ -51,14 +52,14 @@ func (b *bandInvariant) initPools(cp *ControlPlane) {
 		bands := BandsOf(cidr)
 		size, _ := bands.DynamicCount().Float64()
 		b.pools = append(b.pools, &bandedPool{
-			requirement: spec.AllocUpperBandFirst, upperBand: fmt.Sprint(bands.DynamicFirst, "-", bands.Last), size: int(min(size, math.MaxInt32)), taken: map[writes.Value]bool{},
+			requirement: spec.AllocUpperBandFirst, upperBandText: fmt.Sprint(bands.DynamicFirst, "-", bands.Last), upperBandSize: int(min(size, math.MaxInt32)), takenValues: map[writes.Value]bool{},
 			inLowerBand: func(v writes.Value) bool { return bands.InStatic(v.IP) }, inUpperBand: func(v writes.Value) bool { return bands.InDynamic(v.IP) },
 		})
 	}
 	first, last := cp.NodePorts()
 	start := first + NodePortBand(first, last)
 	b.pools = append(b.pools, &bandedPool{
-		requirement: spec.AllocNodePortUpperBandFirst, upperBand: fmt.Sprint(start, "-", last), size: last - start + 1, taken: map[writes.Value]bool{},
+		requirement: spec.AllocNodePortUpperBandFirst, upperBandText: fmt.Sprint(start, "-", last), upperBandSize: last - start + 1, takenValues: map[writes.Value]bool{},
 		inLowerBand: func(v writes.Value) bool { return first <= int(v.Port) && int(v.Port) < start }, inUpperBand: func(v writes.Value) bool { return start <= int(v.Port) },
 	})
 }
@@ -72,27 +73,27 @@ func (b *bandInvariant) markTaken(values ...writes.Value) {
 	for _, p := range b.pools {
 		for _, v := range values {
 			if p.inUpperBand(v) {
-				p.taken[v] = true
+				p.takenValues[v] = true
 			}
 		}
 	}
 }
 
-// check returns a violation for each pool whose lower band the server used although the upper band had room.
-func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w writes.Write) (found []Violation) {
+// findViolations returns a violation for each pool whose lower band the server used although the upper band had room.
+func (b *bandInvariant) findViolations(ctx context.Context, stored *corev1.Service, w writes.Write) (found []Violation) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.markTaken(writes.Held(stored)...)
 	for _, v := range writes.HeldOnlyBy(stored, w.Old, w.Requested) {
 		for _, p := range b.pools {
-			if !p.inLowerBand(v) || p.violated || v.IP.IsValid() && (b.rangesChanged.Load() || hasMalformedClusterIP(w.Requested)) {
+			if !p.inLowerBand(v) || p.isViolationFound || v.IP.IsValid() && (b.rangesChanged.Load() || hasMalformedClusterIP(w.Requested)) {
 				continue
 			}
-			p.violated = b.hasRoom(p) && b.markClusterValuesTaken(ctx) && b.hasRoom(p)
-			if p.violated {
+			p.isViolationFound = b.upperBandHasRoom(p) && b.markClusterValuesTaken(ctx) && b.upperBandHasRoom(p)
+			if p.isViolationFound {
 				found = append(found, Violation{
 					Breaks: []spec.ID{p.requirement}, Kind: bug.WrongValue, Subject: "what the API server chose for Service " + stored.Name,
-					Expected: "a value of the upper band " + p.upperBand + ", which has free ones", Observed: v.String() + ", in the lower band",
+					Expected: "a value of the upper band " + p.upperBandText + ", which has free ones", Observed: v.String() + ", in the lower band",
 				})
 			}
 		}
@@ -100,17 +101,18 @@ func (b *bandInvariant) check(ctx context.Context, stored *corev1.Service, w wri
 	return found
 }
 
-// hasMalformedClusterIP reports whether the requested clusterIP is set but is not a plain IP address. The server may store another spelling.
+// hasMalformedClusterIP reports whether the requested clusterIP is set but is not a plain IP address. The server may store such an
+// address in another spelling, which would be mistaken for a dynamic allocation.
 func hasMalformedClusterIP(requested *corev1.Service) bool {
 	return requested.Spec.ClusterIP != "" && writes.FamilyOf(requested.Spec.ClusterIP) == ""
 }
 
-func (b *bandInvariant) hasRoom(p *bandedPool) bool {
-	headroom := p.size / 4 // allow for values that earlier checks made the server leak
+func (b *bandInvariant) upperBandHasRoom(p *bandedPool) bool {
+	headroom := p.upperBandSize / 4 // allow for values that earlier checks made the server leak
 	if !b.cp.exclusive {
 		headroom = max(headroom, sharedHeadroom)
 	}
-	return p.size-len(p.taken)-int(b.maxPendingAllocations.Load()) > headroom
+	return p.upperBandSize-len(p.takenValues)-int(b.maxPendingAllocations.Load()) > headroom
 }
 
 // markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. With a

@@ -23,8 +23,7 @@ type trafficPath struct {
 	client          string // "pod", "host" or "external"
 	destinationKind string // NodePort, ExternalIPs or LoadBalancer; empty for a cluster IP
 	protocol        corev1.Protocol
-	// isLaterPort says that the destination is not the first port of its Service.
-	isLaterPort bool
+	isNonFirstPort  bool
 }
 
 func (n *Network) pathOf(c *Case) trafficPath {
@@ -36,7 +35,7 @@ func (n *Network) pathOf(c *Case) trafficPath {
 	}
 	if features := n.featuresOfCase(&Case{To: c.To, Path: c.Path}); len(features) > 0 {
 		p.destinationKind = features[0]
-		_, p.isLaterPort = n.laterPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
+		_, p.isNonFirstPort = n.nonFirstPorts.Load(servicePort{int32(c.To.Port()), p.protocol})
 	}
 	return p
 }
@@ -47,17 +46,17 @@ type servicePort struct {
 	protocol corev1.Protocol
 }
 
-func (n *Network) noteLaterPorts(svc *corev1.Service) {
+func (n *Network) noteNonFirstPorts(svc *corev1.Service) {
 	for _, p := range svc.Spec.Ports[min(1, len(svc.Spec.Ports)):] {
-		n.laterPorts.Store(servicePort{p.Port, p.Protocol}, true)
-		n.laterPorts.Store(servicePort{p.NodePort, p.Protocol}, true)
+		n.nonFirstPorts.Store(servicePort{p.Port, p.Protocol}, true)
+		n.nonFirstPorts.Store(servicePort{p.NodePort, p.Protocol}, true)
 	}
 }
 
 // requirement returns the requirement that promises that the path works.
 func (p trafficPath) requirement() spec.ID {
-	// A pod's failure on a later port is not blamed on the optional path: it may be the only sign that the proxy mixes up ports.
-	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isLaterPort) {
+	// If a pod fails on a port other than the Service's first, do not blame the optional path: that may be the only sign that the proxy mixes up ports.
+	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isNonFirstPort) {
 		return id
 	}
 	switch {
@@ -93,7 +92,7 @@ func (n *Network) pathStatus(c *Case) (works, known bool) {
 
 func (n *Network) isPathBroken(c *Case) bool {
 	works, known := n.pathStatus(c)
-	return known && !works && !n.isPod(c.To)
+	return known && !works && !n.isPodAddress(c.To)
 }
 
 func isAnsweredByPod(o candidate.Outcome) bool {
@@ -114,10 +113,10 @@ func (n *Network) pathWorksPartly(c *Case, outcomes []candidate.Outcome) bool {
 func (n *Network) mayBeBrokenPath(c *Case, outcomes []candidate.Outcome) bool {
 	p := n.pathOf(c)
 	_, known := n.pathStatus(c)
-	if current == nil || c.From.Balanced || n.isPod(c.To) {
+	if current == nil || c.From.Balanced || n.isPodAddress(c.To) {
 		return false
 	}
-	if known || (c.Want.Silent || !p.isLaterPort) && slices.ContainsFunc(outcomes, isAnsweredByPod) {
+	if known || (c.Want.Silent || !p.isNonFirstPort) && slices.ContainsFunc(outcomes, isAnsweredByPod) {
 		return n.pathWorksPartly(c, outcomes)
 	}
 	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && id == c.Decides {
@@ -148,7 +147,7 @@ func (n *Network) caseForPlainService(c Case, pod candidate.Client) Case {
 func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Duration, cases []Case, outcomes [][]candidate.Outcome, failed []int) []int {
 	ginkgo.GinkgoHelper()
 	if slices.ContainsFunc(failed, func(i int) bool { return !n.mayBeBrokenPath(&cases[i], outcomes[i]) }) {
-		return failed // a path cannot explain some failure, so the check fails anyway
+		return failed // at least one failure is not due to a broken path, so the check fails anyway
 	}
 	defer n.journal.aside()()
 	backendOn := func(node string) candidate.Pod {
@@ -219,33 +218,33 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 	return slices.DeleteFunc(slices.Clone(failed), func(i int) bool { return n.isPathBroken(&cases[i]) })
 }
 
-// plainService is a minimal Service for testing a path. It has one or two ports and backends, and at most an external or load balancer IP.
+// plainService is a minimal Service for testing a network path. It has one or two ports and backends, and may have one external or load balancer IP.
 type plainService struct {
 	*corev1.Service
-	external netip.Addr
+	externalIP netip.Addr
 }
 
 func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []candidate.Pod) (s plainService) {
 	ginkgo.GinkgoHelper()
 	svc := Service(n.Name("plain"), WithPorts(Port("plain", p.protocol, plainPort, BackendPort)))
 	svc.Spec.Selector = nil
-	if p.isLaterPort {
+	if p.isNonFirstPort {
 		svc.Spec.Ports = slices.Insert(svc.Spec.Ports, 0, Port("first", corev1.ProtocolTCP, plainPort-1, closedPort)) // no backend listens here
 	}
 	switch p.destinationKind {
 	case spec.FeatureNodePort:
 		svc.Spec.Type = corev1.ServiceTypeNodePort
 	case spec.FeatureExternalIPs:
-		s.external = n.ExternalAddress()
-		svc.Spec.ExternalIPs = []string{s.external.String()}
+		s.externalIP = n.ExternalAddress()
+		svc.Spec.ExternalIPs = []string{s.externalIP.String()}
 	case spec.FeatureLoadBalancer:
-		s.external = n.ExternalAddress()
+		s.externalIP = n.ExternalAddress()
 		svc.Spec.Type, svc.Spec.LoadBalancerClass = corev1.ServiceTypeLoadBalancer, new(NoLoadBalancerClass)
 	}
 	s.Service = n.create(ctx, svc)
 	n.CreateSlice(ctx, n.Slice(s.Service, pods...))
 	if p.destinationKind == spec.FeatureLoadBalancer {
-		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.external))
+		n.ChangeStatus(ctx, svc.Name, fmt.Sprintf(`{"status":{"loadBalancer":{"ingress":[{"ip":%q}]}}}`, s.externalIP))
 	}
 	return s
 }
@@ -253,7 +252,7 @@ func (n *Network) createPlainService(ctx context.Context, p trafficPath, pods []
 // NoLoadBalancerClass is a loadBalancerClass that nothing implements, so that a check can write the status itself.
 const NoLoadBalancerClass = "service-conformance/none"
 
-// matchingDestination returns the address of this Service that is of the same kind as the destination of c.
+// matchingDestination returns this Service's counterpart of the destination of c: its cluster IP, node port, external IP or load balancer IP.
 func (s plainService) matchingDestination(c *Case, p trafficPath) netip.AddrPort {
 	switch p.destinationKind {
 	case "":
@@ -261,5 +260,5 @@ func (s plainService) matchingDestination(c *Case, p trafficPath) netip.AddrPort
 	case spec.FeatureNodePort:
 		return netip.AddrPortFrom(c.To.Addr(), uint16(s.Spec.Ports[len(s.Spec.Ports)-1].NodePort))
 	}
-	return netip.AddrPortFrom(s.external, plainPort)
+	return netip.AddrPortFrom(s.externalIP, plainPort)
 }

@@ -57,7 +57,7 @@ func groupIntoRows(cases []Case, outcomes [][]candidate.Outcome) []tableRow {
 	return mergeRows(rows, func(a, b *tableRow) bool { return slices.Equal(a.clients, b.clients) }, func(into, from *tableRow) { into.destinations = append(into.destinations, from.destinations...) })
 }
 
-// mergeRows calls join on rows that have the same result and for which alike returns true. A merged row keeps the position of its first member.
+// mergeRows merges rows that have the same result and satisfy the predicate, using the join callback. A merged row takes the position of its first member.
 func mergeRows(rows []tableRow, alike func(a, b *tableRow) bool, join func(into, from *tableRow)) (folded []tableRow) {
 	for i := range rows {
 		r := &rows[i]
@@ -171,7 +171,6 @@ func clientsText(clients []candidate.Client) string {
 	return strings.Join(kinds, "; ")
 }
 
-// joinTruncated joins the words with commas. If there are too many words, it lists the first ones and counts the rest.
 func joinTruncated(words []string, most int) string {
 	if len(words) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(words[:most], ", "), len(words)-most)

@@ -14,7 +14,7 @@ func (r *running) noteFailureSettings(failures []Outcome) {
 	if r.cp == nil {
 		return
 	}
-	settings, many := r.cp.journal.settings()
+	settings, many := r.cp.journal.usedSettings()
 	for i := range failures {
 		failures[i].Settings, failures[i].Varies = settings, many || r.declared.Traffic || r.cp.drew.Load()
 	}
@@ -23,9 +23,9 @@ func (r *running) noteFailureSettings(failures []Outcome) {
 // maxIndividualCreates is the most Services that a check creates one by one. A check that creates more is taking a statistical sample.
 const maxIndividualCreates = 8
 
-// settings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
+// usedSettings returns the non-default settings that the check has used in Services and EndpointSlices. The result many is true if the check
 // sent concurrent requests, or created a sample of Services with dynamic addresses.
-func (j *journal) settings() (settings []string, many bool) {
+func (j *journal) usedSettings() (settings []string, many bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	found, created := map[string]bool{}, 0

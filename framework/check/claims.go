@@ -24,7 +24,8 @@ func Claiming(features ...string) Option {
 	return func(d *Declaration) { d.claiming = append(d.claiming, features...) }
 }
 
-// isClaimed reports whether the running check may rely on a feature: it is usable and, in a traffic check, the proxy does not ignore it.
+// isClaimed reports whether the running check may rely on a feature. The feature must be claimed and pass admission control (see usable).
+// In a traffic check, the proxy must also not ignore it.
 func isClaimed(feature string) bool {
 	return usable(feature) && (current == nil || !current.declared.Traffic || !slices.Contains(setup.ignored, feature))
 }
@@ -87,7 +88,8 @@ func testsFeature(d *Declaration, feature string) bool {
 func needClaimed(features []string) {
 	ginkgo.GinkgoHelper()
 	for _, f := range features {
-		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) { // healthCheckNodePort needs the type, even if the proxy ignores it
+		// A LoadBalancer Service is allowed even if the proxy ignores load balancers, because healthCheckNodePort needs that Service type.
+		if !isClaimed(f) && (f != spec.FeatureLoadBalancer || !usable(f)) {
 			skip(verdict.UsesUnclaimed, unclaimedReason(f))
 		}
 		noteFeatureUse(f)
@@ -215,9 +217,9 @@ func (n *Network) unclaimedPrerequisite(c *Case) string {
 		return n.featuresOfCase(c)[i]
 	}
 	switch {
-	case n.isPod(c.To): // the declarations below apply only to Services
+	case n.isPodAddress(c.To): // the declarations below apply only to Services
 		return ""
-	case c.From.Node != "" && !n.isNodeHTTP(c) && n.Declared(spec.HostAccess) != "served":
+	case c.From.Node != "" && !n.isHTTPRequestToNode(c) && n.Declared(spec.HostAccess) != "served":
 		return string(spec.HostAccess)
 	case n.isBackend(c.From.Pod) && !n.declaresHairpinFor(c.To.Addr()):
 		return string(spec.Hairpin)
@@ -273,8 +275,8 @@ func (n *Network) featureSetsOfFailedCases(cases []Case, outcomes [][]candidate.
 	return kinds
 }
 
-// isPod reports whether an address belongs to a pod of the check. For a host-network pod, the port must match too.
-func (n *Network) isPod(to netip.AddrPort) bool {
+// isPodAddress reports whether an address belongs to a pod of the check. For a host-network pod, the port must match too.
+func (n *Network) isPodAddress(to netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.ContainsFunc(n.pods, func(p candidate.Pod) bool {
@@ -292,17 +294,19 @@ func (n *Network) isBackend(name candidate.PodName) bool {
 
 // isNodePort reports whether a case is sent to a node port. Port 0 counts: it comes from a Service that was given no node port.
 func (n *Network) isNodePort(c *Case) bool {
-	if c.To.Port() == 0 || c.Path != "" || !n.isNode(c.To.Addr()) {
+	if c.To.Port() == 0 || c.Path != "" || !n.isNodeAddress(c.To.Addr()) {
 		return c.To.Port() == 0
 	}
 	first, last := n.NodePorts()
 	return int(c.To.Port()) >= first && int(c.To.Port()) <= last
 }
 
-// isNodeHTTP reports whether a case is an HTTP request to a node itself, such as for the health of its proxy.
-func (n *Network) isNodeHTTP(c *Case) bool { return c.Path != "" && n.isNode(c.To.Addr()) }
+// isHTTPRequestToNode reports whether a case is an HTTP request to a node itself, such as for the health of its proxy.
+func (n *Network) isHTTPRequestToNode(c *Case) bool {
+	return c.Path != "" && n.isNodeAddress(c.To.Addr())
+}
 
-func (n *Network) isNode(a netip.Addr) bool {
+func (n *Network) isNodeAddress(a netip.Addr) bool {
 	n.mu.Lock()
 	own := slices.Clone(n.nodes)
 	n.mu.Unlock()

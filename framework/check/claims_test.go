@@ -105,7 +105,7 @@ func TestCasesWithinClaims(t *testing.T) {
 		{c: Case{From: Host("node-1"), To: to("10.244.1.1:8080")}},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, want: string(spec.Hairpin)},
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.1:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}},
-		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // not created by Expose
+		{c: Case{From: candidate.Client{Pod: backend}, To: to("10.0.0.2:80")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}}, // no Service from Expose has this cluster IP
 		{c: Case{From: candidate.Client{Pod: backend}, To: to("172.30.1.1:30080")}, declarations: map[spec.Declarable]string{spec.Hairpin: "cluster-ip"}, features: []string{spec.FeatureNodePort}, want: string(spec.Hairpin)},
 	} {
 		n := networkClaiming(t, test.declarations, test.features...)

@@ -63,7 +63,7 @@ func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	size, _ := b.DynamicCount().Float64()
 	cp.mu.Lock()
 	defer cp.mu.Unlock()
-	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // a bitmap allocator covers at most 65536 addresses
+	return AddressPlus(b.DynamicFirst, big.NewInt(cp.Rand().Int64N(int64(min(size, 1<<15))))) // cap the offset, because a bitmap allocator covers at most 65536 addresses
 }
 
 // RequestFreeClusterIP calls the callback with an address from FreeClusterIPs, and returns that address and the response. After a rejection it

@@ -125,7 +125,7 @@ func resolveGoField(v reflect.Value, path string) (string, reflect.Value) {
 		if outer := jsonName(v.Type().Field(f.Index[0])); len(f.Index) > 1 && outer != "" {
 			names = append(names, outer)
 		}
-		if v.Type() != reflect.TypeFor[Response]() || name != "Service" && name != "Status" { // these two hold the whole body, so they are not part of the JSON path
+		if v.Type() != reflect.TypeFor[Response]() || name != "Service" && name != "Status" { // these two fields hold the whole response body, so they are not part of the JSON path
 			names = append(names, jsonName(f))
 		}
 		v = v.FieldByIndex(f.Index)
@@ -179,7 +179,7 @@ var comparatorWords = map[string][2]string{
 	">": {"more than ", "at most "}, ">=": {"at least ", "less than "}, "<": {"less than ", "at least "}, "<=": {"at most ", "more than "},
 }
 
-// describeMatcher describes the values that satisfy m, or that do not if want is false. like is the actual value, or nil.
+// describeMatcher describes the values that satisfy m or, if want is false, those that do not. The parameter like is the actual value, or nil.
 func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	side := 1
 	if want {

@@ -11,7 +11,7 @@ import (
 )
 
 var _ = ginkgo.Describe("the pace of the controllers", func() {
-	// slowly makes the EndpointSlices list the pod that measures controller latency only after the given number of reads.
+	// slowly simulates slow controllers: EndpointSlices list the pod that measures their latency only after the given number of reads.
 	slowly := func(net *Network, idle int) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{"10.96.0.9"}

@@ -32,7 +32,7 @@ func (f statusCodeTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 
 // The cleanup must try every namespace, retry temporary errors, and name the namespaces that are left.
 func TestCleaningLeavesNoNamespaceBecauseOfAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // synctest's fake clock skips the pauses between retries
 		asked := map[string]int{}
 		client, err := apiclient.New(&rest.Config{Host: "http://server", QPS: -1, Transport: statusCodeTransport(func(request string) int {
 			asked[request]++
@@ -83,7 +83,7 @@ func TestCleaningDeletesServicesByPages(t *testing.T) {
 				t.Errorf("%s %s, not the deletion of a page", r.Method, r.URL)
 			}
 			if limit > want.atOnce {
-				left -= min(1, left-want.held) // the server deleted one before it timed out
+				left -= min(1, left-want.held) // simulate a server that deletes one Service and then times out
 				w.WriteHeader(http.StatusGatewayTimeout)
 				return
 			}

@@ -19,7 +19,7 @@ func (p poolingDataPlane) StartPod(ctx context.Context, pod candidate.Pod) (cand
 }
 
 var _ = ginkgo.Describe("the control of a failure", func() {
-	// unanswered returns a check that expects responses from a pooled backend, in a network that drops all traffic except to reachable pods.
+	// unanswered returns a check body that expects responses from a pooled backend. The network drops traffic to every pod that the predicate rejects.
 	unanswered := func(reachable func(candidate.Pod) bool) TrafficBody {
 		return func(ctx context.Context, net *Network) {
 			net.plane = poolingDataPlane{net.plane}

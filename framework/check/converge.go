@@ -92,7 +92,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		if count := retriedReadCount.Load() - givenUp; count > 0 {
 			Abort("the API server failed to complete %d read requests during the wait; %s", count, gomegatext.Plain(unmet))
 		}
-		// A virtual clock may advance only when polled. So on a busy machine, keep going until half the usual number of polls is reached.
+		// A virtual clock may advance only when polled, and a busy machine polls less often. So wait until half the usual number of polls is done.
 		if onVirtualClock() && !controllers && samples < int(w.Limit/(2*w.MaxPause)) {
 			return w.Interval
 		}
@@ -107,7 +107,8 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	})
 	defer watch.Stop()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	r := w.Until(watch, func(bool) bool { // Eventually runs once, only for its message format, which expectations files match
+	// w.Until does the polling. Gomega's Eventually makes a single attempt, and is used only because expectations files match its message format.
+	r := w.Until(watch, func(bool) bool {
 		return g.Eventually(attempt).WithTimeout(0).WithPolling(time.Hour).Should(gomega.Succeed(), "%s: not met within %s", what, limit)
 	})
 	if r.Met {

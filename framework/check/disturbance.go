@@ -67,7 +67,7 @@ func (cp *ControlPlane) leaseUsage(failed bool) candidate.Use {
 // were confirmed before the disturbance still count. It runs before the namespaces are deleted.
 func (cp *ControlPlane) noteDisturbance() {
 	r := current
-	if summary := cp.others.summary(); summary != "" {
+	if summary := cp.others.describeOtherWriters(); summary != "" {
 		Record("other writers", "%s", summary)
 	}
 	use := cp.leaseUsage(ginkgo.CurrentSpecReport().Failed())
@@ -109,12 +109,12 @@ func (r *running) dropUnconfirmed() {
 // candidateWithFewerNodes wraps a candidate and hides the capabilities that need more nodes than are available, as when some are drained.
 type candidateWithFewerNodes struct {
 	candidate.Candidate
-	nodes int
+	nodeCount int
 }
 
 func (c candidateWithFewerNodes) Describe() candidate.Description {
 	what := c.Candidate.Describe()
-	what.LimitNodes(c.nodes)
+	what.LimitNodes(c.nodeCount)
 	return what
 }
 

@@ -16,7 +16,7 @@ type cacheDetector struct {
 	hasGrantedExtraWait bool
 }
 
-// observe compares each wrong answer with the previous one.
+// observe detects a cache: if a wrong answer repeats the previous one with a lower TTL, it updates longestTTL.
 func (c *cacheDetector) observe(answers []candidate.Resolution) {
 	for i, l := range c.lookups {
 		if l.Want.Met(l.Question, answers[i]) {
@@ -33,7 +33,7 @@ func (c *cacheDetector) observe(answers []candidate.Resolution) {
 // maxCacheWait bounds the wait for a cache. kubeadm configures CoreDNS with a TTL of 30 seconds.
 const maxCacheWait = 30 * time.Second
 
-// extraWait returns how long cached answers may stay. It returns 0 if no cache was seen, and on every call but the first.
+// extraWait returns how much longer to wait for cached answers to expire. It returns 0 if no cache was seen, and on every call but the first.
 func (c *cacheDetector) extraWait() time.Duration {
 	if c.hasGrantedExtraWait {
 		return 0

@@ -13,12 +13,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// failIfAlwaysDropped fails the check's first requirement if the server closes the connection or stream on every retry of a write, as when its
-// handler panics, but responds to a control write in between. err is the first try's error. In any other case it just returns.
+// failIfAlwaysDropped fails the check's first requirement if the server drops a write on every retry, but responds to a control write in between.
+// To drop is to close the connection or stream, as when a handler panics. The parameter err is the error of the first try.
 func (cp *ControlPlane) failIfAlwaysDropped(ctx context.Context, err error, request string, resend func() error) {
 	ginkgo.GinkgoHelper()
 	dropped := func(err error) bool {
-		// A closed connection may mean that the request crashed the server. On a cluster with real workloads, do not risk crashing another.
+		// A closed connection may mean that the request crashed the server, so do not resend it on a cluster with real workloads.
 		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		return current != nil && ctx.Err() == nil && (errors.As(err, new(http2.StreamError)) || closed && !inUse(new(setup.Candidate.Describe())))
 	}

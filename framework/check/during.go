@@ -17,7 +17,7 @@ import (
 const LossTimeout = 15 * time.Second
 
 // During sends the probe repeatedly while change runs, and at least once before and once after it. It returns the outcomes in
-// order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see countLostSYNs.
+// order. A connection whose SYN was lost can count as Dropped even if a retransmission was answered; see markLostSYNsDropped.
 func (n *Network) During(ctx context.Context, probe candidate.Probe, change func()) []candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if probe.Protocol == "" {
@@ -30,7 +30,7 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
 	probe = n.withAvailableClients([]candidate.Probe{probe})[0]
-	if n.isUnroutedExternal(probe.From) { // this client cannot reach pod IPs, so no control request can show that the proxy caused a retransmission
+	if n.isUnroutedExternalClient(probe.From) { // this client cannot reach pod IPs, so no control request can show that the proxy caused a retransmission
 		return n.sendDuringChange(ctx, n.Send, probe, change)
 	}
 	control := candidate.Probe{From: probe.From, To: n.stablePodAddress(ctx, probe.From, probe.To), Protocol: probe.Protocol, Timeout: probe.Timeout}
@@ -39,7 +39,7 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 		ginkgo.GinkgoHelper()
 		outcomes = n.sendDuringChange(ctx, n.Send, probe, change)
 	})
-	counted := countLostSYNs(outcomes, controls)
+	counted := markLostSYNsDropped(outcomes, controls)
 	for i := range counted {
 		if counted[i].Result != outcomes[i].Result {
 			n.recorder.Lost(&probe, &outcomes[i])
@@ -48,10 +48,10 @@ func (n *Network) During(ctx context.Context, probe candidate.Probe, change func
 	return counted
 }
 
-// countLostSYNs returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. It leaves a connection alone
+// markLostSYNsDropped returns the outcomes, with Dropped for connections that were answered only after a SYN retransmission. It leaves a connection alone
 // if a concurrent control request to a pod IP was also delayed or lost, because then the machine is at fault. A single retransmission in the whole
 // series is only recorded, since any network can lose a packet. An outage of over a second causes at least two.
-func countLostSYNs(outcomes, controls []candidate.Outcome) []candidate.Outcome {
+func markLostSYNsDropped(outcomes, controls []candidate.Outcome) []candidate.Outcome {
 	var repeated []int
 	for i, o := range outcomes {
 		excused := slices.ContainsFunc(controls, func(c candidate.Outcome) bool {
@@ -76,7 +76,7 @@ func countLostSYNs(outcomes, controls []candidate.Outcome) []candidate.Outcome {
 	return outcomes
 }
 
-// synRetransmitDelay is when TCP first retransmits a SYN. A control that took this long may have stalled while connecting.
+// synRetransmitDelay is how long TCP waits before it first retransmits a SYN. A control request that took this long may have stalled while connecting.
 const synRetransmitDelay = time.Second
 
 // overlapInTime reports whether two requests were in flight at the same time, give or take a second.
@@ -145,14 +145,13 @@ func (n *Network) sendDuringChange(ctx context.Context, send func(context.Contex
 	var during []candidate.Outcome
 	func() {
 		ginkgo.GinkgoHelper()
-		defer func() { close(stop); during = <-done }() // also if an assertion in change fails: nothing may be sent after the check
+		defer func() { close(stop); during = <-done }() // deferred, so that sending also stops if an assertion in the callback ends the check
 		change()
 	}()
 	endIfGoroutineFailed()
 	return append(append(outcomes, during...), send(ctx, probe)[0]...)
 }
 
-// pauseBetweenRequests returns the pause between two probes of sendDuringChange. It is negligible on a simulated network.
 func (n *Network) pauseBetweenRequests() time.Duration {
 	if n.virtual {
 		return 100 * time.Microsecond

@@ -51,6 +51,6 @@ func (d *Declaration) keepsDNS(serviceCIDR string) bool {
 	if !d.exclusive || d.withoutDNS {
 		return false
 	}
-	ranges, _ := spec.ParseServiceCIDRs(serviceCIDR) // the check reports an invalid one
+	ranges, _ := spec.ParseServiceCIDRs(serviceCIDR) // the error is ignored here, because running the check reports an invalid CIDR
 	return !d.fixedRange || len(ranges) > 0 && ranges[0].Addr().BitLen()-ranges[0].Bits() >= 8
 }

@@ -124,7 +124,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 
 // creditCase records that case c passed, as evidence for its network path and for the requirement that it tests.
 func (n *Network) creditCase(c *Case, outcomes []candidate.Outcome) {
-	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.isPod(c.To) && !n.isPathBroken(c) {
+	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.isPodAddress(c.To) && !n.isPathBroken(c) {
 		n.notePathWorks(c, true)
 	}
 	switch {
@@ -186,7 +186,8 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 // verifySilentClients verifies that each client that expects no response can reach a pod IP, and gets no response from a closed port.
 func (n *Network) verifySilentClients(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
-	// A load balancer's client usually has no route to pods. If another case expects it to get a response, that proves its connectivity.
+	// A client behind a load balancer usually cannot reach pod IPs. Skip it if another case expects a response through a load balancer,
+	// because that response proves connectivity.
 	balancerAnswers := slices.ContainsFunc(cases, func(c Case) bool {
 		return c.From.Balanced && !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}})
 	})
@@ -242,15 +243,15 @@ func (n *Network) verifyExternalRoute(ctx context.Context, unanswered []Case) {
 
 func (n *Network) verifyClientConnectivity(ctx context.Context, cases []Case, mayBePooled bool) {
 	ginkgo.GinkgoHelper()
-	n.verifyUnroutedClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isUnroutedExternal(c.From) }))
+	n.verifyUnroutedClients(ctx, slices.DeleteFunc(slices.Clone(cases), func(c Case) bool { return !n.isUnroutedExternalClient(c.From) }))
 	var probes []candidate.Probe
 	var pods []candidate.PodName // the pod that should answer each probe
 	for _, c := range cases {
-		if n.isUnroutedExternal(c.From) {
+		if n.isUnroutedExternalClient(c.From) {
 			continue
 		}
 		protocol := c.probe().Protocol
-		if protocol == corev1.ProtocolSCTP { // few pods serve SCTP
+		if protocol == corev1.ProtocolSCTP { // use TCP for the control request, because few pods serve SCTP
 			protocol = corev1.ProtocolTCP
 		}
 		pod := n.controlPod(ctx, c.From, protocol, mayBePooled)
@@ -288,9 +289,9 @@ func controlAddress(pod candidate.Pod, like netip.Addr) netip.AddrPort {
 	return netip.AddrPortFrom(a, BackendPort)
 }
 
-// verifyNoCatchAllResponder handles cases that failed because something other than a test pod responded. It verifies that the client gets
-// no response from an unassigned address, nor from a free address next to the cluster IP, which is routed like a cluster IP that no proxy
-// captures. In some networks a transparent proxy responds on every address, and the check is then inconclusive.
+// verifyNoCatchAllResponder makes the check inconclusive if the network responds on every address, as a transparent proxy does. It acts only
+// if something other than a test pod responded to the failed cases. It probes an unassigned address, and a free address next to the cluster IP,
+// which the network routes like a cluster IP that the Service proxy does not intercept.
 func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
@@ -300,7 +301,8 @@ func (n *Network) verifyNoCatchAllResponder(ctx context.Context, cases []Case, o
 			continue
 		case !slices.ContainsFunc(outcomes[i], isFromUnexpectedResponder):
 			return // this case fails regardless of unexpected responders
-		case n.isUnroutedExternal(c.From): // verifyUnroutedClients has already seen this client's connections refused
+		// Skip this client: verifyUnroutedClients saw an unused port refuse its connection, so its network does not respond to everything.
+		case n.isUnroutedExternalClient(c.From):
 			continue
 		}
 		controls := []netip.Addr{unassignedAddress(&n.description, c.To.Addr())}

@@ -77,7 +77,7 @@ func TestAPacketThatWasDroppedAtFirstIsToldFromAMachineThatStalls(t *testing.T) 
 		"the machine stalled another day": {[]candidate.Outcome{at(0, 0), at(10, 2)}, []candidate.Outcome{at(0, 0), at(20, 2)}, 1},
 	} {
 		dropped := 0
-		for i, o := range countLostSYNs(c.outcomes, c.controls) {
+		for i, o := range markLostSYNsDropped(c.outcomes, c.controls) {
 			switch o.Result {
 			case candidate.Dropped:
 				dropped++
@@ -277,7 +277,7 @@ func declareCheck(text string, body TrafficBody, want wantResult) {
 	It(id, text, body)
 }
 
-func hasControls(r *Result) bool {
+func hasControlEvidence(r *Result) bool {
 	return slices.ContainsFunc(r.Evidence, func(e Evidence) bool { return e.Name == "controls" })
 }
 
@@ -287,7 +287,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("that is silent holds beside controls", func(ctx context.Context, net *Network) {
 		net.Expect(ctx, "nothing", silence)
 	}, wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
-		if !hasControls(f.Result) {
+		if !hasControlEvidence(f.Result) {
 			t.Errorf("no controls among %+v", f.Evidence)
 		}
 	}})
@@ -607,7 +607,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 	declareCheck("that must hold at once is looked at once", func(ctx context.Context, net *Network) {
 		net.ExpectNow(ctx, "a node has gone", Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))})
 	}, wantResult{verdict: NonConformant, message: []string{"when: a node has gone\nnot met\n", "✗"}, extraAssertions: func(t *testing.T, f checkRun) {
-		if f.calls != 2 || f.virtualTime != 0 { // one poll, and one call for the controls
+		if f.calls != 2 || f.virtualTime != 0 { // one Send call for the poll, and one for the control requests
 			t.Errorf("looked %d times in %s", f.calls, f.virtualTime)
 		}
 	}})
@@ -626,7 +626,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 		if len(f.Convergence) != 1 || f.Convergence[0].What != "the Service is created" || f.Convergence[0].Seconds < 4.9 || f.Convergence[0].Seconds > 7 {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
-		if hasControls(f.Result) {
+		if hasControlEvidence(f.Result) {
 			t.Error("controls were sent for a demand that is not silent")
 		}
 	}})
@@ -653,7 +653,7 @@ var _ = ginkgo.Describe("a demand on traffic", func() {
 			case p.To.Addr().String() != "10.96.0.8":
 				return fakeCandidate.respondWithoutProxy(p)
 			}
-			return answerFrom(pods[request/recheckRequests%2].Name) // a small sample reaches only one pod, which is allowed
+			return answerFrom(pods[request/maxRecheckRequests%2].Name) // a small sample reaches only one pod, which is allowed
 		}
 		net.Expect(ctx, "a node has gone",
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(podNamed("a"))},
@@ -676,7 +676,7 @@ var _ = ginkgo.Describe("a demand on traffic that nobody meets", func() {
 			"✓  host of node-0  10.1.0.1:8080/TCP",
 		},
 		extraAssertions: func(t *testing.T, f checkRun) {
-			if !slices.Contains(f.Evidence, Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControls(f.Result) {
+			if !slices.Contains(f.Evidence, Evidence{Name: "diagnosis of 10.96.0.7:80", Value: "the rules of 10.96.0.7:80"}) || len(f.Evidence) != 2 || !hasControlEvidence(f.Result) {
 				t.Errorf("evidence %+v: not the controls and the diagnosis of what is unmet alone", f.Evidence)
 			}
 			if len(f.Convergence) > 0 {
@@ -729,7 +729,7 @@ func TestDemandsOnTrafficAreJudged(t *testing.T) {
 	if len(found) == 0 || len(found) != len(wantResults) {
 		t.Fatalf("%d of %d checks ran", len(found), len(wantResults))
 	}
-	for name, want := range wantResults { // the map is filled only once Ginkgo has built its tree
+	for name, want := range wantResults { // wantResults is complete only now, after Ginkgo has built its spec tree
 		t.Run(name, func(t *testing.T) {
 			f, ok := found[name]
 			if !ok {

@@ -41,6 +41,6 @@ func (m *invariants) resetTracking() {
 	defer m.bands.mu.Unlock()
 	m.bands.maxPendingAllocations.Store(0)
 	for _, p := range m.bands.pools {
-		clear(p.taken)
+		clear(p.takenValues)
 	}
 }

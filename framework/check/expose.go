@@ -36,7 +36,8 @@ func (n *Network) ExposeApart(ctx context.Context, service func() *corev1.Servic
 	return nil
 }
 
-// freshIPAttempts exceeds the number of addresses that any check releases. That suffices, because each failed attempt keeps its address taken.
+// freshIPAttempts is how many Services ExposeApart may create to get a cluster IP that the check has not used. Each failed attempt keeps
+// a reused address taken, so it is enough to exceed the number of addresses that any check releases.
 const freshIPAttempts = 20
 
 func (n *Network) trackService(svc *corev1.Service) *corev1.Service {
@@ -46,11 +47,11 @@ func (n *Network) trackService(svc *corev1.Service) *corev1.Service {
 	defer n.mu.Unlock()
 	n.usedClusterIPs[svc.Spec.ClusterIP] = true
 	n.noteTrafficPolicy(svc)
-	n.noteLaterPorts(svc)
+	n.noteNonFirstPorts(svc)
 	return svc
 }
 
-// create adapts a Service to the claim and the cluster, and creates it. Its name must be unique within the check.
+// create adapts a Service to the claimed features and the cluster, and creates it. The Service's name must be unique within the check.
 func (n *Network) create(ctx context.Context, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return n.createAsIs(ctx, n.withSafeNodePorts(ctx, n.withLoadBalancerSettings(n.withoutUnclaimedFeatures(svc))))

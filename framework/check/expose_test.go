@@ -65,9 +65,9 @@ func networkWithServer(server http.RoundTripper) *Network {
 
 // Setup requests must succeed against an API server that carries them out and then reports a timeout.
 func TestServicesAreInsistedOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // synctest's fake clock skips the pauses between retries
 		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", alreadyExistsCode: http.StatusConflict})
-		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", alreadyExistsCode: http.StatusUnprocessableEntity}) // its address is allocated
+		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusGatewayTimeout, message: "gave it up", alreadyExistsCode: http.StatusUnprocessableEntity}) // the retry gets a 422, because the first try allocated the cluster IP
 		assertSetupRequestsAreRetried(t, &timeoutServer{code: http.StatusForbidden, alreadyExistsCode: http.StatusConflict, message: `services "app" is forbidden: the server was unable to return a response in the time allotted, but may still be processing the request`})
 	})
 }
@@ -122,7 +122,7 @@ func TestRefusedArrangementsAreNotInsistedOn(t *testing.T) {
 
 // An API server that times out on every request must end the check, after some retries.
 func TestArrangementsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // synctest's fake clock skips the pauses between retries
 		for _, code := range []int{http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
 			asked := 0
 			n := networkWithServer(statusCodeTransport(func(string) int {

@@ -66,7 +66,8 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	return f
 }
 
-// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. See awaitUnless for failed.
+// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. If the assertion failed,
+// the parameter failed holds all the cases as they were last sent.
 func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
@@ -78,7 +79,7 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 		buffer = append(buffer[:0], seen...)
 		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.recapExpectation(buffer), seen) })
 		pass.Unconfirmed = !confirmed
-		note(func(l *ledger) { l.passes = append(l.passes, pass) })
+		note(func(l *ledger) { l.passedCases = append(l.passedCases, pass) })
 	}
 }
 
@@ -203,7 +204,8 @@ func (s *Subject) completeFacts(c *verdict.Case) {
 	if s.object != nil {
 		f.Field = strings.Trim(recap.FieldName(s.name.format)+"."+f.Field, ".")
 	}
-	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") { // the value may differ between runs, like a count, a name or a resourceVersion
+	// Omit a value that may differ between runs, such as a count, a name or a resourceVersion.
+	if f.Field == "" && f.Request == "" || f.Request == "" && strings.HasPrefix(f.Field, "metadata.") {
 		f.Value = ""
 	}
 	if svc, ok := s.object.(*corev1.Service); ok && svc != nil {
@@ -231,7 +233,7 @@ func (r *running) addCheckFacts(o *Outcome) {
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
 			r.cp.journal.withClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
-			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits it if a helper Service has no affinity
+			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // cluster.Shared omits sessionAffinity if a helper Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}
 	}

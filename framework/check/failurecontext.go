@@ -118,7 +118,7 @@ func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *Outcome) *verdict.Con
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	all, at := j.requests(o.Evidence, false)
-	for _, m := range j.rejected { // the check may have gone on, and failed again in the same way
+	for _, m := range j.rejected { // find the response that this failure quotes, which need not be the check's last rejected one
 		if m.message != "" && strings.Contains(o.Evidence, m.message) {
 			at = slices.Index(all, m.entry)
 		}
@@ -127,7 +127,7 @@ func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *Outcome) *verdict.Con
 		sent := func(e *entry) bool {
 			return e.method+" "+e.target == o.Observations[0].Request && e.code == o.Observations[0].Observed.Status
 		}
-		for i := len(all) - 1; i >= 0 && (at < 0 || !sent(all[at])); i-- { // the check may have gone on after this failure
+		for i := len(all) - 1; i >= 0 && (at < 0 || !sent(all[at])); i-- { // search backward, because the check may have sent more requests after this failure
 			if sent(all[i]) {
 				at = i
 			}

@@ -62,7 +62,7 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
-// expectsFailure reports whether a wait may end early: the check is known to fail, its set-up has worked, and limit is the default.
+// expectsFailure reports whether a wait may end early. That requires a check that is known to fail, a successful set-up, and the default time limit.
 func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
@@ -74,7 +74,7 @@ func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 
 // Observation is the result of one case.
 type Observation struct {
-	// Outcomes is nil if the case needs something that the implementation does not claim, or the environment lacks.
+	// Outcomes is nil if the case was skipped, because it needs an unclaimed feature or something that the environment lacks.
 	Outcomes []candidate.Outcome
 	// Failure is the failure message, a table of the expected and observed result. It is empty if the case passed.
 	Failure string
@@ -127,7 +127,7 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 		p.probes = append(p.probes, s.cases[i].probe())
 	}
 	silent, _ := p.sendScouts(ctx, indexesUpTo(len(s.cases)))
-	outcomes := n.sendUnlessKnown(ctx, silent, p.probes)
+	outcomes := n.sendProbesWithoutOutcomes(ctx, silent, p.probes)
 	n.notePasses(s.cases, nil, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }

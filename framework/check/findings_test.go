@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("Await", func() {
 			}
 			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.virtual = false // the advance requests of casePoller.sendScouts are sent only on a real clock
+		net.virtual = false // sendScouts, which probes each case once before the full sample, runs only on a real clock
 		seen := net.Await(ctx, "a change", time.Nanosecond,
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 			Case{From: Host("node-0"), To: slow, Want: AnsweredBy(podNamed(pod.Name))},

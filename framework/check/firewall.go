@@ -25,8 +25,8 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 		if c.Want.Silent || c.Want.Met(outcomes[i]) || !slices.ContainsFunc(outcomes[i], dropped) {
 			continue
 		}
-		for _, path := range n.underlyingPaths(ctx, &c) {
-			if _, open := n.openPaths.Load(n.nodePortPath(&path[0])); open || tried[path[0]] {
+		for _, path := range n.controlProbesPerPath(ctx, &c) {
+			if _, open := n.openPaths.Load(n.udpNodePortKey(&path[0])); open || tried[path[0]] {
 				continue
 			}
 			tried[path[0]] = true
@@ -38,11 +38,11 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 	}
 }
 
-// verifyKnownFirewall runs verifyNoFirewall after a tenth of the wait, if advance requests timed out over a protocol that the network
-// was found to block before the run. It saves the rest of a wait that would end with the same control.
-func (p *casePoller) verifyKnownFirewall(ctx context.Context) {
+// verifyNoFirewallEarly tests for a firewall early, after a tenth of the time limit, so that a blocked check need not wait for the whole limit.
+// It tests only cases whose first request (the scout) timed out, over a protocol that was found to be blocked before the run.
+func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if p.hasTestedFirewall || p.elapsed < p.within/10 {
+	if p.hasTestedFirewall || p.elapsed < p.timeLimit/10 {
 		return
 	}
 	var cases []Case
@@ -56,28 +56,28 @@ func (p *casePoller) verifyKnownFirewall(ctx context.Context) {
 	p.verifyNoFirewall(ctx, cases, outcomes)
 }
 
-// noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. A later control request cannot always prove that:
-// it relies on an ICMP error, and failing probes use up the one per second that Linux sends to each client (net.ipv4.icmp_ratelimit).
+// noteOpenPath remembers that a client's UDP traffic reaches the node ports of a node. A later control request cannot always prove that, because
+// it needs an ICMP error. Linux sends each client only one error per second (net.ipv4.icmp_ratelimit), and failing probes use that up.
 func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome) {
 	if n.description.Tier != "cluster" {
 		return
 	}
 	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }
-	if path := n.nodePortPath(p); path.To.IsValid() && slices.ContainsFunc(outcomes, reached) {
+	if path := n.udpNodePortKey(p); path.To.IsValid() && slices.ContainsFunc(outcomes, reached) {
 		n.openPaths.Store(path, true)
 	}
 }
 
-// nodePortPath returns a map key with the client and node address of a UDP node port probe. For any other probe it returns the zero value.
-func (n *Network) nodePortPath(p *candidate.Probe) candidate.Probe {
+// udpNodePortKey returns a map key with the client and node address of a UDP node port probe. For any other probe it returns the zero value.
+func (n *Network) udpNodePortKey(p *candidate.Probe) candidate.Probe {
 	if p.Protocol != corev1.ProtocolUDP || !n.isNodePort(&Case{To: p.To}) {
 		return candidate.Probe{}
 	}
 	return candidate.Probe{From: p.From, To: netip.AddrPortFrom(p.To.Addr(), 0)}
 }
 
-// underlyingPaths returns control probes for each network path that c relies on. A path is open if a probe is answered or refused.
-func (n *Network) underlyingPaths(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
+// controlProbesPerPath returns control probes for each network path that c relies on. A path is open if a probe is answered or refused.
+func (n *Network) controlProbesPerPath(ctx context.Context, c *Case) (paths [][]candidate.Probe) {
 	ginkgo.GinkgoHelper()
 	direct := candidate.Probe{From: c.From, Protocol: c.probe().Protocol, Count: 1, Timeout: 5 * time.Second, Repeats: udpRetransmissions}
 	if node := n.sharedNodeWithAddress(c.To.Addr()); node != "" && n.isNodePort(c) && !c.From.Balanced {

@@ -71,7 +71,7 @@ var _ = ginkgo.Describe("a wait for UDP in a network that was found to block it"
 				fakeCandidate.respond = func(candidate.Probe, int) candidate.Outcome { return outcomeWith(candidate.Dropped) }
 			}
 			udp := Case{From: Host("node-0"), To: serviceVIP, Protocol: corev1.ProtocolUDP, Want: AnsweredBy(backend)}
-			p := &casePoller{Network: net, cases: []Case{udp}, probes: []candidate.Probe{udp.probe()}, within: ConvergenceBound, elapsed: c.elapsed}
+			p := &casePoller{Network: net, cases: []Case{udp}, probes: []candidate.Probe{udp.probe()}, timeLimit: ConvergenceBound, elapsed: c.elapsed}
 			p.poll(ctx, false)
 			ginkgo.Fail("the wait goes on")
 		}, c.want)

@@ -33,7 +33,7 @@ type foreignMetadata struct {
 	foreignKeys        map[string]bool // the label keys, annotation keys and finalizers that other writers added
 	isAddedAfterCreate map[string]bool // for each new key, whether it first appeared after its Service was created
 	providerFinalizers map[string]bool // the finalizers of load balancer providers, which checks see and wait for
-	healthListeners    map[types.NamespacedName]healthCheckPortState
+	healthCheckPorts   map[types.NamespacedName]healthCheckPortState
 	versions           map[types.UID][]seenVersion
 	releaseTimes       map[string]time.Time // when a delayed deletion released each address and node port
 	mayFill            bool                 // the check has exclusive use of the Service CIDR and node ports, and may exhaust them
@@ -46,7 +46,7 @@ type foreignMetadata struct {
 func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace string) bool) *foreignMetadata {
 	f := &foreignMetadata{
 		ownsNamespace: ownsNamespace, foreignKeys: map[string]bool{}, isAddedAfterCreate: map[string]bool{}, providerFinalizers: map[string]bool{candidate.BalancerCleanup: true},
-		healthListeners: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
+		healthCheckPorts: map[types.NamespacedName]healthCheckPortState{}, versions: map[types.UID][]seenVersion{}, releaseTimes: map[string]time.Time{},
 	}
 	if a != nil {
 		for _, key := range slices.Concat(a.Labels, a.Annotations, a.Finalizers) {
@@ -58,8 +58,8 @@ func newForeignMetadata(a *candidate.Admission, ownsNamespace func(namespace str
 
 // seenVersion maps a real resourceVersion to the one shown to the check. It holds digests of the visible and the hidden part of that Service.
 type seenVersion struct {
-	version, shown string
-	own, foreign   [sha256.Size]byte
+	version, shownVersion        string
+	visibleDigest, foreignDigest [sha256.Size]byte
 }
 
 // serviceState is a Service as the check sees it.
@@ -68,22 +68,22 @@ type serviceState struct {
 	Spec, Status json.RawMessage
 
 	version                 string            // the real resourceVersion
-	foreign                 metav1.ObjectMeta // what was taken out of Metadata
+	foreign                 metav1.ObjectMeta // the metadata of other writers, which was removed from Metadata
 	heldByForeignFinalizers bool              // the Service is being deleted, and only foreign finalizers remain
 	touchedByOtherWriter    bool              // another writer has added metadata since the Service was created
 }
 
-var metadataPattern = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
+var mayContainMetadataPattern = regexp.MustCompile(`labels|annotations|finalizers|^k8s\x00`)
 
-func (f *foreignMetadata) noteSent(body []byte) {
-	if metadataPattern.Match(body) {
+func (f *foreignMetadata) noteSentBody(body []byte) {
+	if mayContainMetadataPattern.Match(body) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.sentBodies = append(f.sentBodies, bytes.ReplaceAll(body, []byte("~1"), []byte("/"))) // a JSON patch writes "/" in a key as "~1"
 	}
 }
 
-func (f *foreignMetadata) isCheckKey(key string) bool {
+func (f *foreignMetadata) isKeyOfCheck(key string) bool {
 	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
@@ -92,7 +92,7 @@ func (f *foreignMetadata) isCheckKey(key string) bool {
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return candidate.OwnFinalizer(name) || f.isCheckKey(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
+	return candidate.OwnFinalizer(name) || f.isKeyOfCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
 func (f *foreignMetadata) hasForeignKeys() bool {
@@ -101,7 +101,7 @@ func (f *foreignMetadata) hasForeignKeys() bool {
 	return len(f.foreignKeys) > 0
 }
 
-func (f *foreignMetadata) summary() string {
+func (f *foreignMetadata) describeOtherWriters() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	added := slices.DeleteFunc(slices.Sorted(maps.Keys(f.isAddedAfterCreate)), func(key string) bool { return !f.isAddedAfterCreate[key] })
@@ -113,7 +113,7 @@ func (f *foreignMetadata) summary() string {
 
 // isForeign reports whether a key belongs to another writer. A key is classified once, when it is first seen.
 func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
-	if f.isCheckKey(key) {
+	if f.isKeyOfCheck(key) {
 		return false
 	}
 	if _, seen := f.isAddedAfterCreate[key]; !seen && !f.foreignKeys[key] {
@@ -130,7 +130,7 @@ func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
 // isForeignEntry reports whether an entry of managedFields owns a foreign key and no part of the spec.
 func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 	for key := range f.foreignKeys {
-		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isCheckKey(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
+		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isKeyOfCheck(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
 			return true
 		}
 	}
@@ -150,13 +150,13 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 	isForeign := func(key string) bool { return f.isForeign(&s, key) }
 	var svcSpec corev1.ServiceSpec
 	if bytes.Contains(s.Spec, []byte(corev1.ServiceTypeLoadBalancer)) {
-		_ = json.Unmarshal(s.Spec, &svcSpec) // the check reports a malformed spec
+		_ = json.Unmarshal(s.Spec, &svcSpec) // a malformed spec is left for the check's assertions to report
 	}
 	if stored {
 		f.noteHealthCheck(m, &svcSpec)
 	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isCheckKey(key) {
+		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isKeyOfCheck(key) {
 			f.providerFinalizers[key] = true
 		}
 		return !f.providerFinalizers[key] && isForeign(key)
@@ -173,7 +173,7 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 	}
 	m.ResourceVersion = f.shownVersion(&s, stored)
 	if stored && !s.heldByForeignFinalizers && len(f.releaseTimes) > 0 {
-		for _, held := range s.allocations() {
+		for _, held := range s.allocatedIPsAndPorts() {
 			delete(f.releaseTimes, held)
 		}
 	}
@@ -187,18 +187,18 @@ func (f *foreignMetadata) shownVersion(s *serviceState, stored bool) string {
 		return cmp.Or(len(v.version)-len(version), strings.Compare(v.version, version))
 	})
 	if found {
-		return known[i].shown
+		return known[i].shownVersion
 	}
 	own := *s
 	own.Metadata.ResourceVersion, own.Metadata.ManagedFields = "", nil
 	v := seenVersion{s.version, s.version, sha256.Sum256(mustJSON(&own)), sha256.Sum256(mustJSON(&s.foreign))}
-	if i > 0 && known[i-1].own == v.own && known[i-1].foreign != v.foreign {
-		v.shown = known[i-1].shown
+	if i > 0 && known[i-1].visibleDigest == v.visibleDigest && known[i-1].foreignDigest != v.foreignDigest {
+		v.shownVersion = known[i-1].shownVersion
 	}
 	if stored {
 		f.versions[s.Metadata.UID] = slices.Insert(known, i, v)
 	}
-	return v.shown
+	return v.shownVersion
 }
 
 func mustJSON(value any) []byte {
@@ -247,7 +247,7 @@ func (s *serviceState) restoreForeignMetadata(metadata []byte) []byte {
 		})
 	}
 	for _, entry := range s.foreign.ManagedFields {
-		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // only if the update sends entries; otherwise the server keeps or clears them all
+		if bytes.Contains(metadata, []byte(`"fieldsV1"`)) { // if the update sends no managedFields entries, the server keeps or clears them all
 			appendTo("managedFields", entry)
 		}
 	}
@@ -282,7 +282,7 @@ func (f *foreignMetadata) hideInResponse(text []byte, stored bool) (hidden []byt
 
 func (f *foreignMetadata) hideInProtobuf(data []byte) []byte {
 	codec := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
-	decoded, _, _ := codec.Decode(data, nil, nil) // the check reports what cannot be decoded
+	decoded, _, _ := codec.Decode(data, nil, nil) // data that cannot be decoded is passed on unchanged, for the check to report
 	svc, ok := decoded.(*corev1.Service)
 	if !ok {
 		return data
@@ -318,9 +318,9 @@ func (f *foreignMetadata) hideInEvent(line []byte) []byte {
 	return editMember(line, "object", s.hide)
 }
 
-func (s *serviceState) allocations() []string {
+func (s *serviceState) allocatedIPsAndPorts() []string {
 	var svcSpec corev1.ServiceSpec
-	_ = json.Unmarshal(s.Spec, &svcSpec) // the check reports a malformed spec
+	_ = json.Unmarshal(s.Spec, &svcSpec) // a malformed spec is left for the check's assertions to report
 	all := append(slices.Clip(svcSpec.ClusterIPs), fmt.Sprint(svcSpec.HealthCheckNodePort))
 	for _, p := range svcSpec.Ports {
 		all = append(all, fmt.Sprint(p.NodePort))
@@ -331,7 +331,7 @@ func (s *serviceState) allocations() []string {
 func (f *foreignMetadata) noteReleased(s *serviceState) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, value := range s.allocations() {
+	for _, value := range s.allocatedIPsAndPorts() {
 		f.releaseTimes[value] = time.Now()
 	}
 }
@@ -345,7 +345,7 @@ func (f *foreignMetadata) isReleasePending(request, rejection []byte) bool {
 	full, taken := f.mayFill && bytes.Contains(rejection, []byte("is full")), bytes.Contains(rejection, []byte("already allocated"))
 	named := strings.FieldsFunc(string(request), func(r rune) bool { return strings.ContainsRune("\", []{}\n", r) })
 	for value, at := range f.releaseTimes {
-		// A check that fills a range has the server to itself, so the release is quick and a shorter time limit applies.
+		// A "range is full" error is retried for a shorter time: a check that fills a range has the server to itself, so releases are quick.
 		if full && time.Since(at) < 2*maxWriterDelay || taken && (slices.Contains(named, value) || slices.Contains(named, ":"+value)) {
 			return true
 		}

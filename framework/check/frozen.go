@@ -78,7 +78,7 @@ func symptomLinesOfMessage(message string) (cases []string) {
 	if !isTable {
 		return []string{collapseWhitespace(message)}
 	}
-	heading = heading[:max(0, strings.LastIndex(heading, "\n"))] // without the names of the columns
+	heading = heading[:max(0, strings.LastIndex(heading, "\n"))] // drop the last line, which holds the column names
 	for row := range strings.Lines("✗" + rows) {
 		if strings.HasPrefix(row, "✗") || strings.Contains(row, "more failing rows") && !strings.HasPrefix(row, "and 0 ") {
 			cases = append(cases, collapseWhitespace(heading+" "+cellSeparator.ReplaceAllString(strings.TrimSpace(row), " | ")))

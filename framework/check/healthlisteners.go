@@ -23,17 +23,18 @@ type healthCheckPortState struct {
 // noteHealthCheck tracks the health check node port of a stored Service. The caller holds f.mu.
 func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
 	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
-	if l, known := f.healthListeners[name]; known || s.HealthCheckNodePort != 0 {
-		f.healthListeners[name] = healthCheckPortState{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}
+	if l, known := f.healthCheckPorts[name]; known || s.HealthCheckNodePort != 0 {
+		f.healthCheckPorts[name] = healthCheckPortState{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}
 	}
 }
 
-// reopenHealthChecks recreates and deletes each Service that had lost its health check node port. It reports whether there were any.
+// reopenHealthChecks makes the proxy release leaked health check node ports: it recreates and deletes each Service that had lost that port.
+// It reports whether it created any Service.
 func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string) (created bool) {
 	cp.others.mu.Lock()
-	healthListeners := maps.Clone(cp.others.healthListeners)
+	healthCheckPorts := maps.Clone(cp.others.healthCheckPorts)
 	cp.others.mu.Unlock()
-	for name, l := range healthListeners {
+	for name, l := range healthCheckPorts {
 		if name.Namespace != namespace || !l.portRemoved {
 			continue
 		}
@@ -45,7 +46,7 @@ func (cp *ControlPlane) reopenHealthChecks(ctx context.Context, namespace string
 			svc.Spec.HealthCheckNodePort = l.port
 		}
 		if _, err := cp.client.CoreV1().Services(namespace).Create(ctx, svc, metav1.CreateOptions{}); err == nil {
-			_ = cp.client.CoreV1().Services(namespace).Delete(ctx, svc.Name, metav1.DeleteOptions{}) // the caller deletes what is left
+			_ = cp.client.CoreV1().Services(namespace).Delete(ctx, svc.Name, metav1.DeleteOptions{}) // if this fails, the caller's cleanup deletes the Service
 			created = true
 		}
 	}

@@ -75,7 +75,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	if m == nil || target == nil || q.Method != http.MethodPost && target[2] == "" || !write && len(query) > 0 || q.Context().Value(cleaningUp{}) != nil {
 		return func(int, []byte) {}
 	}
-	x := &serviceRequest{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, status: target[3] != ""}
+	x := &serviceRequest{invariants: m, entry: e, query: query, name: types.NamespacedName{Namespace: target[1], Name: target[2]}, isStatusSubresource: target[3] != ""}
 	if q.GetBody != nil {
 		if body, err := q.GetBody(); err == nil {
 			x.body, _ = io.ReadAll(body) // reading from memory cannot fail
@@ -99,10 +99,10 @@ type serviceRequest struct {
 	body                []byte
 	query               url.Values
 	name                types.NamespacedName
-	status              bool
+	isStatusSubresource bool
 
-	service *trackedService
-	before  trackedService
+	service              *trackedService
+	serviceBeforeRequest trackedService
 }
 
 func (x *serviceRequest) request() writes.Request {
@@ -126,7 +126,7 @@ func (x *serviceRequest) begin() {
 	if x.name.Name != "" {
 		x.services[x.name] = x.service
 	}
-	x.before = *x.service
+	x.serviceBeforeRequest = *x.service
 	if x.method != http.MethodGet {
 		x.service.begunWriteCount++
 	}
@@ -143,7 +143,7 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 			t.endedWriteCount++
 		}
 	}
-	if x.before.begunWriteCount != x.before.endedWriteCount || t.begunWriteCount != x.before.begunWriteCount+own || t.begunWriteCount != t.endedWriteCount {
+	if x.serviceBeforeRequest.begunWriteCount != x.serviceBeforeRequest.endedWriteCount || t.begunWriteCount != x.serviceBeforeRequest.begunWriteCount+own || t.begunWriteCount != t.endedWriteCount {
 		t.stored = nil
 		return nil
 	}
@@ -162,7 +162,7 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 			x.services[types.NamespacedName{Namespace: now.Namespace, Name: now.Name}] = t
 		}
 	}
-	old = x.before.stored
+	old = x.serviceBeforeRequest.stored
 	if old == nil || now == nil || old.UID != now.UID || code == http.StatusCreated {
 		return nil
 	}
@@ -176,22 +176,22 @@ func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
 	}
 	old := x.track(code, now)
 	switch {
-	case now == nil, old == nil && (code != http.StatusCreated || x.status):
-	case x.method == http.MethodGet || x.status:
-		if id := x.before.requirementIfChanged; !writes.Provisioned(&old.Spec) { // a load balancer provider may change the spec
-			if x.status {
+	case now == nil, old == nil && (code != http.StatusCreated || x.isStatusSubresource):
+	case x.method == http.MethodGet || x.isStatusSubresource:
+		if id := x.serviceBeforeRequest.requirementIfChanged; !writes.Provisioned(&old.Spec) { // a load balancer provider may change the spec
+			if x.isStatusSubresource {
 				id = spec.APIStatusKeepsSpec
 			}
 			x.reportDifferences(now, writes.Changed(old, now, "as before", id))
 		}
 	default:
 		w, err := x.request().Resolve(old)
-		if err != nil { // other checks test that malformed requests are rejected
+		if err != nil { // the request is malformed; other checks test that the server rejects such requests
 			return
 		}
 		x.reportDifferences(now, x.cluster.Compare(w, now))
 		if !x.query.Has("dryRun") {
-			for _, v := range x.bands.check(ctx, now, w) {
+			for _, v := range x.bands.findViolations(ctx, now, w) {
 				x.add(x.entry, v)
 			}
 			x.bands.adjustPendingAllocations(x.body, -1)

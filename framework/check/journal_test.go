@@ -129,7 +129,7 @@ func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
 		{AllOf(AnsweredBy(a), SeenFrom(client.Addresses[0])), roundRobin(3, by(a)), "a:8080:preserved", ""},
 		{AnsweredByEach(a, b), roundRobin(40, by(a)), "a:8080 b:8080", transcript.EachPod},
 		{AlwaysBySame(a, b), roundRobin(40, by(a), by(b)), "a:8080 b:8080", transcript.OnePod},
-		{Evenly(a, b), roundRobin(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can tell
+		{Evenly(a, b), roundRobin(400, by(a), by(a), by(a), by(a), by(b)), "", ""}, // only statistics can show an uneven spread, so no probe is scripted
 	} {
 		p, ok := topo.probe(&Case{From: FromPod(client), To: netip.MustParseAddrPort("10.96.0.9:80"), Want: c.want}, c.observed, true)
 		if ok != (c.allowed != "") || ok && (strings.Join(p.Allowed, " ") != c.allowed || p.Spread != c.spread) {

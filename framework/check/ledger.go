@@ -23,8 +23,8 @@ type ledger struct {
 	mu sync.Mutex
 	// blockRequirements are the requirements passed to the innermost running Deciding call. It is empty outside of Deciding.
 	blockRequirements []spec.ID
-	// assertions counts the assertions in the current Deciding block or, outside of Deciding, those made outside any block.
-	assertions int
+	// assertionCount is the number of assertions made in the running Deciding block. Between blocks, it is the number made outside all blocks.
+	assertionCount int
 	// usedDeciding is set once Deciding has been called. passedRequirements lists the requirements that a block or a case has proven.
 	usedDeciding       bool
 	passedRequirements []spec.ID
@@ -33,8 +33,8 @@ type ledger struct {
 	omitted []Omission
 	// partialProofReasons maps each requirement that the assertions prove only in part to the reason.
 	partialProofReasons map[spec.ID]string
-	// inconclusive maps each requirement that the check could neither pass nor fail to the reason.
-	inconclusive map[spec.ID]string
+	// inconclusiveReasons maps each requirement that the check could neither pass nor fail to the reason.
+	inconclusiveReasons map[spec.ID]string
 	// hadEnvironmentError is set if the check was ended by an error of the environment, rather than by a response of the implementation.
 	hadEnvironmentError bool
 	// stoppedEarly is set if FailWith ended the check before it had tested its declared requirements.
@@ -42,8 +42,8 @@ type ledger struct {
 	// findings are failures after which the check went on.
 	findings []Finding
 	// cases are the cases of the failed assertion that ended the check.
-	cases  []verdict.Case
-	passes []bug.Pass
+	cases       []verdict.Case
+	passedCases []bug.Pass
 	// pastSetUp is set once the check has changed or deleted something, or has seen traffic work.
 	pastSetUp bool
 	// converged is set once the controllers have done something that the check waited for.
@@ -67,7 +67,7 @@ func Guarded(f func()) {
 	completed = true
 }
 
-// endIfGoroutineFailed ends the check after a failure in one of its goroutines. Ginkgo reports only that first failure.
+// endIfGoroutineFailed ends the check if one of its goroutines has failed. Ginkgo reports the goroutine's failure, not the message below.
 func endIfGoroutineFailed() {
 	failed := false
 	note(func(l *ledger) { failed, l.goroutineFailed = l.goroutineFailed, false })
@@ -76,7 +76,8 @@ func endIfGoroutineFailed() {
 	}
 }
 
-// note calls the callback with the ledger of the running check, while holding its lock. It does nothing if no check is running.
+// note updates the ledger (the record of what the running check has proven): it locks the ledger and passes it to the callback.
+// The lock also guards the other fields of the running check that callbacks set. If no check is running, note does nothing.
 func note(change func(l *ledger)) {
 	if r := current; r != nil {
 		r.ledger.mu.Lock()
@@ -86,7 +87,7 @@ func note(change func(l *ledger)) {
 }
 
 // Asserted records that the check made an assertion. Call it for assertions that use ginkgo.Fail directly instead of Gomega.
-func Asserted() { note(func(l *ledger) { l.assertions++ }) }
+func Asserted() { note(func(l *ledger) { l.assertionCount++ }) }
 
 func noteError(err error) {
 	var status apierrors.APIStatus
@@ -114,19 +115,19 @@ func Deciding(assertions func(), ids ...spec.ID) {
 	var outer []spec.ID
 	var before int
 	note(func(l *ledger) {
-		outer, before = l.blockRequirements, l.assertions
-		l.blockRequirements, l.assertions, l.usedDeciding = ids, 0, true
+		outer, before = l.blockRequirements, l.assertionCount
+		l.blockRequirements, l.assertionCount, l.usedDeciding = ids, 0, true
 	})
-	assertions() // does not return after a failure
+	assertions() // a failed assertion panics, so the code below runs only if all of them passed
 	endIfGoroutineFailed()
 	note(func(l *ledger) {
-		if l.assertions > 0 || !current.declared.builtIn() {
+		if l.assertionCount > 0 || !current.declared.builtIn() {
 			l.passedRequirements = append(l.passedRequirements, ids...)
 		}
 		if len(outer) > 0 { // the assertions of a nested block count for the outer block too
-			before += l.assertions
+			before += l.assertionCount
 		}
-		l.blockRequirements, l.assertions = outer, before
+		l.blockRequirements, l.assertionCount = outer, before
 	})
 }
 
@@ -148,7 +149,7 @@ func Probing(id spec.ID, assertions func()) {
 	}
 }
 
-// markReassigned sets Formerly to the requirements under test in each failed case that counts against id instead. It returns cases.
+// markReassigned is for failed cases that count against id instead of the requirements under test. It stores the latter in Formerly.
 func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.subject(), id) {
@@ -177,10 +178,10 @@ func InPart(why string, ids ...spec.ID) {
 // Inconclusive marks requirement id as inconclusive, unless the check also fails it. The check continues, and need not have declared id.
 func Inconclusive(id spec.ID, why string) {
 	note(func(l *ledger) {
-		if l.inconclusive == nil {
-			l.inconclusive = map[spec.ID]string{}
+		if l.inconclusiveReasons == nil {
+			l.inconclusiveReasons = map[spec.ID]string{}
 		}
-		l.inconclusive[id] = why
+		l.inconclusiveReasons[id] = why
 	})
 }
 
@@ -199,14 +200,15 @@ func (r *running) subject() []spec.ID {
 func (r *running) hasAssertedAbout(id spec.ID) bool {
 	d := r.declared
 	return slices.Contains(r.passedRequirements, id) || !d.builtIn() ||
-		r.assertions > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
+		r.assertionCount > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
 }
 
 func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// recordGap marks the current requirements as not tested because their essential cases could not run. It ends the check if no others remain.
+// recordGap marks the current requirements as not tested because their essential cases could not run. If the check has no other
+// requirement to test, recordGap ends the check.
 func recordGap(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true

@@ -162,7 +162,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 	ginkgo.GinkgoHelper()
 	within, cache := Bounded(n.Patiently(bound)), cacheDetector{lookups: lookups, lastWrongAnswers: make([]candidate.Resolution, len(lookups))}
 	var got []candidate.Resolution
-	// ask sends every lookup the given number of times, and reports whether all answers were right. A wrong answer is left in got.
+	// ask sends every lookup the given number of times, and reports whether all answers were right. It stores a wrong answer in the variable got.
 	ask := func(times int) bool {
 		for batch := max(1, maxConcurrentQueries/max(1, len(lookups))); times > 0; times -= batch {
 			queries := slices.Repeat(lookups, min(times, batch))
@@ -211,7 +211,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 }
 
 const (
-	// dnsReplicas is the assumed number of DNS servers. Queries are repeated often enough to find one faulty server. kubeadm runs two.
+	// dnsReplicas is the assumed number of DNS servers (kubeadm runs two). Queries are repeated often enough to reach each of them.
 	dnsReplicas = 3
 	// maxConcurrentQueries keeps repeated queries from overflowing a server's socket buffer.
 	maxConcurrentQueries = 32

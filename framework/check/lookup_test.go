@@ -134,7 +134,7 @@ func bodyExpectingRecords(resolver func(candidate.Question) candidate.Resolution
 var _ = ginkgo.Describe("records", func() {
 	declareCheck("that are as demanded are met without a control", bodyExpectingRecords(func(q candidate.Question) candidate.Resolution { return answerWithAddresses(q.Name, "10.96.0.7") }, appLookup),
 		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
-			if hasControls(f.Result) || len(f.Convergence) != 1 || f.calls != 3 {
+			if hasControlEvidence(f.Result) || len(f.Convergence) != 1 || f.calls != 3 {
 				t.Errorf("%d looks, %+v", f.calls, f.Result)
 			}
 		}})
@@ -148,7 +148,7 @@ var _ = ginkgo.Describe("records", func() {
 			t.Errorf("convergence %+v", f.Convergence)
 		}
 	}})
-	// stale returns a resolver that gives an outdated address until the given time. The callback ttl gives that answer's TTL over time.
+	// stale returns a resolver that answers with an outdated address until the given time. The callback maps the elapsed time to that answer's TTL.
 	stale := func(until time.Duration, ttl func(spent time.Duration) int) func(candidate.Question) candidate.Resolution {
 		return func(q candidate.Question) candidate.Resolution {
 			if fakeCandidate.virtualTime >= until {
@@ -191,7 +191,7 @@ var _ = ginkgo.Describe("records", func() {
 		wantResult{verdict: Unknown, reason: "control: the cluster DNS does not respond to kubernetes.default.svc A: no answer"})
 	declareCheck("that are not there are absent beside a control", bodyExpectingRecords(resolverWithWorkingControl(emptyAnswer(candidate.NoName)), deletedServiceLookup),
 		wantResult{verdict: Conformant, extraAssertions: func(t *testing.T, f checkRun) {
-			if !hasControls(f.Result) {
+			if !hasControlEvidence(f.Result) {
 				t.Error("without a control")
 			}
 		}})

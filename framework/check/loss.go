@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a backend stalled
-// by load is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. Without a time limit, the cases
-// already had the long timeout, so only UDP cases, which had no retransmissions, and rate-limited rejections are retried.
+// retryLostRequests resends, with a longer timeout, the cases that failed only because a few requests timed out. A lost packet or a stalled backend
+// is not the implementation's fault, whereas a bug that drops every nth connection or a whole flow will recur. If the time limit is zero, the
+// first try already had the long timeout. Then only UDP cases, which had no retransmissions, and rate-limited rejections are retried.
 func (n *Network) retryLostRequests(ctx context.Context, within time.Duration, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	// ICMP errors are rate-limited per client, so each round retries only one case per client that expects a rejection.
@@ -80,7 +80,7 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 		return true // on a busy machine, a large payload can exceed the default timeout every time
 	}
 	if lost > 0 && c.Wire != "" {
-		return true // a case with Wire sends only one request, so one timeout is a small loss
+		return true // a case that sets Wire sends only one request, so a single timeout counts as "few"
 	}
 	unaccepted := 0 // timeouts after the handshake are not counted, because the backend may just be short of CPU
 	for _, o := range outcomes {
@@ -121,8 +121,8 @@ func sawRefusal(cases []Case, outcomes [][]candidate.Outcome, client candidate.C
 
 func isRefused(o candidate.Outcome) bool { return o.Result == candidate.Refused }
 
-// allFailuresMayBeRateLimited reports whether rate limiting can explain every case that is not met. The client must have seen some rejection:
-// before a change takes effect, a retry would only wait in vain.
+// allFailuresMayBeRateLimited reports whether ICMP rate limiting can explain every failed case. Each client must have been refused at least
+// once. Otherwise the proxy may not have applied the change yet, and a retry would only time out again.
 func allFailuresMayBeRateLimited(cases []Case, outcomes [][]candidate.Outcome) bool {
 	for i := range cases {
 		if !cases[i].Want.Met(outcomes[i]) && (!mayBeICMPRateLimited(&cases[i], outcomes[i]) || !sawRefusal(cases, outcomes, cases[i].From)) {

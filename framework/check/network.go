@@ -28,15 +28,14 @@ import (
 // fails, the environment is at fault and the check is inconclusive. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	laterPorts     sync.Map // the set of servicePorts that are not the first port of their Service
+	nonFirstPorts  sync.Map // the set of servicePorts that are not the first port of their Service
 	openPaths      sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
 	triedPaths     sync.Map // the set of optional paths that have worked or have been tried
 	plane          candidate.DataPlane
 	description    candidate.Description
-	virtual        bool
+	virtual        bool         // the implementation is simulated, and runs on a virtual clock
 	virtualElapsed atomic.Int64 // the time that has passed on the virtual clock
-	// timeoutFactor multiplies every time limit.
-	timeoutFactor int
+	timeoutFactor  int
 
 	mu                      sync.Mutex
 	pods                    []candidate.Pod              // the pods that are running
@@ -61,7 +60,6 @@ type Network struct {
 // BackendPort is the default port of backends.
 const BackendPort = 8080
 
-// defaultPorts are the ports of a pod that specifies none: TCP and UDP on BackendPort.
 var defaultPorts = []candidate.PodPort{
 	{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: BackendPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: BackendPort},
 }
@@ -95,7 +93,7 @@ func (n *Network) OwnNodes() candidate.NodeOwner {
 // proxies have caught up. Call the returned function to end the section.
 func (n *Network) Aside() (end func()) { return n.journal.aside() }
 
-// WithoutControllers stops the endpoint controllers, runs the callback, and starts them again. Keep it short: all checks share them.
+// WithoutControllers stops the endpoint controllers, runs the callback, and restarts them. Keep the callback short, because all checks share them.
 func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	ginkgo.GinkgoHelper()
 	n.journal.obstruct("the check restarts the endpoint controllers")
@@ -117,7 +115,7 @@ func (n *Network) Declared(d spec.Declarable) string {
 	return cmp.Or(spec.RequiredBy(setup.Profiles, d), n.description.Declarations[d])
 }
 
-// AddressOf returns the first address of the family; it is invalid if there is none.
+// AddressOf returns the first address of the given IP family, or the zero Addr if there is none.
 func AddressOf(addresses []netip.Addr, family corev1.IPFamily) netip.Addr {
 	for _, a := range addresses {
 		if a.Is4() == (family == corev1.IPv4Protocol) {

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// unreachableByDefault replaces Unreachable if the network returns the same error for any unassigned address: the proxy did nothing.
+// unreachableByDefault replaces the result Unreachable if any unassigned address gives the same error, so the error did not come from the proxy.
 const unreachableByDefault candidate.Result = "unreachable, like any unassigned address"
 
 // unassignedIPv4 and unassignedIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
@@ -20,7 +20,7 @@ var (
 	unassignedIPv6 = netip.MustParseAddr("2001:db8:dead::113")
 )
 
-// unassignedAddress returns an unused address in the IP family of the given one. It prefers the cluster's networks, so probes stay in them.
+// unassignedAddress returns an unused address in the IP family of the given address. It prefers the cluster's networks, so that probes do not leave them.
 func unassignedAddress(what *candidate.Description, like netip.Addr) netip.Addr {
 	for _, a := range what.Nobody {
 		if a.Is6() == like.Is6() {
@@ -89,7 +89,7 @@ type clientAndIPFamily struct {
 // icmpErrorForUnassignedAddress returns the ICMP error that the client of c gets for an unassigned address, or noICMPError if it gets none.
 func (n *Network) icmpErrorForUnassignedAddress(ctx context.Context, c *Case) string {
 	ginkgo.GinkgoHelper()
-	if n.isUnroutedExternal(c.From) { // this client may send only to nodes and load balancers
+	if n.isUnroutedExternalClient(c.From) { // this client may send only to nodes and load balancers
 		return noICMPError
 	}
 	key := clientAndIPFamily{c.From, c.To.Addr().Is6()}
@@ -113,5 +113,5 @@ func (n *Network) icmpErrorForUnassignedAddress(ctx context.Context, c *Case) st
 
 const noICMPError = "silence"
 
-// icmpErrorTimeout outlasts the kernel's rate limit of one ICMP error per second and client.
+// icmpErrorTimeout is how long to wait for an ICMP error. It allows for the kernel's limit of one error per second for each client.
 const icmpErrorTimeout = 3 * time.Second

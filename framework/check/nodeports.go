@@ -21,7 +21,8 @@ import (
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.workerNodePorts()
-	if safe := cp.safeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n { // these ports are safe to use, since on such a cluster no check allocates dynamically
+	// If only some node ports are safe on this cluster, use those. No check allocates dynamically there, so they need not be in the lower band.
+	if safe := cp.safeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n {
 		own = cp.workerPortsIn(*safe)
 	}
 	var held map[int32]bool
@@ -114,13 +115,13 @@ func (cp *ControlPlane) GrantsNodePort(ctx context.Context, port int32) (granted
 	return granted
 }
 
-// probeNodePort requests a node port, and leaves it free.
+// probeNodePort tests whether the server grants a node port, without keeping the port allocated.
 func (cp *ControlPlane) probeNodePort(ctx context.Context, port int32) Response {
 	ginkgo.GinkgoHelper()
 	probe := Service(cp.Name("probe"), OfType(corev1.ServiceTypeNodePort), WithPorts(corev1.ServicePort{Port: 80, NodePort: port}))
 	if isClaimed(spec.FeatureDryRun) && !cp.dryRunsLeak.Load() {
 		response := cp.Create(ctx, probe, DryRun())
-		if response.Accepted() { // repeat it to see whether dry runs leak the port; another requirement covers that bug
+		if response.Accepted() { // repeat the dry run to see whether the first one leaked the port; another requirement covers that bug
 			response = cp.Create(ctx, probe, DryRun())
 			cp.dryRunsLeak.Store(!response.Accepted())
 		}
@@ -203,7 +204,6 @@ func processSharePredicate(first, size, processes, process int) func(number int)
 	}
 }
 
-// shardAdvice returns the advice to append to an error about too few node ports, if the run is sharded.
 func shardAdvice() string {
 	if setup.Beside.Of == 0 {
 		return ""

@@ -21,7 +21,7 @@ func TestProcessesOfShardsShareNoNodePort(t *testing.T) {
 						has++
 					}
 				}
-				if has < 2 { // a check needs at most two
+				if has < 2 { // each process must get two node ports, the most that a check needs
 					t.Errorf("process %d of %d of shard %d of %d has %d numbers", p+1, n, i+1, len(processes), has)
 				}
 			}

@@ -87,8 +87,8 @@ func skip(reason verdict.Reason, text string) {
 	ginkgo.Skip(text)
 }
 
-// NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR is unsuitable. The argument which describes a
-// suitable one, such as "of at most a /20", and is appended to the advice "another --service-cidr".
+// NeedOtherServiceCIDR ends the check as not tested, because the Service CIDR is unsuitable. The first argument describes a
+// suitable CIDR, such as "of at most a /20", and is appended to the advice "another --service-cidr".
 func NeedOtherServiceCIDR(which, format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = verdict.OtherServiceCIDR })
@@ -105,7 +105,7 @@ func NeedSlow(format string, args ...any) {
 	LeaveUnjudged(BySlow, format, args...)
 }
 
-// LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. The argument by tells the
+// LeaveUnjudged ends the check as not tested: the requirement applies, but this run cannot test it. The first argument tells the
 // user what would make it testable, such as BySlow, and may be empty.
 func LeaveUnjudged(by, format string, args ...any) {
 	ginkgo.GinkgoHelper()
@@ -160,7 +160,7 @@ func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outc
 	if len(missing) == 0 {
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.SetupFailed, Evidence: candidate.SetupFailed + what.SetupErrors[n]}, n
 	}
-	// "Not applicable" takes precedence over "not tested". But without a data plane, the kind of proxy is unknown.
+	// If the data plane is missing, report only that, since the kind of proxy is unknown. Otherwise "not applicable" takes precedence over "not tested".
 	if slices.Contains(missing, spec.DataPlane) {
 		missing = []spec.Capability{spec.DataPlane}
 	}
@@ -173,7 +173,7 @@ func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outc
 	return Outcome{State: verdict.LeftOut, Evidence: cmp.Or(omissionByCapability[n].Reason, reason), TestedBy: cmp.Or(omissionByCapability[n].TestedBy, adviceByCapability[n])}, n
 }
 
-// needed ends the check if the candidate lacks a capability that it needs.
+// needed ends the check if the candidate (the implementation under test) lacks a capability that declaration d requires.
 func needed(what *candidate.Description, d *Declaration) {
 	ginkgo.GinkgoHelper()
 	switch o, missing := missingCapabilityOutcome(what, d); o.State {

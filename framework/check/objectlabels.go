@@ -43,7 +43,7 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 		switch {
 		case contentType == runtime.ContentTypeProtobuf:
-			body = editProtobuf(body, func(labels map[string]string) {
+			body = editProtobufLabels(body, func(labels map[string]string) {
 				for key, value := range l.labels {
 					if _, own := labels[key]; !own {
 						labels[key] = value
@@ -71,7 +71,7 @@ func (l labeling) RoundTrip(request *http.Request) (*http.Response, error) {
 		if err = errors.Join(err, response.Body.Close()); err != nil {
 			return nil, err
 		}
-		body = editProtobuf(body, func(labels map[string]string) { maps.DeleteFunc(labels, l.isAddedLabel) })
+		body = editProtobufLabels(body, func(labels map[string]string) { maps.DeleteFunc(labels, l.isAddedLabel) })
 		response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	}
 	return response, nil
@@ -83,8 +83,8 @@ func (l labeling) isAddedLabel(key, value string) bool {
 	return ok && required == value
 }
 
-// editProtobuf edits the labels of an object or of the items of a list. It returns anything else as it is.
-func editProtobuf(data []byte, edit func(labels map[string]string)) []byte {
+// editProtobufLabels edits the labels of an object or of the items of a list. It returns anything else as it is.
+func editProtobufLabels(data []byte, edit func(labels map[string]string)) []byte {
 	codec := protobuf.NewSerializer(apiclient.Scheme(), apiclient.Scheme())
 	decoded, _, err := codec.Decode(data, nil, nil)
 	if err != nil {

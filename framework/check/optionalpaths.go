@@ -29,13 +29,13 @@ var unservedPathOmission = Omission{Reason: "the implementation does not serve e
 // optionalPath returns the path of case c, and whether c may be skipped if the implementation does not serve that path.
 func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 	p := n.pathOf(c)
-	p.isLaterPort = false
+	p.isNonFirstPort = false
 	if c.ToExternalIP {
 		p.destinationKind = spec.FeatureExternalIPs
 	}
 	id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
 	// An external IP that is a node's own address is never optional: traffic to it arrives at that node, so the MUST requirement applies.
-	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.subject(), id) && !n.isNode(c.To.Addr())
+	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.subject(), id) && !n.isNodeAddress(c.To.Addr())
 }
 
 func (n *Network) isOnUnservedPath(c *Case) bool {
@@ -75,7 +75,7 @@ func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcom
 func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 	ginkgo.GinkgoHelper()
 	defer n.journal.aside()()
-	// Generated checks may be using every external address, so use a port that they do not.
+	// Generated checks may be using every external address, so share an address, on a port that those checks never use.
 	addresses := slices.Clone(n.plane.ExternalAddresses())
 	slices.Reverse(addresses)
 	to := netip.AddrPortFrom(AddressOf(addresses, n.PrimaryFamily()), plainPort-2)

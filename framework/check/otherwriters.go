@@ -48,7 +48,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	if path == nil || w.stuckDeletionMessage.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
 		return w.next.RoundTrip(request)
 	}
-	x := serviceExchange{otherWriters: w, request: request.Clone(request.Context()), root: path[1], service: path[2]}
+	x := serviceExchange{otherWriters: w, request: request.Clone(request.Context()), apiRoot: path[1], serviceURLPath: path[2]}
 	if accept := request.Header.Get("Accept"); strings.Contains(accept, "protobuf") && strings.Contains(accept, runtime.ContentTypeJSON) {
 		x.request.Header.Set("Accept", runtime.ContentTypeJSON)
 	}
@@ -58,11 +58,11 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 		if body, err = readAndClose(request.Body); err != nil {
 			return nil, err
 		}
-		w.noteSent(body)
+		w.noteSentBody(body)
 	}
 	if query := request.URL.Query().Get("watch"); query == "true" || query == "1" {
 		response, err := w.next.RoundTrip(x.request)
-		if err == nil && hasJSON(response) {
+		if err == nil && hasJSONBody(response) {
 			response.Body = &lineEditingReader{Closer: response.Body, lines: bufio.NewReader(response.Body), edit: w.hideInEvent}
 		}
 		return response, err
@@ -73,7 +73,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	if response.Header.Get("Content-Type") == runtime.ContentTypeProtobuf {
 		text = w.hideInProtobuf(text)
-	} else if hasJSON(response) && response.StatusCode < http.StatusMultipleChoices {
+	} else if hasJSONBody(response) && response.StatusCode < http.StatusMultipleChoices {
 		dryRun := request.URL.Query().Has("dryRun") || bytes.Contains(body, []byte(`"dryRun"`))
 		if hidden, leaving := w.hideInResponse(text, !dryRun); dryRun || request.Method == http.MethodGet || x.awaitDeletion(leaving) {
 			text = hidden
@@ -83,7 +83,7 @@ func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-func hasJSON(r *http.Response) bool {
+func hasJSONBody(r *http.Response) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), runtime.ContentTypeJSON)
 }
 
@@ -95,8 +95,8 @@ func readAndClose(body io.ReadCloser) ([]byte, error) {
 // serviceExchange handles one Service request from a check, including the extra reads and retries that other writers make necessary.
 type serviceExchange struct {
 	otherWriters
-	request       *http.Request
-	root, service string
+	request                 *http.Request
+	apiRoot, serviceURLPath string
 }
 
 func (x *serviceExchange) do(request *http.Request, body []byte) (*http.Response, []byte, error) {
@@ -117,7 +117,7 @@ func (x *serviceExchange) do(request *http.Request, body []byte) (*http.Response
 func (x *serviceExchange) read(service string) (*serviceState, int) {
 	request := x.request.Clone(x.request.Context())
 	request.Method, request.Body, request.GetBody, request.ContentLength = http.MethodGet, nil, nil, 0
-	request.URL.Path, request.URL.RawPath, request.URL.RawQuery = x.root+service, "", ""
+	request.URL.Path, request.URL.RawPath, request.URL.RawQuery = x.apiRoot+service, "", ""
 	request.Header.Set("Accept", runtime.ContentTypeJSON)
 	response, text, err := x.do(request, nil) //nolint:bodyclose // do closes it
 	if err != nil {
@@ -135,7 +135,7 @@ func (x *serviceExchange) poll(bound time.Duration, done func() bool) bool {
 
 // send sends the request. It retries after a conflict that only another writer caused, a quota rejection, or a delayed release of an address.
 func (x *serviceExchange) send(body []byte) (response *http.Response, text []byte, err error) {
-	sent, updates := body, x.service != "" && x.request.Method != http.MethodGet
+	sent, updates := body, x.serviceURLPath != "" && x.request.Method != http.MethodGet
 	if updates && (x.hasForeignKeys() || otherWriterActive.Load() || x.setsFinalizers(body)) {
 		sent = x.rebaseWrite(body, x.readAfterOtherWriter())
 	}
@@ -151,14 +151,14 @@ func (x *serviceExchange) send(body []byte) (response *http.Response, text []byt
 		if err != nil || !updates || response.StatusCode != http.StatusConflict {
 			return response, text, err
 		}
-		now, _ := x.read(x.service)
+		now, _ := x.read(x.serviceURLPath)
 		again := x.rebaseWrite(body, now)
 		if bytes.Equal(resourceVersionPattern.Find(again), resourceVersionPattern.Find(sent)) {
 			return response, text, nil
 		}
 		sent = again
 		if conflicts == maxConflictRetries {
-			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.summary())
+			return nil, nil, fmt.Errorf("another writer keeps changing the Service: %s", x.describeOtherWriters())
 		}
 		x.retriedWriteCount.Add(1)
 	}
@@ -171,7 +171,7 @@ var otherWriterActive atomic.Bool
 // because kube-apiserver can leak or release an address when two updates overlap. Other checks cover that bug.
 func (x *serviceExchange) readAfterOtherWriter() (now *serviceState) {
 	if !x.poll(maxWriterDelay, func() bool {
-		now, _ = x.read(x.service)
+		now, _ = x.read(x.serviceURLPath)
 		return now == nil || now.touchedByOtherWriter || !otherWriterActive.Load() || x.request.Method == http.MethodDelete
 	}) {
 		otherWriterActive.Store(false)
@@ -192,7 +192,7 @@ func (x *serviceExchange) rebaseWrite(body []byte, now *serviceState) []byte {
 		body = editMember(body, "metadata", now.restoreForeignMetadata)
 	}
 	if x.setsFinalizers(body) {
-		body = keepFinalizers(types.PatchType(x.request.Header.Get("Content-Type")), body, now, x.ownsFinalizer)
+		body = keepForeignFinalizers(types.PatchType(x.request.Header.Get("Content-Type")), body, now, x.ownsFinalizer)
 	}
 	return body
 }
@@ -201,19 +201,19 @@ func (x *serviceExchange) setsFinalizers(body []byte) bool {
 	return x.request.Method == http.MethodPut || x.request.Method == http.MethodPatch && bytes.Contains(body, []byte(`finalizers"`))
 }
 
-// keepFinalizers edits an update or patch that replaces metadata.finalizers, so that it removes only the finalizers that checks added.
-func keepFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn func(string) bool) []byte {
+// keepForeignFinalizers edits an update or patch that replaces metadata.finalizers, so that it removes only the finalizers that checks added.
+func keepForeignFinalizers(kind types.PatchType, body []byte, now *serviceState, isOwn func(string) bool) []byte {
 	others, own := partition(slices.Concat(now.Metadata.Finalizers, now.foreign.Finalizers), isOwn)
 	switch {
-	case len(others) == 0 || kind == types.ApplyPatchType: // an apply removes only what its manager owns
+	case len(others) == 0 || kind == types.ApplyPatchType: // server-side apply removes only the finalizers that its field manager owns
 		return body
-	case kind == types.StrategicMergePatchType: // a strategic merge patch merges this list
+	case kind == types.StrategicMergePatchType: // this patch type merges the list, so name the finalizers to delete
 		return bytes.Replace(body, []byte(`"finalizers":null`), append([]byte(`"$deleteFromPrimitiveList/finalizers":`), mustJSON(append([]string{}, own...))...), 1)
 	case kind == types.JSONPatchType:
 		return bytes.Replace(body, []byte(`"remove","path":"/metadata/finalizers"`), append([]byte(`"add","path":"/metadata/finalizers","value":`), mustJSON(others)...), 1)
 	}
 	return editMember(body, "metadata", func(metadata []byte) []byte {
-		// Make a merge patch conditional, since a controller may change its finalizers meanwhile. A PUT may omit resourceVersion on purpose.
+		// Add a resourceVersion to a merge patch, because a controller may change the finalizers meanwhile. A PUT may omit it on purpose, so it gets none.
 		if kind == types.MergePatchType && !resourceVersionPattern.Match(metadata) {
 			metadata = editMember(metadata, "resourceVersion", func([]byte) []byte { return mustJSON(now.version) })
 		}
@@ -235,7 +235,8 @@ func (x *serviceExchange) awaitDeletion(leaving []*serviceState) bool {
 		bound = maxReleaseDelay
 	}
 	for _, s := range leaving {
-		if !s.heldByForeignFinalizers && x.request.Method != http.MethodDelete { // DeleteCollection returns the Services without their deletionTimestamp
+		// Skip a Service that is not being deleted. A response to DELETE cannot show that, because DeleteCollection omits deletionTimestamp.
+		if !s.heldByForeignFinalizers && x.request.Method != http.MethodDelete {
 			continue
 		}
 		var now *serviceState

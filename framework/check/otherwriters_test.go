@@ -54,7 +54,7 @@ func TestCleanupRepairsAServiceThatNoControllerCanUpdate(t *testing.T) {
 		}}
 		client, err := apiclient.New(&rest.Config{
 			Host: "http://server", QPS: -1, ContentConfig: rest.ContentConfig{ContentType: "application/json"},
-			Transport: otherWriters{server, newForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, anyNamespace)},
+			Transport: otherWriters{server, newForeignMetadata(&candidate.Admission{Finalizers: []string{"example.com/guard"}}, ownsEveryNamespace)},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -77,7 +77,7 @@ func TestWritesKeepTheFinalizersOfOthers(t *testing.T) {
 		{types.StrategicMergePatchType, `{"metadata":{"finalizers":null}}`, `{"metadata":{"$deleteFromPrimitiveList/finalizers":["service-conformance/hold"]}}`},
 		{types.JSONPatchType, `[{"op":"remove","path":"/metadata/finalizers"}]`, `[{"op":"add","path":"/metadata/finalizers","value":["service.k8s.aws/resources"]}]`},
 	} {
-		if got := keepFinalizers(c.kind, []byte(c.body), now, candidate.OwnFinalizer); string(got) != c.want {
+		if got := keepForeignFinalizers(c.kind, []byte(c.body), now, candidate.OwnFinalizer); string(got) != c.want {
 			t.Errorf("%s: got %s, want %s", c.kind, got, c.want)
 		}
 	}

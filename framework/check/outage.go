@@ -18,16 +18,15 @@ import (
 // writeLog keeps a check's last writes before its first unanswered request, or before its end. If the API server turns
 // out to have gone down, one of these writes may be the cause.
 type writeLog struct {
-	mu    sync.Mutex
-	count int
-	last  []numberedWrite
-	// sawNoResponse is set once a request has gone unanswered.
+	mu            sync.Mutex
+	writeCount    int
+	lastWrites    []numberedWrite
 	sawNoResponse bool
 }
 
 type numberedWrite struct {
-	number int
-	at     time.Time
+	number     int
+	recordedAt time.Time
 	*entry
 }
 
@@ -45,9 +44,11 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 	if !l.sawNoResponse {
 		e.code = response.StatusCode
 	}
-	l.last = slices.DeleteFunc(l.last, func(w numberedWrite) bool { return !l.sawNoResponse || time.Since(w.at) > candidate.OutageDelay })
-	l.count++
-	l.last = append(l.last, numberedWrite{l.count, time.Now(), e})
+	l.lastWrites = slices.DeleteFunc(l.lastWrites, func(w numberedWrite) bool {
+		return !l.sawNoResponse || time.Since(w.recordedAt) > candidate.OutageDelay
+	})
+	l.writeCount++
+	l.lastWrites = append(l.lastWrites, numberedWrite{l.writeCount, time.Now(), e})
 }
 
 // noteOutage records the check's last writes if the API server went down right after them. It runs after the cleanup, because
@@ -55,10 +56,10 @@ func (l *writeLog) add(q *http.Request, response *http.Response, err error) {
 func (cp *ControlPlane) noteOutage() {
 	l := &cp.exposure.writes
 	l.mu.Lock()
-	last, lost := l.last, l.sawNoResponse
+	last, lost := l.lastWrites, l.sawNoResponse
 	l.sawNoResponse = true
 	l.mu.Unlock()
-	if len(last) == 0 || cp.disturbance(candidate.Use{Outage: lost, LastWrite: last[len(last)-1].at}) == "" {
+	if len(last) == 0 || cp.disturbance(candidate.Use{Outage: lost, LastWrite: last[len(last)-1].recordedAt}) == "" {
 		return
 	}
 	outage := &verdict.Outage{}

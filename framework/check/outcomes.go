@@ -19,7 +19,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// noAssertionReason is the reason given for a requirement about which the check made no assertion.
 const noAssertionReason = "the check made no assertion about it in this environment"
 
 // finalOutcome returns how the check ended. It is the default outcome for requirements that have no more specific result.
@@ -62,7 +61,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		r.transient, r.findings = true, nil
 		Record("not met", "%s", message)
 		return unknown("%s", r.shortOfMemory)
-	case r.finished && len(r.findings) > 0: // only the findings failed the check
+	case r.finished && len(r.findings) > 0: // the check ran to its end; the failures recorded along the way get separate outcomes
 		return Outcome{State: verdict.Held}
 	}
 	return Outcome{State: verdict.Violated, Evidence: message}
@@ -72,13 +71,13 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.finalOutcome(report)
 	outcomes := r.failedOutcomes(end)
-	r.result.Passed = bug.PassesOf(r.passes...)
+	r.result.Passed = bug.PassesOf(r.passedCases...)
 	if len(outcomes) > 0 {
 		r.noteFailureSettings(outcomes)
 		r.result.Failure = r.buildFailure(outcomes, end, location(report.Failure.Location))
 		r.addFailureContext(outcomes)
 	}
-	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusive)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
+	inconclusive := slices.DeleteFunc(slices.Sorted(maps.Keys(r.inconclusiveReasons)), func(id spec.ID) bool { return setup.unclaimed(id) != "" })
 	for _, id := range slices.Concat(r.declared.Requirements, inconclusive) {
 		if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Requirement == id }) {
 			o := r.outcomeOf(id, end)
@@ -145,8 +144,8 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	switch {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
-	case r.inconclusive[id] != "":
-		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusive[id]}
+	case r.inconclusiveReasons[id] != "":
+		return Outcome{State: verdict.Inconclusive, Reason: verdict.Precondition, Evidence: r.inconclusiveReasons[id]}
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:
@@ -190,7 +189,8 @@ func (r *running) setUpRequirementToBlame(subject []spec.ID) spec.ID {
 	return setUpRequirementOf(subject)
 }
 
-// setUpRequirementOf returns the Requirement.SetUp of the given requirements. It returns "" if any of them lacks a SetUp that the run can test.
+// setUpRequirementOf returns the requirement that the set-up of the given requirements relies on (Requirement.SetUp). It returns ""
+// if any of them has no SetUp that the run can test.
 func setUpRequirementOf(subject []spec.ID) (behind spec.ID) {
 	for _, id := range subject {
 		behind = spec.Default().Get(id).SetUp

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// baselineWaitFactor multiplies an assertion's time limit to give the time that lagging nodes get to program a trivial
-// (baseline) Service. If they take longer while other nodes pass, the check is inconclusive.
+// baselineWaitFactor limits how long lagging nodes may take to program a trivial (baseline) Service, as a multiple of the assertion's time limit.
+// If they take longer while other nodes pass, the check is inconclusive.
 const baselineWaitFactor = 4
 
 // measureProxyLatency tests whether the nodes with failing cases keep up with changes at all. It creates a trivial (baseline) Service and
@@ -28,8 +28,8 @@ func (n *Network) measureProxyLatency(ctx context.Context, within, forStartup ti
 	if len(lagging) == 0 {
 		return 0
 	}
-	// On a node that the check added, creating the baseline Service could trigger a resync that hides the bug under test, and never serving
-	// it could be that bug. So such a node gets no extra time. If it serves the baseline Service late, the check is inconclusive.
+	// A node that the check added gets no extra time: the baseline Service could trigger a resync that hides the bug under test. If that node serves
+	// the baseline Service late, the check is inconclusive. If it never does, the failure stands, because that could be the bug itself.
 	own := slices.ContainsFunc(lagging, func(node string) bool { return !n.isSharedNode(node) })
 	bound := within
 	if othersPass || own {

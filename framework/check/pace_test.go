@@ -13,13 +13,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// realTimeLimit is the time limit of the test assertions that wait on a real clock, so it is short.
 const realTimeLimit = 50 * time.Millisecond
 
 var _ = ginkgo.Describe("the pace of nodes", func() {
 	plain := netip.MustParseAddrPort("10.96.0.9:80")
-	// served sets up the fake nodes. Every node serves the Service under test, but the given node does so only once
-	// caughtUp returns true. A node serves the baseline Service, which measures its latency, if the follows callback accepts it.
+	// served sets up the fake nodes. Every node serves the Service under test, but the node in the parameter last does so only once caughtUp
+	// returns true. The first callback selects the nodes that serve the baseline Service, which measures their latency.
 	served := func(net *Network, last string, follows func(node string) bool, caughtUp func() bool) {
 		net.virtual = false
 		fakeCandidate.nextClusterIPs = []string{plain.Addr().String()}

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file decides which cases of an assertion can run. One that cannot is left out and recorded, and the rest go on.
+// This file decides which cases of an assertion can run. A case that cannot run is skipped and recorded, and the remaining cases still run.
 
 // The kinds of traffic that cannot be tested in some environments, each with its reason.
 var (
@@ -157,7 +157,7 @@ func (n *Network) noteTrafficPolicy(svc *corev1.Service) {
 	for _, p := range svc.Spec.Ports {
 		n.hasClusterPolicy[p.NodePort] = svc.Spec.ExternalTrafficPolicy != corev1.ServiceExternalTrafficPolicyLocal
 	}
-	n.hasClusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port answers all clients alike
+	n.hasClusterPolicy[svc.Spec.HealthCheckNodePort] = true // a health check node port responds to every client, as under the Cluster policy
 }
 
 func (n *Network) sharedNodeWithAddress(a netip.Addr) string {
@@ -169,8 +169,8 @@ func (n *Network) sharedNodeWithAddress(a netip.Addr) string {
 	return ""
 }
 
-// isUnroutedExternal reports whether a client is external and has no routes into the cluster, so it reaches only nodes and load balancers.
-func (n *Network) isUnroutedExternal(from candidate.Client) bool {
+// isUnroutedExternalClient reports whether a client is external and has no routes into the cluster, so it reaches only nodes and load balancers.
+func (n *Network) isUnroutedExternalClient(from candidate.Client) bool {
 	return (from.Gateway != "" || from.Balanced) && !n.description.Has(spec.RoutedClient)
 }
 
@@ -226,7 +226,7 @@ func (n *Network) essentialCaseGroups(s *caseSelection) []func(*Case) bool {
 		return groups
 	}
 	if !slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.Decides == "" }) {
-		return nil // all skipped cases test other requirements (see About), which simply do not pass
+		return nil // every skipped case tests another requirement (see About), and only that requirement stays unproven
 	}
 	for _, id := range current.subject() {
 		if feature := spec.Default().Get(id).Feature; isPathFeature(feature) {

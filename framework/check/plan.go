@@ -23,7 +23,7 @@ func allChecksIncludingExploring() []Declaration {
 	if declared.all == nil {
 		if declared.building == nil {
 			runs := inTurn
-			inTurn = []Setup{{Select: func(Declaration) bool { return false }}} // Ginkgo's specs are slow to build, and not needed
+			inTurn = []Setup{{Select: func(Declaration) bool { return false }}} // select no check, because the specs are slow to build and only the declarations are needed
 			preview()
 			inTurn, setup = runs, runs[0]
 		}
@@ -68,7 +68,7 @@ func (s *Setup) Each() iter.Seq2[*Declaration, string] {
 	}
 }
 
-// SerialOn reports whether the check must run alone. serviceCIDR is the CIDR that it runs on, and the parameter own is the cluster's.
+// SerialOn reports whether the check must run alone. The first argument is the Service CIDR that the check runs on, and the second is the cluster's CIDR.
 func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
@@ -76,8 +76,8 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 // Scheduling reports whether the check has the options Long and Exclusive.
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
-// FirstSlice marks the first, short part of a generated test plan, which uses all or most of the plan's values once. A run
-// starts such a check early, unless it takes over a minute.
+// FirstSlice marks a check as the first, short part of a generated test plan. That part tries all or most of the plan's values once, so a run
+// starts the check early, unless it takes over a minute.
 func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
 
 // IsFirstSlice reports whether the check was declared with the FirstSlice option.

@@ -27,9 +27,9 @@ func Progress(done, total int, unit string) {
 
 // stepReporter rate-limits the progress reports of the running check, and drops any that arrive after the check's result.
 type stepReporter struct {
-	mu   sync.Mutex
-	sink Sink // nil if no check is running, or Setup.ReportSteps is off
-	last Event
+	mu        sync.Mutex
+	sink      Sink // nil if no check is running, or Setup.ReportSteps is off
+	lastEvent Event
 }
 
 var stepReports stepReporter
@@ -40,7 +40,7 @@ func (r *stepReporter) follow(e Event, s *Setup) {
 	defer r.mu.Unlock()
 	r.sink = nil
 	if s.ReportSteps && e.Result == nil {
-		r.sink, r.last = s.Sink, e
+		r.sink, r.lastEvent = s.Sink, e
 	}
 }
 
@@ -49,10 +49,10 @@ func (r *stepReporter) send(s Step, now time.Time) {
 	defer r.mu.Unlock()
 	due := s.Wait >= minReportedWait
 	if s.Total > 0 {
-		due = now.Sub(r.last.Time) >= countReportInterval || s.Done == s.Total && r.last.Step != nil
+		due = now.Sub(r.lastEvent.Time) >= countReportInterval || s.Done == s.Total && r.lastEvent.Step != nil
 	}
 	if due && r.sink != nil {
-		r.last.Time, r.last.Step = now, &s
-		r.sink(r.last)
+		r.lastEvent.Time, r.lastEvent.Step = now, &s
+		r.sink(r.lastEvent)
 	}
 }

@@ -14,8 +14,8 @@ import (
 // maxAddressChanges is how many times ExpectAtPublished switches to new addresses. After that, the last addresses must work.
 const maxAddressChanges = 5
 
-// ExpectAtPublished is like ExpectWithin, for addresses that the implementation may replace, such as those of a load balancer. While the
-// cases fail, it calls the published callback. If that returns a different, non-empty list, it updates *addresses and starts over with casesAt.
+// ExpectAtPublished is like ExpectWithin, for addresses that the implementation may replace, such as those of a load balancer. While the cases fail,
+// it calls published(). If that returns a different, non-empty list, it updates *addresses, builds new cases with casesAt, and starts over.
 func (n *Network) ExpectAtPublished(ctx context.Context, what string, within time.Duration, addresses *[]netip.Addr, published func() []netip.Addr,
 	casesAt func([]netip.Addr) []Case,
 ) [][]candidate.Outcome {

@@ -14,11 +14,11 @@ import (
 
 // bulkNamespace tracks the namespace in which InBulk puts the next Service. An empty name stands for the check's main namespace.
 type bulkNamespace struct {
-	mu       sync.Mutex
-	name     string
-	services int
-	added    []string
-	of       sync.Map // the namespace of each Service in an added namespace, by Service name
+	mu           sync.Mutex
+	name         string
+	serviceCount int
+	added        []string // the namespaces that InBulk has created
+	of           sync.Map // maps a Service name to its namespace, for Services outside the check's main namespace
 }
 
 // InBulk returns an option for a check that creates hundreds of Services. On a user's cluster, it spreads them over
@@ -29,9 +29,9 @@ func (cp *ControlPlane) InBulk(ctx context.Context) ServiceOption {
 		b := &cp.bulk
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.services++
-		if cp.usersCluster && b.services > perNamespace {
-			b.name, b.services = cp.NewNamespace(ctx), 1
+		b.serviceCount++
+		if cp.usersCluster && b.serviceCount > perNamespace {
+			b.name, b.serviceCount = cp.NewNamespace(ctx), 1
 			b.added = append(b.added, b.name)
 		}
 		svc.Namespace = b.name

@@ -12,7 +12,7 @@ import (
 )
 
 func TestReadsAreSentAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // the pauses take no time
+	synctest.Test(t, func(t *testing.T) { // synctest's fake clock skips the pauses between retries
 		for _, c := range []struct {
 			method, path string
 			refusals     int // how many 504 responses come first
@@ -52,21 +52,21 @@ func TestReadsThatAreBrokenOffAreSentAgain(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := (reads{server}).RoundTrip(q); server.sent != sent || (err == nil) != (sent == 2) {
-				t.Errorf("%v: sent %d times, want %d; %v", broken, server.sent, sent, err)
+			if _, err := (reads{server}).RoundTrip(q); server.requestCount != sent || (err == nil) != (sent == 2) {
+				t.Errorf("%v: sent %d times, want %d; %v", broken, server.requestCount, sent, err)
 			}
 		}
 	})
 }
 
 type failOnceTransport struct {
-	err  error
-	sent int
+	err          error
+	requestCount int
 }
 
 func (b *failOnceTransport) RoundTrip(*http.Request) (*http.Response, error) {
-	b.sent++
-	if b.sent == 1 {
+	b.requestCount++
+	if b.requestCount == 1 {
 		return nil, b.err
 	}
 	return &http.Response{StatusCode: http.StatusOK}, nil

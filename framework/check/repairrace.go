@@ -52,7 +52,7 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 }
 
 func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper) {
-	if !x.mayAllocate() || x.status || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
+	if !x.mayAllocate() || x.isStatusSubresource || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
 		return
 	}
 	if svc := x.serviceGainingAddress(); svc != nil {
@@ -106,13 +106,13 @@ func (c *serverClock) waitUntilSecondEnds(created time.Time, get *http.Request, 
 	}
 	err := wait.PollUntilContextTimeout(get.Context(), time.Second/8, time.Second, true, func(context.Context) (bool, error) {
 		if response, err := send(get); err == nil {
-			_, _ = readBody(response) // so that the connection is reused
+			_, _ = readBody(response) // drain the body, so that the connection is reused
 			response.Body.Close()
 			c.now, _ = http.ParseTime(response.Header.Get("Date"))
 		}
 		return c.now.After(created), nil
 	})
-	if err != nil && get.Context().Err() == nil { // a whole second has passed, whatever the header says
+	if err != nil && get.Context().Err() == nil { // the poll timed out after a whole second, so the creation second is over whatever the Date header says
 		c.now = created.Add(time.Second)
 	}
 }

@@ -85,7 +85,7 @@ func (e *entry) decode() {
 	if e.contentType == runtime.ContentTypeProtobuf {
 		e.contentType, e.body = runtime.ContentTypeJSON, protobufToJSON(e.body)
 	}
-	if e.method == http.MethodDelete && bytes.Count(e.body, []byte(":")) <= 2 { // options with only a kind and an API version
+	if e.method == http.MethodDelete && bytes.Count(e.body, []byte(":")) <= 2 { // drop DeleteOptions that hold only kind and apiVersion
 		e.contentType, e.body = "", nil
 	}
 }

@@ -23,8 +23,8 @@ type podAction struct {
 }
 
 type probesSent struct {
-	what     string
-	within   time.Duration
+	what     string        // the change that the assertion waited for, such as "the Service is created"
+	within   time.Duration // the assertion's time limit
 	cases    []Case
 	outcomes [][]candidate.Outcome
 	failed   bool
@@ -150,13 +150,13 @@ func addressTexts(addresses []netip.Addr) (texts []string) {
 	return texts
 }
 
-// topology holds the nodes and pods that can take part in a connection.
 type topology struct {
 	nodes []candidate.Node
 	pods  []candidate.Pod
 }
 
-// step returns a transcript step with the probes that a reproduction script can send. For a failed assertion, only the failed probes are kept.
+// step converts a traffic assertion to a transcript step, with the probes that a reproduction script can send. For a failed assertion,
+// only the failed probes are kept.
 func (t *topology) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {

@@ -34,7 +34,7 @@ func Restricted(r candidate.Restriction) bool {
 	return true
 }
 
-// NeedUnrestricted ends the check as not tested if the cluster has a restriction.
+// NeedUnrestricted ends the check as not tested if the cluster has restriction r.
 func NeedUnrestricted(r candidate.Restriction) {
 	ginkgo.GinkgoHelper()
 	if Restricted(r) {
@@ -52,7 +52,7 @@ func (o Omission) endCheck() {
 // findOverwrittenStatus detects a controller that overwrites the status of LoadBalancer Services of any class, as the one in k3s does. It
 // writes the status of a Service whose class nothing implements, adds an EndpointSlice, and watches whether the status changes.
 func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace string, found *candidate.Admission) {
-	const reaction = 3 * time.Second // verifyIngressStatus detects a slower controller later
+	const reaction = 3 * time.Second // how long to watch; verifyIngressStatus catches a slower controller during the checks
 	services, svc := cp.client.CoreV1().Services(namespace), Service("status", OfType(corev1.ServiceTypeLoadBalancer))
 	svc.Spec.Selector, svc.Spec.LoadBalancerClass, svc.Spec.AllocateLoadBalancerNodePorts = nil, new(NoLoadBalancerClass), new(false)
 	svc, err := candidate.Create(ctx, services, svc)
@@ -63,7 +63,7 @@ func findOverwrittenStatus(ctx context.Context, cp *ControlPlane, namespace stri
 		_, err = candidate.Create(ctx, cp.client.DiscoveryV1().EndpointSlices(namespace), newEndpointSlice(svc.Name, svc, cp.PrimaryFamily()))
 	}
 	if err != nil {
-		return // the checks will find out why
+		return // ignore the error here: the checks will run into it and report it
 	}
 	_ = wait.PollUntilContextTimeout(ctx, retryPause, reaction, false, func(ctx context.Context) (bool, error) {
 		now, err := services.Get(ctx, svc.Name, metav1.GetOptions{})

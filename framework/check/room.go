@@ -19,7 +19,7 @@ import (
 // headroomFactor*n are free. With this value, a check that needs 64 addresses fits in a /24.
 const headroomFactor = 3
 
-// Backends declares that the check runs up to n pods per node on a two-node cluster. It is needed only above candidate.UsualBackends.
+// Backends declares that the check runs up to n pods per node on a two-node cluster. Use it only if n exceeds candidate.UsualBackends.
 func Backends(n int) Option { return func(d *Declaration) { d.backends = n } }
 
 // PreferExclusive is like Exclusive if the candidate can provide a dedicated control plane. Otherwise, as on a cluster with

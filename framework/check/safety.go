@@ -83,7 +83,7 @@ func (cp *ControlPlane) withSafeNodePorts(ctx context.Context, svc *corev1.Servi
 	svc, used := svc.DeepCopy(), cp.NodePortsInUse(ctx)
 	free := slices.DeleteFunc(cp.workerPortsIn(*cp.safeNodePorts), func(port int32) bool { return used[port] })
 	for i, field := range hazard.DynamicNodePorts(svc) {
-		if i < len(free) { // if none is left, the transport from guard blocks the request
+		if i < len(free) { // if no safe port is left, the field stays unset and cp.guard blocks the request
 			*field = free[i]
 		}
 	}

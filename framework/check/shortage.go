@@ -16,9 +16,9 @@ var totalMemoryStallTime = memory.Stalled
 
 // memoryMeter is a reading of totalMemoryStallTime at the start of an interval.
 type memoryMeter struct {
-	began   time.Time
-	stalled time.Duration
-	known   bool
+	startTime        time.Time
+	stallTimeAtStart time.Duration
+	isStallTimeKnown bool
 }
 
 func meterMemory() memoryMeter {
@@ -36,9 +36,9 @@ func (r *running) noteShortage(since memoryMeter) {
 // describeShortage describes the memory pressure since the meter started. It returns "" if the pressure was low or cannot be measured.
 func (m *memoryMeter) describeShortage() string {
 	stalled, known := totalMemoryStallTime()
-	stalled -= m.stalled
-	passed := time.Since(m.began)
-	if !m.known || !known || stalled < time.Duration(maxMemoryStallShare*float64(passed)) {
+	stalled -= m.stallTimeAtStart
+	passed := time.Since(m.startTime)
+	if !m.isStallTimeKnown || !known || stalled < time.Duration(maxMemoryStallShare*float64(passed)) {
 		return ""
 	}
 	return fmt.Sprintf("this machine was short of memory: processes stalled on memory for %.0f of %.0f s", stalled.Seconds(), passed.Seconds())

@@ -13,7 +13,7 @@ import (
 func TestShortageOfMemory(t *testing.T) {
 	for name, c := range map[string]struct {
 		known   bool
-		stalled time.Duration // out of the ten seconds that pass
+		stalled time.Duration // the time stalled on memory during the test's ten seconds
 		want    string
 	}{
 		"enough":         {true, 900 * time.Millisecond, ""},
@@ -23,7 +23,7 @@ func TestShortageOfMemory(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			before := totalMemoryStallTime
 			defer func() { totalMemoryStallTime = before }()
-			total := time.Hour // since the machine started
+			total := time.Hour // the stall time that accumulated before the test
 			totalMemoryStallTime = func() (time.Duration, bool) { return total, c.known }
 			meter := meterMemory()
 			time.Sleep(10 * time.Second)

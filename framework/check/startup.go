@@ -15,8 +15,8 @@ const maxStartupTime = baselineWaitFactor * ConvergenceBound
 
 type proxyStartup struct {
 	deadline time.Time
-	// served holds the paths on which a case has passed since the proxy started. A failure on one of them gets no extra time.
-	served map[trafficPath]bool
+	// servedPaths holds the paths on which a case has passed since the proxy started. A failure on one of them gets no extra time.
+	servedPaths map[trafficPath]bool
 }
 
 // startupRecorder wraps a NodeOwner. It logs each action in the journal, and tells the Network when a proxy starts.
@@ -63,11 +63,11 @@ func (n *Network) noteStartup(node string) {
 	if n.startups == nil {
 		n.startups = map[string]proxyStartup{}
 	}
-	n.startups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), served: map[trafficPath]bool{}}
+	n.startups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), servedPaths: map[trafficPath]bool{}}
 }
 
-// noteServed records the paths on which cases have passed. It ignores cases that expect no answer, which also pass without a proxy.
-func (n *Network) noteServed(cases []Case) {
+// noteServedPaths records the paths on which cases have passed. It ignores cases that expect no answer, which also pass without a proxy.
+func (n *Network) noteServedPaths(cases []Case) {
 	if n.virtual {
 		return
 	}
@@ -75,7 +75,7 @@ func (n *Network) noteServed(cases []Case) {
 		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
 		if s, ok := n.startups[node]; ok && !cases[i].Want.Silent {
-			s.served[p] = true
+			s.servedPaths[p] = true
 		}
 		n.mu.Unlock()
 	}
@@ -87,7 +87,7 @@ func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
-		if s, ok := n.startups[node]; ok && !s.served[p] {
+		if s, ok := n.startups[node]; ok && !s.servedPaths[p] {
 			left = max(left, time.Until(s.deadline))
 		}
 		n.mu.Unlock()

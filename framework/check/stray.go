@@ -40,7 +40,7 @@ func (cp *ControlPlane) removeStrays(ctx context.Context) error {
 			continue
 		}
 		if _, err := cp.client.CoreV1().Services(parent.Namespace).Get(ctx, parent.Name, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-			continue // the Service exists, or the check will run into the same error
+			continue // the Service exists, or the Get failed with an error that the check will run into too
 		}
 		err := addresses.Delete(ctx, object.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &object.UID}})
 		if err == nil {

@@ -23,14 +23,13 @@ import (
 // It is formatted only if the assertion fails, and does not change the message that a known deviation's `symptom` regexp matches.
 type Subject struct {
 	name, step, expected, observed lazyText
-	// object is the API object whose field is asserted on, and remark is the description of that assertion.
-	object   any
-	remark   string
-	response *Response
-	kind     string
+	// object is the API object whose field is asserted on, and assertionDescription describes that assertion.
+	object               any
+	assertionDescription string
+	response             *Response
+	kind                 string // the kind of wrong result, such as bug.Leaked
 }
 
-// lazyText is a format string with its arguments. It is formatted only when needed.
 type lazyText struct {
 	format string
 	args   []any
@@ -47,13 +46,13 @@ func (s *Subject) After(format string, args ...any) *Subject {
 	return s
 }
 
-// Expected replaces the text that is derived from the matcher.
+// Expected sets what the failure message shows as expected, instead of a description of the matcher.
 func (s *Subject) Expected(format string, args ...any) *Subject {
 	s.expected = lazyText{format, args}
 	return s
 }
 
-// Observed replaces the text that is derived from the actual value.
+// Observed sets what the failure message shows as observed, instead of the actual value.
 func (s *Subject) Observed(format string, args ...any) *Subject {
 	s.observed = lazyText{format, args}
 	return s
@@ -106,7 +105,7 @@ func (s *Subject) failedCase(message string) verdict.Case {
 	return s.completeCase(c)
 }
 
-// completeCase returns c with the subject's name, step, request and replacement texts filled in.
+// completeCase returns c with the subject's name, step and request filled in, and any texts set with Expected and Observed.
 func (s *Subject) completeCase(c verdict.Case) verdict.Case {
 	s.completeFacts(&c)
 	name := s.name.String()
@@ -121,8 +120,8 @@ func (s *Subject) completeCase(c verdict.Case) verdict.Case {
 	if object, ok := s.object.(metav1.Object); ok && object.GetName() != "" {
 		c.Subject += " of " + reflect.TypeOf(object).Elem().Name() + " " + object.GetName()
 	}
-	if s.remark != "" && !strings.Contains(c.Subject, s.remark) {
-		c.Subject += " (" + s.remark + ")"
+	if s.assertionDescription != "" && !strings.Contains(c.Subject, s.assertionDescription) {
+		c.Subject += " (" + s.assertionDescription + ")"
 	}
 	c.Step = cmp.Or(s.step.String(), c.Step)
 	c.Expected.Text, c.Observed.Text = cmp.Or(s.expected.String(), c.Expected.Text), cmp.Or(s.observed.String(), c.Observed.Text)
@@ -157,10 +156,10 @@ func Field(object any, path string, indexes ...any) (any, *Subject) {
 	return v.Interface(), &Subject{name: lazyText{path, indexes}, object: object}
 }
 
-// StatusCode returns the HTTP status code of a response with its subject, like Field.
+// StatusCode returns the HTTP status code of a response, and a Subject that describes it. Pass both to Expect, as with Field.
 func StatusCode(a Response) (int, *Subject) { return a.Code, As("the response").Got(a) }
 
-// Warnings returns the warnings of a response with their subject, like Field.
+// Warnings returns the warnings of a response, and a Subject that describes them. Pass both to Expect, as with Field.
 func Warnings(a Response) ([]string, *Subject) { return a.Warnings, As("Warning headers").Got(a) }
 
 // fieldNamed returns the field of a struct that has this name in JSON, or the zero Value.

@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// surroundingsTimeout is how long FindSurroundings waits for a response before it reports silence.
 const surroundingsTimeout = 3 * time.Second
 
 // FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result

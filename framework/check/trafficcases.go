@@ -68,7 +68,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {
-	case n.isPod(c.To):
+	case n.isPodAddress(c.To):
 		to.Kind = verdict.ToPod
 	case feature == spec.FeatureNodePort:
 		to.Kind = verdict.ToNodePort

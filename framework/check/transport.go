@@ -37,7 +37,7 @@ func restConfig(a candidate.Access) (*rest.Config, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.Proxy = nil // a server without a kubeconfig is local, so no HTTP proxy applies
 	t.MaxIdleConnsPerHost = connectionsPerServer
-	t.IdleConnTimeout = 0 // a new handshake with a busy server costs more than an idle connection
+	t.IdleConnTimeout = 0 // keep idle connections open, because a new TLS handshake with a busy server is slow
 	t.TLSHandshakeTimeout = patiently(t.TLSHandshakeTimeout)
 	t.TLSClientConfig = &tls.Config{InsecureSkipVerify: a.Insecure, MinVersion: tls.VersionTLS12} //nolint:gosec // the kubeconfig of the user says so
 	if len(a.CA) > 0 {

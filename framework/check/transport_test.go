@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// A service account token is rotated during a run, so the file takes precedence.
+// A service account token is rotated during a run, so the token file takes precedence over a fixed token.
 func TestRequestsCarryTheTokenOfTheFile(t *testing.T) {
 	var carried string
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { carried = r.Header.Get("Authorization") }))

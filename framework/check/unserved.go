@@ -144,9 +144,9 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 	return svc, err
 }
 
-// await reports whether the backend answers some probe before the limit. With answered=false, it waits for an unanswered probe.
+// await reports whether the backend answers some probe within the time limit. If the parameter answered is false, it waits for an unanswered probe.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
-	clock := &planeClock{pass: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
+	clock := &planeClock{sleep: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
 	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
@@ -164,7 +164,7 @@ func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered 
 
 // planeClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
 type planeClock struct {
-	pass    func(time.Duration) error
+	sleep   func(time.Duration) error
 	elapsed time.Duration
 	err     error
 }
@@ -172,5 +172,5 @@ type planeClock struct {
 func (c *planeClock) Elapsed() time.Duration { return c.elapsed }
 
 func (c *planeClock) Sleep(d time.Duration) {
-	c.elapsed, c.err = c.elapsed+d, errors.Join(c.err, c.pass(d))
+	c.elapsed, c.err = c.elapsed+d, errors.Join(c.err, c.sleep(d))
 }

@@ -14,7 +14,7 @@ import (
 
 const notSetText = "not set"
 
-// Limits for a failure message: the entries shown of a list or map, and the differing fields shown of two structs.
+// A failure message shows at most this many entries of a list or map, and this many differing fields of two structs.
 const (
 	maxListedEntries     = 24
 	maxListedDifferences = 6

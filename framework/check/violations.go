@@ -16,7 +16,7 @@ import (
 
 // Violation is an API response that contradicts what package writes predicts for a Service.
 type Violation struct {
-	// Breaks lists the violated requirements, the most specific first. The violation is reported under one with the highest level.
+	// Breaks lists the violated requirements, the most specific first. The violation is reported under a requirement of the highest level (MUST first).
 	Breaks []spec.ID
 	// Formerly lists further requirements under which earlier releases of the suite reported this violation.
 	Formerly []spec.ID
@@ -140,7 +140,7 @@ func (v *Violation) isSelected() bool {
 // Report records a violation returned by Trial as a failure of its requirement. The check continues.
 func (cp *ControlPlane) Report(v Violation) {
 	if v.requirement() != "" && v.isSelected() {
-		recordFailureAndContinue(cp.finding(v))
+		recordFailureAndContinue(cp.findingForViolation(v))
 	}
 }
 
@@ -150,11 +150,11 @@ func (cp *ControlPlane) FailsRun(v Violation) bool {
 	if id == "" || !v.isSelected() || spec.Default().Get(id).Level != spec.Must || KnownInAnyForm(id) {
 		return false
 	}
-	facts := cp.finding(v).Observations[0].Facts
+	facts := cp.findingForViolation(v).Observations[0].Facts
 	return !slices.ContainsFunc(v.Breaks, func(broken spec.ID) bool { return KnownBug(broken, facts) })
 }
 
-func (cp *ControlPlane) finding(v Violation) Finding {
+func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 	wrong := v.requests[len(v.requests)-1]
 	cp.journal.mu.Lock()
 	request := wrong.request()
@@ -197,14 +197,14 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 	})
 }
 
-// conclude reports the violations that the invariants found in addition to the check's own assertions. Each worker
-// reports a bug only once, because otherwise a wrong default would fail every check.
+// conclude reports the violations that the invariants found in addition to the check's own assertions. Each worker reports a bug
+// only once, because otherwise one bug, such as a wrong default value, would fail every check.
 func (m *invariants) conclude() {
 	for _, v := range m.swapViolations(nil) {
 		if m.isAlreadyReported(&v) || !v.isSelected() || !current.declared.builtIn() {
 			continue
 		}
-		f := m.cp.finding(v)
+		f := m.cp.findingForViolation(v)
 		facts := &f.Observations[0].Facts
 		facts.When, facts.Request = "", "" // cleared because they depend on which check sees the bug first
 		if _, again := setup.violated.Load(fmt.Sprint(f.Requirement, *facts)); !again && current.isUndisturbed() {

@@ -24,7 +24,7 @@ type Want struct {
 	Still *Want
 	// Silent is set if a client without any connectivity would pass too. Control requests then verify the client's connectivity.
 	Silent bool
-	// ConnectionRefused is set if a rejection is expected. An Unreachable result counts, unless unassigned addresses give the same error.
+	// ConnectionRefused is set if a rejection is expected. Unreachable counts as a rejection, unless unassigned addresses give the same error.
 	ConnectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
@@ -33,15 +33,15 @@ type Want struct {
 	readableText string
 }
 
-// recheckRequests is the maximum number of requests that are sent to confirm a pass, if the expectation allows a small sample.
-const recheckRequests = 4
+// maxRecheckRequests is the maximum number of requests that are sent to confirm a pass, if the expectation allows a small sample.
+const maxRecheckRequests = 4
 
-// recheckExpectation returns the expectation for a small sample. ok is false if confirming takes as many requests as the first poll.
+// recheckExpectation returns the expectation for confirming a pass with a few requests. ok is false if confirming needs a full sample.
 func (w *Want) recheckExpectation() (still Want, ok bool) {
 	switch {
 	case w.Still != nil:
 		return *w.Still, true
-	case w.Shots > 0 && w.Shots <= recheckRequests:
+	case w.Shots > 0 && w.Shots <= maxRecheckRequests:
 		return *w, true
 	}
 	return Want{}, false

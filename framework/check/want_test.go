@@ -24,7 +24,6 @@ func numberedPods(n int) []candidate.Pod {
 	return pods
 }
 
-// answerFrom returns an answer from the named pod on port 8080, which saw the client as 10.0.0.1.
 func answerFrom(name string) candidate.Outcome {
 	return candidate.Outcome{Result: candidate.Answered, Pod: podNamed(name).PodName, PodPort: 8080, Source: netip.MustParseAddrPort("10.0.0.1:40000")}
 }
@@ -191,7 +190,7 @@ func TestShotsOfAnsweredByEachFollowFromTheBound(t *testing.T) {
 func TestShotsOfAlwaysBySameFollowFromTheBound(t *testing.T) {
 	for n := 2; n <= 32; n++ {
 		w := AlwaysBySame(numberedPods(n)...)
-		if p := math.Pow(1/float64(n), float64(w.Shots-1)); p > FalseAlarm*(1+1e-12) { // 10 pods meet the bound exactly
+		if p := math.Pow(1/float64(n), float64(w.Shots-1)); p > FalseAlarm*(1+1e-12) { // allow for rounding, because with 10 pods p equals FalseAlarm exactly
 			t.Errorf("%d pods: without affinity all of %d shots meet the same with probability %g", n, w.Shots, p)
 		}
 	}
@@ -287,7 +286,7 @@ func TestSecondLookIsSound(t *testing.T) {
 				t.Fatal("is looked at again with as many shots")
 			}
 			for range 1000 {
-				if os := drawAnswers(r, recheckRequests, w.right, equalWeight); !still.Met(os) {
+				if os := drawAnswers(r, maxRecheckRequests, w.right, equalWeight); !still.Met(os) {
 					t.Fatalf("few shots make a false alarm: %s", describeOutcomes(os))
 				}
 			}
@@ -303,7 +302,7 @@ func TestSecondLookIsSound(t *testing.T) {
 			t.Errorf("%s: few shots do not decide what takes many", name)
 		}
 	}
-	few := Want{Shots: recheckRequests, Met: unordered.Met}
+	few := Want{Shots: maxRecheckRequests, Met: unordered.Met}
 	if _, ok := few.recheckExpectation(); !ok {
 		t.Error("a demand that takes few shots is not looked at again")
 	}
