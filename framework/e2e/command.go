@@ -53,8 +53,8 @@ func (c *Command) WithOpts(opts ...support.ClusterOpts) support.E2EClusterProvid
 // SetDefaults does nothing, because there are no defaults.
 func (c *Command) SetDefaults() support.E2EClusterProvider { return c }
 
-// Create runs the create command, and returns the path of the kubeconfig once every node is ready. If it fails or ctx ends, it runs the
-// teardown, and the error says where the logs are. It rejects any args, and a cluster with the wrong Service CIDR.
+// Create runs the create command, and returns the path of the kubeconfig once every node is ready. If that fails or ctx ends, Create runs the
+// teardown, and the error says where the logs are. It also fails if args is not empty, or if the cluster has the wrong Service CIDR.
 func (c *Command) Create(ctx context.Context, args ...string) (string, error) {
 	if err := errors.Join(c.optionErr, rejectArguments("a cluster command", args)); err != nil {
 		return "", err
@@ -78,7 +78,6 @@ func (c *Command) CreateWithConfig(ctx context.Context, file string) (string, er
 	return c.Create(ctx)
 }
 
-// checkServiceCIDR returns an error if the cluster does not have the requested Service CIDR.
 func (c *Command) checkServiceCIDR(ctx context.Context, kubeconfig string) error {
 	if c.command.ServiceCIDR == "" {
 		return nil

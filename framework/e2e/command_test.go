@@ -12,7 +12,6 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// useTempDir makes providers keep their files in a directory of the test, and returns it.
 func useTempDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -18,7 +18,7 @@ import (
 func Example() {
 	var testenv env.Environment
 
-	_ = func(m *testing.M) { // TestMain
+	_ = func(m *testing.M) { // in a real test file, this is func TestMain
 		config, err := envconf.NewFromFlags()
 		if err != nil {
 			log.Fatal(err)
@@ -31,7 +31,7 @@ func Example() {
 		os.Exit(testenv.Run(m))
 	}
 
-	_ = func(t *testing.T) { // TestServices
+	_ = func(t *testing.T) { // in a real test file, this is func TestServices
 		testenv.Test(t, e2e.Features(t, e2e.Options{})...)
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The labels of a feature. Its name is the ID of its requirement.
+// The keys of the labels on each e2e-framework feature. A feature is named after the ID of its requirement.
 const (
 	LabelSuite   = "suite"   // a suite that has a check for the requirement: allocation, apischema or proxy
 	LabelArea    = "area"    // spec.Requirement.Area
@@ -199,7 +199,6 @@ func (r *sharedRun) selectedChecks(config *envconf.Config) (names []string, all 
 	return slices.Compact(names), all
 }
 
-// isNameSelected reports whether e2e-framework selects a feature or assessment with this name.
 func isNameSelected(name string, required, skipped *regexp.Regexp) bool {
 	return (required == nil || required.MatchString(name)) && (skipped == nil || !skipped.MatchString(name))
 }

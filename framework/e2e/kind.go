@@ -84,14 +84,14 @@ func (k *Kind) SetDefaults() support.E2EClusterProvider {
 	return k
 }
 
-// Create creates the cluster, and returns the path of its kubeconfig once the nodes, the proxy and DNS are ready. If it fails or ctx
-// ends, it deletes the cluster, and the error says where the logs are. It rejects any args, and a name that is in use.
+// Create creates the cluster, and returns the path of its kubeconfig once the nodes, the proxy and DNS are ready. If that fails or ctx ends, Create
+// deletes the cluster, and the error says where the logs are. It also fails if args is not empty, or if the cluster name is in use.
 func (k *Kind) Create(ctx context.Context, args ...string) (string, error) {
 	if err := rejectArguments("creating a kind cluster", args); err != nil {
 		return "", err
 	}
 	k.SetDefaults()
-	return k.createFrom(ctx, "")
+	return k.createFromConfigFile(ctx, "")
 }
 
 // CreateWithConfig is like Create, but uses a kind configuration file instead of the options, unless file is empty.
@@ -99,10 +99,10 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 	if file == "" {
 		return k.Create(ctx)
 	}
-	return k.createFrom(ctx, file)
+	return k.createFromConfigFile(ctx, file)
 }
 
-func (k *Kind) createFrom(ctx context.Context, file string) (string, error) {
+func (k *Kind) createFromConfigFile(ctx context.Context, file string) (string, error) {
 	o := k.options
 	o.Name = k.name
 	return k.create(func(dir, logs string) (runningCluster, string, error) {

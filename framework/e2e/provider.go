@@ -14,7 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// runningCluster is a cluster that has been created, such as a kindcluster.Cluster.
 type runningCluster interface {
 	LoadImageArchive(ctx context.Context, archive string) error
 	ExportLogs(ctx context.Context, folder string) error
@@ -29,7 +28,7 @@ type baseProvider struct {
 	kubeconfig string          // empty while there is no cluster
 }
 
-// create creates the cluster by calling start, with a directory for its files and one for the logs of a failed start.
+// create creates the cluster by calling the callback, with one directory for the cluster's files and one for the logs of a failed start.
 func (p *baseProvider) create(start func(dir, logs string) (runningCluster, string, error)) (string, error) {
 	switch {
 	case p.name == "":
@@ -117,8 +116,7 @@ func (p *baseProvider) ExportLogs(ctx context.Context, folder string) error {
 	return nil
 }
 
-// Destroy deletes the cluster and its files, if a cluster exists. After a failure, call it again, or `conformance
-// cleanup` removes what is left.
+// Destroy deletes the cluster and its files, if a cluster exists. If it fails, call it again or run `conformance cleanup`.
 func (p *baseProvider) Destroy(ctx context.Context) error {
 	if p.cluster == nil {
 		return nil
