@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the longest fill", func() {
 })
 
 var _ = ginkgo.Describe("bands", func() {
-	declareBandEdgeCheck() // declared next to the checks that fill a CIDR, so that they reuse its API servers
+	declareBandEdgeCheck() // declared here so that it can reuse the API servers of the fill checks below
 	for _, want := range documentedCIDRSizes {
 		if !want.StartsEarly() {
 			declareFillCheck(want)

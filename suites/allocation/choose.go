@@ -34,11 +34,11 @@ func freeClusterIP(ctx context.Context, cp *check.ControlPlane) string {
 	return cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0].String()
 }
 
-// clusterIPAttempts is how many times a free cluster IP is requested before giving up. Another client may hold the IP briefly.
+// clusterIPAttempts is how many times a check requests a free cluster IP. It retries because another client may hold the IP briefly.
 const clusterIPAttempts = 3
 
-// requestIfFree sends a request for the given IP, and retries after a rejection. free is false if another Service has the IP.
-func requestIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix, address netip.Addr, request func() check.Response) (response check.Response, free bool) {
+// requestIPIfFree calls the callback to request the given IP, and retries after a rejection. The bool result is false if another Service has the IP.
+func requestIPIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefix, address netip.Addr, request func() check.Response) (response check.Response, free bool) {
 	ginkgo.GinkgoHelper()
 	for range clusterIPAttempts {
 		if cp.AddressesInUse(ctx, cidr)[address] {
@@ -52,10 +52,10 @@ func requestIfFree(ctx context.Context, cp *check.ControlPlane, cidr netip.Prefi
 	return response, !cp.AddressesInUse(ctx, cidr)[address]
 }
 
-// expectAllocatable asserts that a Service can request addr. It also passes if another Service already has addr.
-func expectAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
+// expectIPAllocatable asserts that a Service can request addr. It also passes if another Service already has addr.
+func expectIPAllocatable(ctx context.Context, cp *check.ControlPlane, addr netip.Addr) {
 	ginkgo.GinkgoHelper()
-	a, free := requestIfFree(ctx, cp, cp.CIDR(), addr, func() check.Response {
+	a, free := requestIPIfFree(ctx, cp, cp.CIDR(), addr, func() check.Response {
 		return cp.Create(ctx, check.Service(cp.Name("requested"), check.Unserved(), check.WithClusterIP(addr.String())))
 	})
 	if !free {

@@ -21,7 +21,6 @@ import (
 	"github.com/service-conformance/conformance/internal/util/rewatch"
 )
 
-// concurrentClientCount is the number of clients that compete in the checks of concurrent allocation.
 const concurrentClientCount = 32
 
 var _ = ginkgo.Describe("conflicts", func() {
@@ -68,7 +67,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 
 	check.It(spec.AllocUnique, "keeps cluster IPs unique while Services in two namespaces are created, changed and deleted",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			expectUniqueDuringChurn(ctx, cp, []string{cp.Namespace(), cp.NewNamespace(ctx)})
+			expectUniqueIPsDuringChurn(ctx, cp, []string{cp.Namespace(), cp.NewNamespace(ctx)})
 		})
 
 	check.It(spec.AllocConcurrentStatic, "assigns a clusterIP that 32 clients request concurrently to exactly one of them",
@@ -81,7 +80,7 @@ var _ = ginkgo.Describe("conflicts", func() {
 			Expect(check.Field(expectOneAccepted(responses, check.BeRefused()), "spec.clusterIP")).To(Equal(ip))
 			if alias := check.ExternalName("example.org"); cp.MayUse(alias) {
 				cp.RequestFreeClusterIP(ctx, cp.PrimaryFamily(), func(ip string) check.Response {
-					return raceUpdatesForValue(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
+					return raceUpdatesForIPOrPort(ctx, cp, spec.AllocUnique, fmt.Sprintf(`{"spec":{"type":"ClusterIP","externalName":null,"ports":[{"port":80}],"clusterIP":%q}}`, ip), alias)
 				})
 			}
 		})
@@ -183,7 +182,7 @@ func raceForLastIP(ctx context.Context, cp *check.ControlPlane, service func(i i
 	}), wantRejection)
 }
 
-// createConcurrently has each of the concurrent clients create one Service, and returns the responses.
+// createConcurrently creates concurrentClientCount Services in parallel, and returns the responses.
 func createConcurrently(ctx context.Context, cp *check.ControlPlane, service func(i int) *corev1.Service) []check.Response {
 	ginkgo.GinkgoHelper()
 	responses := make([]check.Response, concurrentClientCount)
@@ -191,9 +190,9 @@ func createConcurrently(ctx context.Context, cp *check.ControlPlane, service fun
 	return responses
 }
 
-// raceUpdatesForValue patches several Services at once to request the same cluster IP or node port, and asserts that at most one succeeds.
+// raceUpdatesForIPOrPort patches several Services at once to request the same cluster IP or node port, and asserts that at most one succeeds.
 // It returns a successful response, if any. All patches may be rejected, because kube-apiserver can leak the IP or port when it retries.
-func raceUpdatesForValue(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
+func raceUpdatesForIPOrPort(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	const clients = 6
 	names, responses := make([]string, clients), make([]check.Response, clients)
@@ -236,10 +235,9 @@ func acceptedServices(responses []check.Response) (created []*corev1.Service) {
 	return created
 }
 
-// allocationKeywords identify an error message about IP allocation. The documentation gives the meaning, but not the exact text.
+// allocationKeywords identify an error message about IP allocation. Checks match keywords because the exact message is not documented.
 var allocationKeywords = []string{"allocat", "address", "clusterip", "cluster ip", " ip ", "range"}
 
-// expectAllocationError asserts that the request was rejected with a message about IP allocation.
 func expectAllocationError(a check.Response) {
 	ginkgo.GinkgoHelper()
 	Expect(a).To(Or(check.BeRefused(), check.BeExhausted()), "the cluster IP cannot be allocated")
@@ -273,9 +271,9 @@ func nextAddedService(ctx context.Context, events *rewatch.Watch, created <-chan
 
 const churnStepCount = 48
 
-// expectUniqueDuringChurn randomly creates Services, deletes them and changes them to ExternalName. A create may
+// expectUniqueIPsDuringChurn randomly creates Services, deletes them and changes them to ExternalName. A create may
 // request a free cluster IP, a used IP, or no IP. After every step it asserts that no address belongs to two Services.
-func expectUniqueDuringChurn(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
+func expectUniqueIPsDuringChurn(ctx context.Context, cp *check.ControlPlane, namespaces []string) {
 	ginkgo.GinkgoHelper()
 	type key struct{ namespace, name string }
 	holds := map[key]string{} // the cluster IP of each Service, empty for type ExternalName

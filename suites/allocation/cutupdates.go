@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// timeoutsPerSweep is how many client timeouts one sweep tries. They range from almost zero to 1.5 times the duration of an update.
+	// timeoutsPerSweep is how many updates one sweep sends. Their client timeouts grow from almost zero to 1.5 times the duration of an update.
 	timeoutsPerSweep = 24
 	// The sweep is repeated up to maxSweeps times, until at least wantedDisconnects updates have been interrupted. If the server
 	// always responds before the client times out, the check passes.
@@ -47,7 +47,7 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 		}
 		before := services[0]
 		services = services[1:]
-		w := u.chooseValue(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
+		w := u.chooseIPOrPort(ctx, cp, cp.FreeNodePorts(ctx, 1)[0])
 		timeout := updateTime * time.Duration(1+i%timeoutsPerSweep) * 3 / 2 / timeoutsPerSweep
 		requestCtx, cancel := context.WithTimeout(ctx, timeout)
 		if i == 0 {
@@ -90,8 +90,8 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, disconnects)
 }
 
-// createServices returns Services to update. An update that allocates a cluster IP must not happen in the same clock second as the Service's
-// creation. For those updates, the Services are created in batches, so that one wait covers a whole batch.
+// createServices returns Services to update. If the update allocates a cluster IP, it must happen in a later clock second than the Service's
+// creation. In that case, createServices creates a batch of Services, and waits for the next second only once.
 func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
 	const batch = 5
 	for range batch {
@@ -104,26 +104,26 @@ func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlP
 	return services
 }
 
-func (w *requestedValue) isHeldBy(svc *corev1.Service) bool {
+func (w *requestedIPOrPort) isHeldBy(svc *corev1.Service) bool {
 	if w.ip != "" {
 		return slices.Contains(svc.Spec.ClusterIPs, w.ip)
 	}
 	return svc.Spec.HealthCheckNodePort == w.port || slices.ContainsFunc(svc.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == w.port })
 }
 
-// requestedValue is the free cluster IP or node port that an update requests.
-type requestedValue struct {
+// requestedIPOrPort is the free cluster IP or node port that an update requests.
+type requestedIPOrPort struct {
 	ip        string
-	family    corev1.IPFamily // the IP family of ip
+	family    corev1.IPFamily
 	port      int32
 	portsJSON string // the value of spec.ports for the update
 }
 
 // allocatingUpdate is an update of a Service that makes the API server allocate a cluster IP or node port.
 type allocatingUpdate struct {
-	valueName      string                                                 // names the allocated value in titles and messages
-	initialOptions []check.ServiceOption                                  // configure the Service before the update
-	specFields     func(before *corev1.Service, w *requestedValue) string // the spec fields to patch, as JSON without braces
+	valueName      string                                                    // names the allocated value in titles and messages
+	initialOptions []check.ServiceOption                                     // configure the Service before the update
+	specFields     func(before *corev1.Service, w *requestedIPOrPort) string // the spec fields to patch, as JSON without braces
 
 	allocatesPrimaryIP, allocatesSecondaryIP, allocatesNodePort bool
 }
@@ -136,40 +136,40 @@ func specPatch(fields string) string {
 var (
 	updateFromExternalName = allocatingUpdate{
 		valueName: "the cluster IP for a change from ExternalName", allocatesPrimaryIP: true, initialOptions: []check.ServiceOption{check.ExternalName("example.org")},
-		specFields: func(_ *corev1.Service, w *requestedValue) string {
+		specFields: func(_ *corev1.Service, w *requestedIPOrPort) string {
 			return fmt.Sprintf(`"type":"NodePort","externalName":null,"clusterIP":%q,"ports":%s,`, w.ip, w.portsJSON)
 		},
 	}
 	updateToDualStack = allocatingUpdate{
 		valueName: "the cluster IP for an upgrade to dual-stack", allocatesSecondaryIP: true,
 		initialOptions: []check.ServiceOption{check.With(func(s *corev1.Service) { s.Spec.IPFamilyPolicy = new(corev1.IPFamilyPolicySingleStack) })},
-		specFields: func(before *corev1.Service, w *requestedValue) string {
+		specFields: func(before *corev1.Service, w *requestedIPOrPort) string {
 			return fmt.Sprintf(`"type":"NodePort","ipFamilyPolicy":"RequireDualStack","clusterIPs":[%q,%q],"ipFamilies":[%q,%q],"ports":%s,`,
 				before.Spec.ClusterIP, w.ip, before.Spec.IPFamilies[0], w.family, w.portsJSON)
 		},
 	}
 	updateToNodePort = allocatingUpdate{
 		valueName: "the node port for a change to NodePort", allocatesNodePort: true,
-		specFields: func(_ *corev1.Service, w *requestedValue) string {
+		specFields: func(_ *corev1.Service, w *requestedIPOrPort) string {
 			return fmt.Sprintf(`"type":"NodePort","ports":%s,`, w.portsJSON)
 		},
 	}
 	updateAddingNodePort = allocatingUpdate{
 		valueName: "the node port for an added port", allocatesNodePort: true, initialOptions: []check.ServiceOption{check.OfType(corev1.ServiceTypeNodePort)},
-		specFields: func(_ *corev1.Service, w *requestedValue) string { return fmt.Sprintf(`"ports":%s,`, w.portsJSON) },
+		specFields: func(_ *corev1.Service, w *requestedIPOrPort) string { return fmt.Sprintf(`"ports":%s,`, w.portsJSON) },
 	}
 	updateAddingHealthCheckPort = allocatingUpdate{
 		valueName: "the requested healthCheckNodePort", allocatesNodePort: true,
-		specFields: func(_ *corev1.Service, w *requestedValue) string {
+		specFields: func(_ *corev1.Service, w *requestedIPOrPort) string {
 			ports := strings.Replace(w.portsJSON, fmt.Sprintf(`"nodePort":%d`, w.port), `"nodePort":0`, 1)
 			return fmt.Sprintf(`"type":"LoadBalancer","loadBalancerClass":"service-conformance/none","externalTrafficPolicy":"Local","healthCheckNodePort":%d,"ports":%s,`, w.port, ports)
 		},
 	}
 )
 
-// chooseValue picks the value for the update to request: a free cluster IP, or the given free node port.
-func (u allocatingUpdate) chooseValue(ctx context.Context, cp *check.ControlPlane, port int32) *requestedValue {
-	w := &requestedValue{port: port}
+// chooseIPOrPort picks the value for the update to request: a free cluster IP, or the given free node port.
+func (u allocatingUpdate) chooseIPOrPort(ctx context.Context, cp *check.ControlPlane, port int32) *requestedIPOrPort {
+	w := &requestedIPOrPort{port: port}
 	switch {
 	case u.allocatesPrimaryIP:
 		w.ip, w.family = freeClusterIP(ctx, cp), cp.PrimaryFamily()
@@ -185,8 +185,8 @@ func (u allocatingUpdate) chooseValue(ctx context.Context, cp *check.ControlPlan
 	return w
 }
 
-// competingService returns a new Service that requests the same cluster IP or node port.
-func (w *requestedValue) competingService(cp *check.ControlPlane) *corev1.Service {
+// competingService returns a new Service that requests the cluster IP or node port in w.
+func (w *requestedIPOrPort) competingService(cp *check.ControlPlane) *corev1.Service {
 	if w.ip != "" {
 		return check.Service(cp.Name("next"), check.WithClusterIP(w.ip), check.WithFamilies(w.family))
 	}

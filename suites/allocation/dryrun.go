@@ -17,7 +17,7 @@ import (
 var _ = ginkgo.Describe("dry run", func() {
 	check.It(spec.AllocDryRunCreateKeepsNothing, "stores no Service and reserves neither the clusterIP nor the nodePort on a dry-run create", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
+			port := ranges.NodePorts(createWithFreeNodePort(ctx, cp))[0]
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			ip := freeClusterIP(ctx, cp)
 			svc := check.Service("tried", check.WithClusterIP(ip), requestingNodePort(port))
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunUpdateKeepsNothing, "neither releases nor allocates a node port on a dry-run change of type",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createWithStaticNodePort(ctx, cp)
+			svc := createWithFreeNodePort(ctx, cp)
 			Expect(cp.MergePatch(ctx, svc.Name, `{"spec":{"type":"ClusterIP","externalTrafficPolicy":null}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name).Service).To(HaveField("Spec.Ports", svc.Spec.Ports))
 			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(ranges.NodePorts(svc)[0])))).To(check.BeRefusedNodePort())
@@ -96,7 +96,7 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunDeleteKeepsAddress, "keeps the Service, its cluster IP and its node port on a dry-run delete",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createWithStaticNodePort(ctx, cp)
+			svc := createWithFreeNodePort(ctx, cp)
 			Expect(cp.Delete(ctx, svc.Name, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Get(ctx, svc.Name)).To(check.BeAccepted())
 			expectIPInUseRejected(ctx, cp, svc.Spec.ClusterIP)
@@ -117,7 +117,7 @@ var _ = ginkgo.Describe("dry run", func() {
 
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
+			port := ranges.NodePorts(createWithFreeNodePort(ctx, cp))[0]
 			Expect(retryAcrossServers(Not(check.BeAccepted()), func() check.Response {
 				return cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())
 			})).To(check.BeRefusedNodePort())
@@ -126,7 +126,7 @@ var _ = ginkgo.Describe("dry run", func() {
 	// Clusters with several kube-apiservers are known to fail this check. They pass the previous check, which needs only one rejection.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			port := ranges.NodePorts(createWithStaticNodePort(ctx, cp))[0]
+			port := ranges.NodePorts(createWithFreeNodePort(ctx, cp))[0]
 			for range 2 * maxAPIServers {
 				Expect(cp.Create(ctx, check.Service("tried", requestingNodePort(port)), check.DryRun())).To(check.BeRefusedNodePort())
 			}

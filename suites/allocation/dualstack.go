@@ -31,7 +31,7 @@ func expectUpdateReservesIP(ctx context.Context, cp *check.ControlPlane, family 
 		check.Concurrently(raceClientCount, func(client int) {
 			for i := client; i < len(requests); i += raceClientCount {
 				a := update(ctx, requests[i])
-				if requests[i] != "" && !a.Accepted() { // a rejected request for a specific IP is tested elsewhere
+				if requests[i] != "" && !a.Accepted() { // skip it: a separate check tests that a requested IP is granted
 					continue
 				}
 				Expect(a).To(check.BeAccepted())
@@ -124,8 +124,8 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 // IP first. Even in random order that happens in at least one of eight creates, so it almost surely happens in some trial.
 var allocationOrderTrials = check.TrialsUntil(1. / 8)
 
-// expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free.
-// A random IP may have been leaked earlier by another bug, so a failure is confirmed with IPs that were just allocated and released.
+// expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free. It first
+// picks free IPs at random. An unrelated bug may have leaked such an IP, so after a failure it retests with IPs that it has just released itself.
 func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, with func(free string) []string) {
 	ginkgo.GinkgoHelper()
 	cidr := cp.CIDROf(family)

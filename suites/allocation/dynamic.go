@@ -50,7 +50,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 		check.It(spec.AllocDynamicAssigned, fmt.Sprintf("allocates a cluster IP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				a := cp.Create(ctx, check.Service("typed", withUnprovisionedType(t)))
-				if !a.Accepted() { // whether the type is supported is tested elsewhere
+				if !a.Accepted() { // abort instead of failing, because another check tests that the type is accepted
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
 				Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)

@@ -16,9 +16,9 @@ import (
 // documentedExample is one of the three example CIDRs of the Kubernetes page "Service ClusterIP allocation", with the requirements to test.
 type documentedExample struct {
 	ranges.Numbers
-	bandStartID spec.ID   // the requirement that the static band starts at firstUsableIP
-	bandEndID   spec.ID   // the requirement that the static band ends at LowerEnd; empty if that takes too many requests to verify
-	cidrEndIDs  []spec.ID // the requirements that are tested by requesting the CIDR's last address and the next address
+	bandStartRequirement spec.ID   // the requirement that the static band starts at firstUsableIP
+	bandEndRequirement   spec.ID   // the requirement that the static band ends at LowerEnd; empty if that takes too many requests to verify
+	cidrEndRequirements  []spec.ID // the requirements that are tested by requesting the CIDR's last address and the next address
 }
 
 const firstUsableIP = "10.96.0.1"
@@ -33,14 +33,14 @@ var _ = ginkgo.Describe("worked examples", func() {
 	for i := range documentedExamples {
 		e := &documentedExamples[i]
 		title := "treats " + firstUsableIP + " to " + e.LowerEnd + " as the static band of " + e.CIDR + ", which ends at " + e.Last
-		if e.bandEndID == "" {
+		if e.bandEndRequirement == "" {
 			title = "treats " + firstUsableIP + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
 		}
 		args := []any{check.PreferExclusive(), check.Also(e.otherRequirements()...), check.OnServiceCIDR(e.CIDR)}
-		if e.bandStartID == spec.AllocExample20StaticStart { // quick runs may skip the /20, which adds little to the /24 and the /16
+		if e.bandStartRequirement == spec.AllocExample20StaticStart { // quick runs may skip the /20, which adds little to the /24 and the /16
 			args = append(args, ranges.DeepensFormula)
 		}
-		check.It(e.bandStartID, title, append(args, e.expectBoundaries)...)
+		check.It(e.bandStartRequirement, title, append(args, e.expectBoundaries)...)
 	}
 	check.It(spec.AllocBandOffsetMaximum, "allocates a sample of 10.96.0.0/16 above 10.96.1.0, partly from what an uncapped static band would cover", check.PreferExclusive(),
 		check.OnServiceCIDR("10.96.0.0/16"),
@@ -49,12 +49,12 @@ var _ = ginkgo.Describe("worked examples", func() {
 		})
 })
 
-// otherRequirements returns the requirements that the check of this example tests besides bandStartID.
+// otherRequirements returns the requirements that the check of this example tests besides bandStartRequirement.
 func (e *documentedExample) otherRequirements() []spec.ID {
-	if e.bandEndID == "" {
-		return e.cidrEndIDs
+	if e.bandEndRequirement == "" {
+		return e.cidrEndRequirements
 	}
-	return append([]spec.ID{e.bandEndID}, e.cidrEndIDs...)
+	return append([]spec.ID{e.bandEndRequirement}, e.cidrEndRequirements...)
 }
 
 // expectBoundaries tests the limits of the example's CIDR. The CIDR's last address and both addresses at the band edge can be requested,
@@ -62,19 +62,19 @@ func (e *documentedExample) otherRequirements() []spec.ID {
 func (e *documentedExample) expectBoundaries(ctx context.Context, cp *check.ControlPlane) {
 	end, last, start := netip.MustParseAddr(e.LowerEnd), netip.MustParseAddr(e.Last), netip.MustParseAddr(firstUsableIP)
 	check.Deciding(func() {
-		expectAllocatable(ctx, cp, last) // request it first, before dynamic allocation can take it
+		expectIPAllocatable(ctx, cp, last) // request the last address now, before a dynamic allocation below can take it
 		expectIPRejected(ctx, cp, last.Next())
-	}, e.cidrEndIDs...)
-	if e.bandEndID != "" {
+	}, e.cidrEndRequirements...)
+	if e.bandEndRequirement != "" {
 		check.Deciding(func() {
-			expectAllocatable(ctx, cp, end)
-			expectAllocatable(ctx, cp, end.Next())
+			expectIPAllocatable(ctx, cp, end)
+			expectIPAllocatable(ctx, cp, end.Next())
 			a := cp.Create(ctx, check.Service("dynamic"))
 			if !end.Less(ranges.ClusterIP(a)) {
-				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // end the check if other Services have filled the dynamic band
+				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // not a failure if other Services have filled the upper band, so end the check in that case
 			}
 			Expect(end.Less(ranges.ClusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", ranges.ClusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the lower band: %s", a)
-		}, e.bandEndID)
+		}, e.bandEndRequirement)
 	}
 	check.Deciding(func() {
 		own, err := cp.Client().CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -82,5 +82,5 @@ func (e *documentedExample) expectBoundaries(ctx context.Context, cp *check.Cont
 		Expect(check.Field(own, "spec.clusterIP")).To(Equal(firstUsableIP))
 		check.Probing(spec.AllocDuplicateRefused, func() { expectIPInUseRejected(ctx, cp, firstUsableIP) })
 		expectIPRejected(ctx, cp, start.Prev())
-	}, e.bandStartID)
+	}, e.bandStartRequirement)
 }

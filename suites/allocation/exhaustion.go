@@ -15,8 +15,8 @@ import (
 // smallCIDR has five free addresses, as Service "kubernetes" takes the sixth. It is too small to be split into bands.
 const smallCIDR = "10.96.0.0/29"
 
-// disposableCIDR is reserved for checks that delete the default ServiceCIDR, because Kubernetes 1.33 leaks addresses after that deletion.
-const disposableCIDR = "10.96.64.0/29"
+// cidrForDeletionChecks is reserved for checks that delete the default ServiceCIDR, because Kubernetes 1.33 leaks addresses after that deletion.
+const cidrForDeletionChecks = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {
 	check.It(spec.AllocExhaustedRefused, "rejects a new Service while the Service CIDR is exhausted and accepts it once an address is free", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
@@ -82,7 +82,7 @@ var _ = ginkgo.Describe("exhaustion", func() {
 			check.Converge(ctx, "reuse of the upper band", dynamicReuseTimeout, func(g Gomega) {
 				a := cp.Create(ctx, check.Service("again"))
 				g.Expect(a).To(check.BeAccepted())
-				if !b.InDynamic(ranges.ClusterIP(a)) { // the server has not seen the release yet
+				if !b.InDynamic(ranges.ClusterIP(a)) { // the server has not noticed the freed upper-band address yet, so delete the Service and retry
 					g.Expect(cp.Delete(ctx, "again")).To(check.BeAccepted())
 				}
 				g.Expect(ranges.ClusterIPOf(a)).To(check.BeInBand(check.Upper, cp.CIDR()))
@@ -90,7 +90,6 @@ var _ = ginkgo.Describe("exhaustion", func() {
 		})
 })
 
-// exhaustServiceCIDR creates a Service for every free address of the Service CIDR, and returns these Services.
 func exhaustServiceCIDR(ctx context.Context, cp *check.ControlPlane) []*corev1.Service {
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cp.CIDR())

@@ -38,7 +38,7 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 	}
 	expectUpperBandFilled(ctx, cp, ports, upper)
 
-	// Fill the lower band one port at a time, so that the create that is finally rejected has allocated nothing that could leak.
+	// Fill the lower band with single-port Services. The last create is rejected, and with several ports it could leak some of them.
 	var last, late *corev1.Service
 	var refusal check.Response
 	for range len(lower) + 1 {
@@ -56,7 +56,7 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 				continue
 			}
 			a := cp.Create(ctx, check.Service("skipped", check.Unserved(), requestingNodePort(port)))
-			if a.Accepted() { // a rejection means that the port has leaked
+			if a.Accepted() { // skip a port that cannot be requested: it has leaked, so dynamic allocation could not have used it
 				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
 				Expect(cp.Create(ctx, serviceWithPorts(1))).To(check.BeAccepted(), "node port %d is free", port)
 			}
@@ -90,8 +90,8 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 	}, spec.AllocNodePortRefusedCreateLeaksNothing)
 }
 
-// expectUpperBandFilled asserts that the dynamically allocated ports are distinct and in the upper band. A lower-band port is
-// allowed only if no upper-band port is still free, because failed requests may have leaked ports. Other checks test for leaks.
+// expectUpperBandFilled asserts that the dynamically allocated ports are distinct and in the upper band. It tolerates lower-band ports if none
+// of the remaining upper-band ports can be requested, because failed requests may have leaked those. Other checks test for leaks.
 func expectUpperBandFilled(ctx context.Context, cp *check.ControlPlane, ports, upper []int) {
 	ginkgo.GinkgoHelper()
 	sorted := slices.Sorted(slices.Values(ports))

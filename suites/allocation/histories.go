@@ -18,10 +18,11 @@ const (
 	highContentionDualStackCIDRs = highContentionCIDR + ",fd00:10:96:32::/112"
 )
 
-// alsoReleaseOnUpdateOption adds a requirement to a check: an update releases an IP or node port only after the update is persisted.
+// alsoReleaseOnUpdateOption marks a check as also testing that an update releases an IP or node port only after the update is persisted.
 var alsoReleaseOnUpdateOption = check.Also(spec.AllocUpdateFreesWhenStored)
 
-// skipInQuickRunOption lets a quick run skip a check. One check below omits the option, so quick runs still test AllocUpdateFreesWhenStored.
+// skipInQuickRunOption lets a quick run skip a check, provided that another check tests AllocUpdateFreesWhenStored.
+// One check below omits this option for that purpose.
 var skipInQuickRunOption = check.Deepens(spec.AllocUpdateFreesWhenStored)
 
 var _ = ginkgo.Describe("the history of several clients", func() {

@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not use the address", repairTimeout, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+claimed, "", nil))).To(Equal(404))
 			})
-			expectReleased(ctx, cp, claimed, "")
+			expectClusterIPReleased(ctx, cp, claimed, "")
 			expectIPInUseRejected(ctx, cp, reserved)
 			expectIPAddressOf(ctx, cp, svc, svc.Spec.ClusterIP)
 		})
@@ -127,7 +127,7 @@ var _ = ginkgo.Describe("IPAddress", func() {
 			check.Converge(ctx, "deletion of an IPAddress whose parent Service does not exist", 2*time.Minute, func(g Gomega) {
 				g.Expect(check.StatusCode(cp.Do(ctx, "GET", ranges.IPAddresses+"/"+ip, "", nil))).To(Equal(404))
 			})
-			expectReleased(ctx, cp, ip, "")
+			expectClusterIPReleased(ctx, cp, ip, "")
 		})
 
 	check.It(spec.AllocRepairMissing, "re-creates the deleted IPAddress of an existing Service after an API server restart", check.Exclusive(), check.OnServiceCIDR(smallCIDR),
@@ -143,9 +143,9 @@ var _ = ginkgo.Describe("IPAddress", func() {
 		})
 })
 
-// skipUnlessMayCreate skips the check if the cluster rejects a dry-run POST of a valid object to the given path. On real clusters, RBAC or an
+// skipUnlessCreateAllowed skips the check if the cluster rejects a dry-run POST of a valid object to the given path. On real clusters, RBAC or an
 // admission policy often restricts creating IPAddresses and ServiceCIDRs.
-func skipUnlessMayCreate(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
+func skipUnlessCreateAllowed(ctx context.Context, cp *check.ControlPlane, path string, valid []byte) {
 	ginkgo.GinkgoHelper()
 	if cp.Has(spec.ManageServiceCIDRs) {
 		return
@@ -158,7 +158,7 @@ func skipUnlessMayCreate(ctx context.Context, cp *check.ControlPlane, path strin
 
 func skipUnlessMayCreateIPAddresses(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
-	skipUnlessMayCreate(ctx, cp, ranges.IPAddresses, ipAddressJSON("192.0.2.10", ranges.Foreign()))
+	skipUnlessCreateAllowed(ctx, cp, ranges.IPAddresses, ipAddressJSON("192.0.2.10", ranges.Foreign()))
 }
 
 // expectIPAddressOf asserts that the IPAddress for ip has svc as its parent, and has the IP family and managed-by labels.
@@ -200,7 +200,7 @@ func ipAddressJSON(name string, mutators ...func(*networkingv1.IPAddress)) []byt
 	return body
 }
 
-// withServiceParent returns a function that makes an IPAddress look as if the given managed-by controller had created it for svc.
+// withServiceParent returns a function that sets an IPAddress's parentRef to svc, and sets its IP family and managed-by labels.
 func withServiceParent(svc *corev1.Service, manager string) func(*networkingv1.IPAddress) {
 	return func(ip *networkingv1.IPAddress) {
 		ip.Labels = map[string]string{networkingv1.LabelIPAddressFamily: string(familyOf(ip.Name)), networkingv1.LabelManagedBy: manager}

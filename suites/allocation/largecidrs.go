@@ -33,9 +33,9 @@ var _ = ginkgo.Describe("large Service CIDRs", func() {
 		check.It(large.id, "assigns the last address of "+large.cidr+" on request and allocates across its upper band", check.PreferExclusive(), check.OnServiceCIDR(large.cidr),
 			check.Also(also...), check.Aside(spec.AllocDynamicAssigned), check.Deepens(spec.AllocUpperBandFirst, spec.AllocDynamicRandom),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				check.Separately(func() { expectAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
+				check.Separately(func() { expectIPAllocatable(ctx, cp, check.BandsOf(cp.CIDR()).Last) }, large.id)
 				spread := spec.AllocDynamicRandom
-				if large.id == spec.AllocRangeIPv664 { // the requirement for a /64 itself states that addresses are spread over the range
+				if large.id == spec.AllocRangeIPv664 { // a /64 has its own requirement for spreading addresses, so report a failure under that one
 					spread = large.id
 				}
 				ranges.ExpectRandom(ctx, cp, []spec.ID{large.band}, spread)

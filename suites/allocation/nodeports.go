@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/ranges"
 )
 
-// The lower, static band (KEP-3668) consists of the first 16 ports of the small range, and the first 86 ports of the default range.
+// Each node port range begins with a band for explicitly requested ports (KEP-3668): 16 ports in the small range, and 86 in the default range.
 const (
 	smallPortRange   = "30000-30063"
 	defaultPortRange = "30000-32767"
@@ -28,7 +28,8 @@ const maxLeakedPorts = 8
 // exhaustSmallPortRange creates Services until the small node port range is exhausted, and returns the node ports that they got.
 func exhaustSmallPortRange(ctx context.Context, cp *check.ControlPlane) (taken []int) {
 	ginkgo.GinkgoHelper()
-	for n := maxLeakedPorts / 2; n > 0 && len(taken) < 64; { // few ports per Service, because a rejected create may leak the remaining ports
+	// Request only a few ports per Service, because a create that is rejected halfway may leak the ports that it has already allocated.
+	for n := maxLeakedPorts / 2; n > 0 && len(taken) < 64; {
 		a := cp.Create(ctx, check.Service(cp.Name("all"), ranges.WithNodePorts(n)))
 		if a.Accepted() {
 			taken = append(taken, ranges.NodePorts(a.Service)...)
@@ -42,8 +43,8 @@ func exhaustSmallPortRange(ctx context.Context, cp *check.ControlPlane) (taken [
 	return taken
 }
 
-// countLeakedPorts returns how many of the given ports are missing from the slice got. It returns 0 if a leak cannot be the cause, because
-// more than maxLeakedPorts are missing, or because a missing port can still be requested.
+// countLeakedPorts returns how many of the given ports are missing from the allocated ports (the last argument). It returns 0 if a leak
+// cannot be the cause, because more than maxLeakedPorts are missing, or because a missing port can still be requested.
 func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []int) int {
 	ginkgo.GinkgoHelper()
 	missing := slices.DeleteFunc(slices.Clone(ports), func(p int) bool { return slices.Contains(got, p) })
@@ -58,7 +59,7 @@ func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []
 	return len(missing)
 }
 
-// withoutLeakedPorts returns the ports that are in both slices. If the leaked count is 0, it returns the first slice unchanged.
+// withoutLeakedPorts removes the leaked ports from the first slice, by keeping only those that were allocated (the second slice).
 func withoutLeakedPorts(ports, got []int, leaked int) []int {
 	if leaked == 0 {
 		return ports
@@ -146,7 +147,9 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 			ip := freeClusterIP(ctx, cp)
 			Expect(cp.Create(ctx, check.Service("greedy", ranges.WithNodePorts(65), check.WithClusterIP(ip)))).To(check.BeExhausted())
 			a := cp.Create(ctx, check.Service("modest", ranges.WithNodePorts(64), check.WithClusterIP(ip)))
-			if !a.Accepted() { // the ports may have leaked before this check, so retest: free two ports, request three, and expect the two to stay free
+			// A rejection may be due to ports that leaked before this check began. So repeat the test with two ports that are known to be free:
+			// a create that needs three ports must fail, and must leave those two free.
+			if !a.Accepted() {
 				two := cp.Arrange(ctx, check.Service("two", ranges.WithNodePorts(2)))
 				exhaustSmallPortRange(ctx, cp)
 				Expect(cp.Delete(ctx, two.Name)).To(check.BeAccepted())
@@ -161,7 +164,7 @@ var _ = ginkgo.Describe("node-port allocation", func() {
 
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port for reuse when its Service is deleted", check.NodePorts(smallPortRange),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			svc := createWithStaticNodePort(ctx, cp)
+			svc := createWithFreeNodePort(ctx, cp)
 			port := ranges.NodePorts(svc)[0]
 			Expect(cp.Create(ctx, check.Service("duplicate", requestingNodePort(port)))).To(check.BeRefusedNodePort())
 			Expect(cp.Delete(ctx, svc.Name)).To(check.BeAccepted())
@@ -208,8 +211,7 @@ func consecutivePorts(first, n int) []int {
 	return ports
 }
 
-// createWithStaticNodePort creates a Service that requests a random free node port.
-func createWithStaticNodePort(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
+func createWithFreeNodePort(ctx context.Context, cp *check.ControlPlane) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	first, last := cp.NodePorts()
 	var a check.Response

@@ -24,7 +24,7 @@ const (
 	dynamicReuseTimeout = ranges.ReuseLag
 )
 
-// releaseCheckArgs returns the check.It arguments for a check that the given change releases the IPs and ports of each kind of Service.
+// releaseCheckArgs returns the arguments for check.It. The resulting check asserts that the change releases the IPs and ports of each Service kind.
 func releaseCheckArgs(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 	var cases []plan.Case
 	for _, k := range kinds {
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("release", func() {
 			}
 			Expect(cp.Do(ctx, "DELETE", cp.Path(""), "", nil)).To(check.BeAccepted())
 			for i, ip := range ips {
-				expectReleased(ctx, cp, ip, objects[i])
+				expectClusterIPReleased(ctx, cp, ip, objects[i])
 			}
 		})
 
@@ -107,8 +107,8 @@ var _ = ginkgo.Describe("release", func() {
 
 const holdFinalizer = "conformance.example.org/hold"
 
-// expectReleased asserts that ip can be requested again. oldUID identifies the previous IPAddress object for ip, and is empty if none existed.
-func expectReleased(ctx context.Context, cp *check.ControlPlane, ip string, oldUID types.UID) {
+// expectClusterIPReleased asserts that ip can be requested again. oldUID identifies the previous IPAddress object for ip, and is empty if none existed.
+func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip string, oldUID types.UID) {
 	ginkgo.GinkgoHelper()
 	takenAgain := false
 	check.Converge(ctx, "reuse of "+ip, staticReuseTimeout, func(g Gomega) {

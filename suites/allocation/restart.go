@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("restart", func() {
 			Expect(cp.Create(ctx, check.Service("late", ranges.WithNodePorts(1)))).To(check.BeExhausted())
 		})
 
-	// kube-apiserver rebuilds its record of node ports in a repair pass before it becomes ready.
+	// kube-apiserver rebuilds its record of node ports before it becomes ready. This check catches a rebuild that overlooks healthCheckNodePort.
 	check.It(spec.AllocNodePortRecordSurvivesRestart, "keeps a healthCheckNodePort allocated across an API server restart", check.NodePorts(smallPortRange), check.Claiming(spec.FeatureHealthCheckNodePort),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			local := func(name string, port int32) *corev1.Service {
@@ -60,7 +60,7 @@ var _ = ginkgo.Describe("restart", func() {
 
 	check.It(spec.AllocRestartDuringCreates, "allocates unique cluster IPs to Services created before, during and after an API server restart", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			createServicesDuring(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
+			createServicesDuringDisruption(ctx, cp, func(ctx context.Context) { cp.Restart(ctx) })
 			services := cp.List(ctx)
 			check.Record("Services created around the restart", "%d", len(services))
 			owner := map[string]string{}
@@ -77,14 +77,14 @@ var _ = ginkgo.Describe("restart", func() {
 })
 
 const (
-	creatingClientCount = 4
+	concurrentCreatorCount = 4
 	// createsPerPhase is how many Services are created before the disruption, and again after it.
 	createsPerPhase     = 40
 	createRetryInterval = 20 * time.Millisecond
 )
 
-// createServicesDuring has several clients create Services before, during and after a call of disrupt. Creates may fail while disrupt runs.
-func createServicesDuring(ctx context.Context, cp *check.ControlPlane, disrupt func(context.Context)) {
+// createServicesDuringDisruption has several clients create Services before, during and after a call of disrupt. Creates may fail while disrupt runs.
+func createServicesDuringDisruption(ctx context.Context, cp *check.ControlPlane, disrupt func(context.Context)) {
 	ginkgo.GinkgoHelper()
 	var before, after atomic.Int64
 	var begun, done atomic.Bool
@@ -127,11 +127,11 @@ func createServicesDuring(ctx context.Context, cp *check.ControlPlane, disrupt f
 	}
 	go func() {
 		defer close(stopped)
-		check.Guarded(func() { check.Concurrently(creatingClientCount, createLoop) })
+		check.Guarded(func() { check.Concurrently(concurrentCreatorCount, createLoop) })
 	}()
 	select {
 	case <-firstPhaseDone:
-	case <-stopped: // an assertion failed
+	case <-stopped: // a client goroutine has failed an assertion
 		return
 	case <-ctx.Done():
 		check.Abort("fewer than %d Services could be created beforehand: %v", createsPerPhase, ctx.Err())

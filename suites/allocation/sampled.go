@@ -44,7 +44,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 				if !addr.IsValid() {
 					continue
 				}
-				a, free := requestIfFree(ctx, cp, cidr, addr, func() check.Response {
+				a, free := requestIPIfFree(ctx, cp, cidr, addr, func() check.Response {
 					return cp.Create(ctx, check.Service(cp.Name("edge"), check.Unserved(), check.WithClusterIP(addr.String())))
 				})
 				if !free {
@@ -75,7 +75,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 			})
 			Expect(a).To(check.BeAccepted())
 			Expect(ranges.NodePorts(a.Service), check.As("the node ports").Got(a)).To(Equal([]int{port}))
-			createWithStaticNodePort(ctx, cp)
+			createWithFreeNodePort(ctx, cp)
 		})
 
 	check.It(spec.AllocNodePortDeleteReleases, "releases a node port of the lower band for reuse when its Service is deleted",
@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), requestingNodePort(port)) }), check.BeRefusedNodePort())
-			cp.Delete(ctx, winner.Name) // free the port for the second race; the server may have leaked all the others
-			raceUpdatesForValue(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
+			cp.Delete(ctx, winner.Name) // free the port for the race below, because the rejected creates may have leaked every other port
+			raceUpdatesForIPOrPort(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})
 })

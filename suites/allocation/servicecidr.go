@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), readyConditionSubject(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(disposableCIDR),
+	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(cidrForDeletionChecks),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			old, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -51,7 +51,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			})
 		})
 
-	check.It(spec.AllocServiceCIDRDefaultEdited, "rejects, reverts or marks not Ready an edit that adds a CIDR to the default ServiceCIDR", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(disposableCIDR),
+	check.It(spec.AllocServiceCIDRDefaultEdited, "rejects, reverts or marks not Ready an edit that adds a CIDR to the default ServiceCIDR", check.Long(), check.Exclusive(), check.Needs(spec.ManageServiceCIDRs, spec.SingleStack), check.OnServiceCIDR(cidrForDeletionChecks),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
 			was, err := cidrs.Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			Expect(cp.Create(ctx, check.Service("later"))).To(check.BeAccepted(), "creating a Service after an attempt to modify the default ServiceCIDR")
 		})
 
-	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(disposableCIDR),
+	check.It(spec.AllocNoRangeNoAddress, "rejects Services that need a cluster IP while the only ServiceCIDR is terminating", check.Exclusive(), check.Needs(spec.ManageServiceCIDRs), check.OnServiceCIDR(cidrForDeletionChecks),
 		check.Also(spec.AllocRefusedCreateLeaksNothing),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cidrs := cp.Client().NetworkingV1().ServiceCIDRs()
@@ -81,7 +81,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			_, err = cidrs.Update(ctx, held, metav1.UpdateOptions{})
 			check.Must(err)
 			Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
-			released := map[netip.Addr]bool{} // addresses released below; their reuse is tested elsewhere
+			released := map[netip.Addr]bool{} // the final leak test skips these addresses, because another check tests their reuse
 			check.Deciding(func() {
 				check.Converge(ctx, "allocation from the terminating ServiceCIDR stops", dynamicReuseTimeout, func(g Gomega) {
 					name := cp.Name("without-range")
@@ -164,7 +164,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			used := cp.AddressesInUse(ctx, cp.CIDR())
 			used[netip.MustParseAddr("10.96.0.30")] = true
 			for range 30 - len(used) {
-				var addr netip.Addr // check.Deciding below attributes a failure to allocate to a different requirement
+				var addr netip.Addr
 				check.Deciding(func() { addr = ranges.ClusterIP(createOnceCIDRIsUsable(ctx, cp, check.Service(cp.Name("dynamic")))) }, spec.AllocLowerBandAfterUpper)
 				Expect(used[addr], ranges.HeldTwice("cluster IP", addr, "an earlier Service", "a new one")).To(BeFalse(), "%s was allocated twice", addr)
 				used[addr] = true
@@ -238,10 +238,10 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			cp.AddServiceCIDR(ctx, "10.97.0.0/28")
 			createOnceCIDRIsUsable(ctx, cp, check.Service("added", check.WithClusterIP("10.97.0.7")))
 			first := freeClusterIP(ctx, cp)
-			// Retry the whole series, because one of several API servers may not know the new CIDR yet. A buggy server fails every series.
+			// Retry the whole loop below, because one of several API servers may not know the new CIDR yet. A buggy server fails on every retry.
 			ip := ""
 			a := retryAcrossServers(check.BeAccepted(), func() (a check.Response) {
-				for range 30 { // a server that consults only one CIDR rejects one of the two addresses
+				for range 30 { // a buggy server that picks just one CIDR per request will sooner or later reject one of the addresses
 					for _, ip = range []string{first, "10.97.0.8", ""} {
 						a = cp.Create(ctx, check.Service("tried", check.WithClusterIP(ip)), check.DryRun())
 						if !a.Accepted() {
@@ -317,7 +317,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // an admission policy may reject CIDRs outside the pool
 				valid = [][]string{{pool[0].String()}}
 			}
-			skipUnlessMayCreate(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
+			skipUnlessCreateAllowed(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))
 			for _, cidrs := range [][]string{
 				{}, {""}, {"10.97.0.0"}, {"10.97.0.1/24"}, {"010.97.0.0/24"}, {"FD00::/112"}, {"10.97.0.0/33"},
 				{"10.97.0.0/24", "10.98.0.0/24"}, {"10.97.0.0/24", "fd00::/112", "10.98.0.0/24"},
@@ -345,7 +345,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		})
 })
 
-// forceDeleteDefaultServiceCIDR deletes the default ServiceCIDR and removes its finalizer, which stays while Service "kubernetes" exists.
+// forceDeleteDefaultServiceCIDR deletes the default ServiceCIDR. It also removes the finalizer, which Service "kubernetes" would keep in place.
 func forceDeleteDefaultServiceCIDR(ctx context.Context, cidrs apiclient.WithStatus[*networkingv1.ServiceCIDR, *networkingv1.ServiceCIDRList]) {
 	ginkgo.GinkgoHelper()
 	Expect(check.Responded(cidrs.Delete(ctx, "kubernetes", metav1.DeleteOptions{}))).To(Succeed())
@@ -353,8 +353,8 @@ func forceDeleteDefaultServiceCIDR(ctx context.Context, cidrs apiclient.WithStat
 	Expect(check.Responded(err), check.As("the error of a request for the ServiceCIDR").Expected("none, or 404 NotFound")).To(Or(Not(HaveOccurred()), Satisfy(apierrors.IsNotFound)))
 }
 
-// minCIDRPickProbability is the lowest probability that a server picks a particular one of two ServiceCIDRs. The server may take the first entry of
-// a Go map, and map iteration starts at a random one of eight slots.
+// minCIDRPickProbability is a lower bound on the chance that a server allocates from a particular one of two ServiceCIDRs. It is 1/8 because
+// the server may take the first entry of a small Go map, whose iteration starts at one of eight slots, chosen at random.
 const minCIDRPickProbability = 1.0 / 8
 
 // awaitServiceCIDRReady waits until the ServiceCIDR is Ready, which shows that the controller that adds finalizers has seen the ServiceCIDR.
@@ -384,7 +384,7 @@ func createWithRetries(ctx context.Context, cp *check.ControlPlane, svc *corev1.
 	return retryAcrossServers(check.BeAccepted(), func() check.Response { return cp.Create(ctx, svc) })
 }
 
-// firstIPOtherThanAssigned returns the first of ips that is not the cluster IP of the Service in the response a.
+// firstIPOtherThanAssigned returns the first of the given IPs that differs from the cluster IP in the response.
 func firstIPOtherThanAssigned(a check.Response, ips ...string) string {
 	i := slices.IndexFunc(ips, func(ip string) bool { return ip != ranges.ClusterIP(a).String() })
 	return ips[i]

@@ -22,35 +22,35 @@ type releasingUpdate struct {
 	findFreeValue func(ctx context.Context, cp *check.ControlPlane) string
 	// guessFreeValue returns a value that is probably free, given the previous round's value. Unlike findFreeValue, it sends no request.
 	guessFreeValue    func(cp *check.ControlPlane, last string) string
-	lastValue         string
+	lastRoundValue    string
 	ownerOptions      func(cp *check.ControlPlane, value string) []check.ServiceOption // configures the Service that releases the IP or port
 	competitorOptions func(cp *check.ControlPlane, value string) []check.ServiceOption // configures the Services that then request the IP or port
-	patch             string                                                           // the spec fields to patch, as JSON without braces
+	specFieldsJSON    string                                                           // the spec fields to patch, as JSON without braces
 	// removesFinalizer means that the Service is deleted first, and that the update removes its last finalizer instead of patching the spec.
 	removesFinalizer bool
 }
 
 const (
 	concurrentUpdaterCount = 4
-	// updateRounds is the number of rounds. A bug that shows in one of ten rounds is then missed in one of 500 runs.
+	// updateRounds is the maximum number of rounds of concurrent updates. With 60, a bug that shows in 10% of rounds is missed in 0.2% of runs.
 	updateRounds = 60
-	// knownDeviationRounds is the smaller number of rounds that is used if the server is already known to have this race.
+	// knownDeviationRounds replaces updateRounds if the server is already known to release an IP or port twice under concurrent updates.
 	knownDeviationRounds = 4
 	// roundsTimeBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
 	roundsTimeBudget = 20 * time.Second
 )
 
-// roundsTimeout leaves a check time for all rounds of concurrent updates. On a small, busy cluster, each round takes several seconds.
-var roundsTimeout = check.Timeout(5 * time.Minute)
+// roundsTimeoutOption is a check timeout that is long enough for all rounds of concurrent updates. On a small, busy cluster, a round takes seconds.
+var roundsTimeoutOption = check.Timeout(5 * time.Minute)
 
 // These are the updates that the checks send concurrently.
 var (
 	updateReleasingClusterIP = releasingUpdate{
-		valueName: "the cluster IP", patch: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: clusterIPOptions, competitorOptions: clusterIPOptions,
+		valueName: "the cluster IP", specFieldsJSON: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: clusterIPOptions, competitorOptions: clusterIPOptions,
 		guessFreeValue: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
 	updateReleasingSecondaryIP = releasingUpdate{
-		valueName: "the secondary cluster IP", patch: `"ipFamilyPolicy":"SingleStack"`,
+		valueName: "the secondary cluster IP", specFieldsJSON: `"ipFamilyPolicy":"SingleStack"`,
 		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return cp.FreeClusterIPs(ctx, cp.OtherFamily(), 1)[0].String()
 		},
@@ -67,7 +67,7 @@ var (
 		},
 	}
 	updateReleasingNodePort = releasingUpdate{
-		valueName: "the node port", patch: `"type":"ClusterIP","externalTrafficPolicy":null`,
+		valueName: "the node port", specFieldsJSON: `"type":"ClusterIP","externalTrafficPolicy":null`,
 		findFreeValue: func(ctx context.Context, cp *check.ControlPlane) string {
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
 		},
@@ -88,11 +88,11 @@ func nodePortOptions(_ *check.ControlPlane, value string) []check.ServiceOption 
 }
 
 var _ = ginkgo.Describe("several updates at the same time", func() {
-	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingClusterIP.valueName+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeout, updateReleasingClusterIP.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingSecondaryIP.valueName+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeout, updateReleasingSecondaryIP.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingNodePort.valueName+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeout, updateReleasingNodePort.expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeout, updateReleasingClusterIP.withFinalizerRemoval().expectReleasedOnce)
-	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeout, updateReleasingNodePort.withFinalizerRemoval().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingClusterIP.valueName+" only once on concurrent changes to type ExternalName", check.Claiming(spec.FeatureExternalName), roundsTimeoutOption, updateReleasingClusterIP.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingSecondaryIP.valueName+" only once on concurrent changes to SingleStack", check.DualStack(), roundsTimeoutOption, updateReleasingSecondaryIP.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases "+updateReleasingNodePort.valueName+" only once on concurrent changes to type ClusterIP", check.Claiming(spec.FeatureNodePort), roundsTimeoutOption, updateReleasingNodePort.expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the cluster IP only once on concurrent removals of the last finalizer", roundsTimeoutOption, updateReleasingClusterIP.withFinalizerRemoval().expectReleasedOnce)
+	check.It(spec.AllocUpdateFreesOwn, "releases the node port only once on concurrent removals of the last finalizer", check.Claiming(spec.FeatureNodePort), roundsTimeoutOption, updateReleasingNodePort.withFinalizerRemoval().expectReleasedOnce)
 })
 
 // withFinalizerRemoval returns a copy of r that releases the same value by removing the last finalizer of a deleted Service.
@@ -103,8 +103,8 @@ func (r releasingUpdate) withFinalizerRemoval() releasingUpdate {
 
 const singleUpdaterRounds = 16
 
-// runRound sends the update from several clients at once, while a second Service keeps requesting the released IP or port. If that
-// succeeds, a third Service requests it too. runRound returns the response for the third Service, or nil, and a description of the steps.
+// runRound sends the update from several clients at once, while a second Service keeps requesting the released IP or port. Once the second Service
+// has it, a third Service requests it too. runRound returns the response to that third request (nil if not sent), and a description of the steps.
 func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, clients int) (third *check.Response, description string) {
 	var names []string
 	create := func(prefix string, options []check.ServiceOption) check.Response {
@@ -115,19 +115,20 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 		return a
 	}
 	take := func(value string) bool {
-		r.lastValue = value
+		r.lastRoundValue = value
 		options := r.ownerOptions(cp, value)
 		if r.removesFinalizer {
 			options = append(options, check.With(func(s *corev1.Service) { s.Finalizers = []string{holdFinalizer} }))
 		}
 		return create("owner", options).Accepted()
 	}
-	// Guess a value only with a single updater. Concurrent updaters may release it twice, so they need a value that is never allocated dynamically.
-	created := (clients == 1 && r.lastValue != "" && take(r.guessFreeValue(cp, r.lastValue))) || take(r.findFreeValue(ctx, cp))
+	// With a single updater, save a request by guessing a free IP or port. Concurrent updaters may release the IP or port twice,
+	// so they always use findFreeValue, which picks one that dynamic allocation will not give to an unrelated Service.
+	created := (clients == 1 && r.lastRoundValue != "" && take(r.guessFreeValue(cp, r.lastRoundValue))) || take(r.findFreeValue(ctx, cp))
 	if !created {
 		return nil, "" // another client has taken the value in the meantime
 	}
-	owner, value := names[0], r.lastValue
+	owner, value := names[0], r.lastRoundValue
 	if r.removesFinalizer {
 		Expect(cp.Delete(ctx, owner)).To(check.BeAccepted())
 	}
@@ -135,7 +136,7 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 	check.Concurrently(clients+1, func(i int) {
 		if i < clients {
 			defer done.Add(1)
-			patch := fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.patch)
+			patch := fmt.Sprintf(`{"metadata":{"labels":{"updated-by":"%d"}},"spec":{%s}}`, i, r.specFieldsJSON)
 			if r.removesFinalizer {
 				patch = `{"metadata":{"finalizers":null}}`
 			}
@@ -160,8 +161,8 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 	return third, description
 }
 
-// expectReleasedOnce asserts that a released value is not released again once another Service has it. kube-apiserver is known to do so
-// when it retries an update after a conflict. Rounds with a single updater distinguish that race from always releasing twice.
+// expectReleasedOnce asserts that an IP or port is not released a second time after another Service has taken it. kube-apiserver has this bug
+// when it retries an update after a conflict. Rounds with a single updater tell that race apart from a server that always releases twice.
 func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.ControlPlane) {
 	singleRounds, duplicates := 0, 0
 	runSingleRound := func() {
@@ -174,14 +175,14 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 			}
 		}
 	}
-	for singleRounds-duplicates < singleUpdaterRounds/2 { // stop once half of the rounds have passed, because a majority can then no longer fail
+	for singleRounds-duplicates < singleUpdaterRounds/2 { // once half of the rounds have had no duplicate, duplicates cannot reach a majority
 		runSingleRound()
 	}
 	conclusive, tried, updates := 0, 0, "updates"
-	if r.removesFinalizer { // kube-apiserver has a separate race for finalizers
+	if r.removesFinalizer { // name this case in the failure message, because it is a separate race in kube-apiserver
 		updates = "removals of the last finalizer"
 	}
-	// If the server is known to have this race, a few rounds are enough, unless slow checks were requested.
+	// If the server is already known to release values twice, run only a few rounds, unless the user asked for slow checks.
 	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
 	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsTimeBudget && (!brief || conclusive < knownDeviationRounds)); tried++ {
 		third, description := r.runRound(ctx, cp, concurrentUpdaterCount)

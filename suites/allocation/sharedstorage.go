@@ -21,7 +21,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 			second := first.Another(ctx, nil)
 			expectIPInUseRejected(ctx, second, before.Spec.ClusterIP)
 			for _, s := range []struct{ here, there *check.ControlPlane }{{first, second}, {second, first}} {
-				// Look up a free address each time. The last address may not be released yet, and a hard-coded address may have been allocated.
+				// Look up a free address each time: the previous iteration's address may still be allocated, and so may any hard-coded address.
 				static := s.here.Arrange(ctx, check.Service(s.here.Name("static"), check.WithClusterIP(freeClusterIP(ctx, s.here))))
 				dynamic := s.here.Arrange(ctx, check.Service(s.here.Name("dynamic")))
 				for _, svc := range []string{static.Spec.ClusterIP, dynamic.Spec.ClusterIP} {
@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 				}
 				object := s.here.AddressObject(ctx, static.Spec.ClusterIP)
 				Expect(s.there.Delete(ctx, static.Name)).To(check.BeAccepted())
-				expectReleased(ctx, s.here, static.Spec.ClusterIP, object)
+				expectClusterIPReleased(ctx, s.here, static.Spec.ClusterIP, object)
 			}
 		})
 
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("two API servers on one storage", func() {
 
 	check.It(spec.AllocRepairKeepsUsed, "keeps the cluster IPs of Services created through one API server while another starts", check.Exclusive(), check.OnServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, first *check.ControlPlane) {
-			createServicesDuring(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
+			createServicesDuringDisruption(ctx, first, func(ctx context.Context) { first.Another(ctx, nil) })
 			services := first.List(ctx)
 			owner := map[string]string{}
 			for i := range services {

@@ -25,7 +25,7 @@ var _ = ginkgo.Describe("static assignment", func() {
 		check.It(spec.AllocStaticExact, fmt.Sprintf("assigns the requested clusterIP to a Service of type %s", t),
 			func(ctx context.Context, cp *check.ControlPlane) {
 				a := cp.Create(ctx, check.Service("unnamed", withUnprovisionedType(t)))
-				if !a.Accepted() { // whether the type is supported is tested elsewhere
+				if !a.Accepted() { // abort instead of failing, because another check tests that the type is accepted
 					check.Abort("a Service of type %s was rejected even without an explicit cluster IP: %s", t, a)
 				}
 				expectRequestedIPAssigned(ctx, cp, t)
@@ -101,7 +101,7 @@ func declareBandEdgeCheck() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			b := check.BandsOf(cp.CIDR())
 			edges := []netip.Addr{b.StaticLast, b.DynamicFirst}
-			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // the last address of a larger CIDR is tested elsewhere
+			if b.Usable.Cmp(big.NewInt(ranges.LargestFill)) < 0 { // for larger CIDRs, a separate check requests the last address
 				edges = append(edges, b.Last)
 			}
 			used := cp.AddressesInUse(ctx, cp.CIDR())
