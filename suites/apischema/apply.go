@@ -24,7 +24,6 @@ func applyConfigWithSpec(fields string) string {
 	return `{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + appliedServiceName + `"},"spec":{` + fields + `}}`
 }
 
-// withForceApply makes an apply take ownership of conflicting fields.
 func withForceApply() check.RequestOption { return check.Query("force", "true") }
 
 // beApplyConflict matches a 409 Conflict which reports that another field manager owns the field.
@@ -176,8 +175,8 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 		})
 })
 
-// duplicateKeyPattern matches the message of the 500 that kube-apiserver returns for a repeated list key (managedfields/internal/structuredmerge.go
-// in k8s.io/apimachinery, v0.37.1, line 147). The check of api-apply-client-error tests the status code.
+// duplicateKeyPattern matches the error for a repeated list key. Checks match the message because kube-apiserver returns a 500 (k8s.io/apimachinery
+// v0.37.1, managedfields/internal/structuredmerge.go, line 147). Requirement api-apply-client-error covers the status code.
 var duplicateKeyPattern = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPErrorPaths are the field paths that the rejection of a cluster IP may name. The documentation does not specify which.
+// clusterIPErrorPaths are the field paths allowed in a validation error about a cluster IP. The documentation does not specify one.
 var clusterIPErrorPaths = []string{"spec.clusterIP", "spec.clusterIPs", "spec.clusterIPs[0]"}
 
 func expectValidClusterIP(ip string) {
@@ -76,7 +76,8 @@ func serviceRequestingIP(cp *check.ControlPlane, ip string) *corev1.Service {
 	return check.Service(cp.Name("claim"), check.WithClusterIP(ip), check.WithFamilies(family))
 }
 
-// whyClusterIPUnavailable requests ip for a new Service. It describes the rejection, or returns "" if the create succeeds or a Service has ip.
+// whyClusterIPUnavailable tries to create a Service with the given IP, and describes the rejection. It returns "" if the create succeeds,
+// or if an existing Service has the IP.
 func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip string) string {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, serviceRequestingIP(cp, ip))
@@ -96,7 +97,7 @@ func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip str
 	ginkgo.GinkgoHelper()
 	check.Asserted()
 	var obstacle string
-	for range 2 { // the IPAddress may disappear between the rejection and the lookup
+	for range 2 { // try twice, because the IPAddress that caused a rejection may be gone before cp.TakenAgain looks it up
 		obstacle = whyClusterIPUnavailable(ctx, cp, ip)
 		if obstacle == "" {
 			check.ShownFree()
@@ -143,7 +144,6 @@ func outOfRangeIP(cp *check.ControlPlane, family corev1.IPFamily) string {
 	return "192.0.2.1"
 }
 
-// clusterIPPatch returns a merge patch that sets clusterIP and clusterIPs.
 func clusterIPPatch(ip string) string {
 	return fmt.Sprintf(`{"spec":{"clusterIP":%q,"clusterIPs":[%q]}}`, ip, ip)
 }
@@ -203,7 +203,7 @@ var _ = ginkgo.Describe("clusterIP", func() {
 	})
 
 	check.It(spec.APIClusterIPStrict, "rejects a clusterIP with leading zeros or in IPv4-mapped IPv6 form", func(ctx context.Context, cp *check.ControlPlane) {
-		ip := netip.MustParseAddr("10.96.0.10") // a cluster without IPv4 rejects the address in any form
+		ip := netip.MustParseAddr("10.96.0.10") // any address will do on a cluster without IPv4, which rejects all IPv4 addresses
 		if cp.CIDROf(corev1.IPv4Protocol).IsValid() {
 			ip = netip.MustParseAddr(unusedClusterIP(ctx, cp, corev1.IPv4Protocol))
 		}

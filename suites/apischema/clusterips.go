@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// clusterIPsErrorPaths are the field paths that the rejection of an entry in clusterIPs may name.
+// clusterIPsErrorPaths are the field paths allowed in a validation error about an entry of clusterIPs.
 var clusterIPsErrorPaths = append(slices.Clone(clusterIPErrorPaths), "spec.clusterIPs[1]", "spec.clusterIPs[2]")
 
 // createWithFreeIPs creates a dual-stack Service that requests a free address of each family, in the given order.
@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
 		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
-		// Allocation would fill in clusterIPs anyway. None is never allocated, so a headless Service shows that the value is copied from clusterIP.
+		// Test a headless Service too. Its clusterIPs can only have been copied from clusterIP, whereas the allocator could have set them above.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
 			Expect(check.Field(getStoredService(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")

@@ -22,24 +22,22 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// rawResponse is a raw HTTP response, in any encoding.
 type rawResponse struct {
-	code      int
-	mediaType string // the Content-Type without parameters
-	body      []byte
-	// request describes the HTTP request and its headers, for failure messages.
-	request string
+	statusCode         int
+	mediaType          string // the Content-Type without parameters
+	body               []byte
+	requestDescription string
 }
 
 func (a rawResponse) failureSubject(part string) *check.Subject {
-	return check.As("%s of the response", part).After("%s", a.request)
+	return check.As("%s of the response", part).After("%s", a.requestDescription)
 }
 
-func (a rawResponse) status() (int, *check.Subject) {
-	return a.code, a.failureSubject("the status code")
+func (a rawResponse) statusAndSubject() (int, *check.Subject) {
+	return a.statusCode, a.failureSubject("the status code")
 }
 
-func (a rawResponse) contentType() (string, *check.Subject) {
+func (a rawResponse) contentTypeAndSubject() (string, *check.Subject) {
 	return a.mediaType, a.failureSubject("the Content-Type")
 }
 
@@ -63,7 +61,7 @@ func requestWithHeaders(ctx context.Context, cp *check.ControlPlane, method, pat
 		check.Abort("%s %s: %d: %s", method, path, response.StatusCode, b.String())
 	}
 	media, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
-	return rawResponse{code: response.StatusCode, mediaType: media, body: b.Bytes(), request: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
+	return rawResponse{statusCode: response.StatusCode, mediaType: media, body: b.Bytes(), requestDescription: fmt.Sprintf("%s %s with Content-Type %q and Accept %q", method, path, contentType, accept)}
 }
 
 // protobufSerializer reads and writes protobuf in the Kubernetes envelope format.
@@ -77,8 +75,8 @@ var _ = ginkgo.Describe("the content type", func() {
 			body := bodyWithTypeMeta(`"apiVersion":"v1","kind":"Service",`, "encoded")
 			for _, accept := range []string{"application/json", "*/*", "text/html, application/json;q=0.9"} {
 				a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/json", accept, body)
-				Expect(a.status()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
-				Expect(a.contentType()).To(Equal("application/json"), "Accept: %s", accept)
+				Expect(a.statusAndSubject()).To(Equal(http.StatusCreated), "Accept: %s: %s", accept, a.body)
+				Expect(a.contentTypeAndSubject()).To(Equal("application/json"), "Accept: %s", accept)
 				Expect(a.body, a.failureSubject("the body")).To(ContainSubstring(`"encoded"`))
 				Expect(cp.Delete(ctx, "encoded")).To(check.BeAccepted())
 			}
@@ -88,8 +86,8 @@ var _ = ginkgo.Describe("the content type", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := "# a comment\napiVersion: v1\nkind: Service\nmetadata: {name: encoded, labels: {quoted: 'yes'}}\nspec:\n  ports:\n  - port: 80\n"
 			a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), "application/yaml", "application/yaml", []byte(body))
-			Expect(a.status()).To(Equal(http.StatusCreated), "%s", a.body)
-			Expect(a.contentType()).To(Equal("application/yaml"))
+			Expect(a.statusAndSubject()).To(Equal(http.StatusCreated), "%s", a.body)
+			Expect(a.contentTypeAndSubject()).To(Equal("application/yaml"))
 			var svc corev1.Service
 			Expect(yaml.UnmarshalStrict(a.body, &svc)).To(Succeed(), "%s", a.body)
 			Expect(strings.TrimSpace(string(a.body)), a.failureSubject("the body").Expected("block-style YAML, not JSON")).NotTo(HavePrefix("{"), "the response must be block-style YAML, not JSON")
@@ -112,12 +110,12 @@ var _ = ginkgo.Describe("the content type", func() {
 			body, err := runtime.Encode(protobufSerializer(), sent)
 			check.Must(err)
 			a := requestWithHeaders(ctx, cp, http.MethodPost, servicesPath(cp), media, media, body)
-			Expect(a.status()).To(Equal(http.StatusCreated), "%q", a.body)
-			Expect(a.contentType()).To(Equal(media))
+			Expect(a.statusAndSubject()).To(Equal(http.StatusCreated), "%q", a.body)
+			Expect(a.contentTypeAndSubject()).To(Equal(media))
 			decoded, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(decoded, a.failureSubject("the object").Expected("a Service").Observed("%T", decoded)).To(BeAssignableToTypeOf(sent))
-			stored := cp.Get(ctx, "encoded").Service // as JSON
+			stored := cp.Get(ctx, "encoded").Service // read the Service back as JSON, to compare it with the protobuf response
 			Expect(stored, check.As("the Service that was sent as protobuf")).NotTo(BeNil())
 			Expect(decoded.(*corev1.Service).Spec, a.failureSubject("spec")).To(Equal(stored.Spec))
 			Expect(check.Field(stored, "spec.ports")).To(Equal(sent.Spec.Ports))
@@ -130,12 +128,12 @@ var _ = ginkgo.Describe("the content type", func() {
 			cp.Arrange(ctx, check.Service("encoded"))
 			const media = runtime.ContentTypeProtobuf
 			a := requestWithHeaders(ctx, cp, http.MethodGet, servicesPath(cp), "", media, nil)
-			Expect(a.status()).To(Equal(http.StatusOK))
+			Expect(a.statusAndSubject()).To(Equal(http.StatusOK))
 			list, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(list).To(HaveField("Items", HaveExactElements(HaveField("Name", "encoded"))))
 			a = requestWithHeaders(ctx, cp, http.MethodGet, cp.Path("missing"), "", media, nil)
-			Expect(a.status()).To(Equal(http.StatusNotFound))
+			Expect(a.statusAndSubject()).To(Equal(http.StatusNotFound))
 			status, err := runtime.Decode(protobufSerializer(), a.body)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(status).To(HaveField("Reason", BeEquivalentTo("NotFound")))
@@ -160,7 +158,7 @@ var _ = ginkgo.Describe("the content type", func() {
 	check.It(spec.APIAcceptUnsupported, "returns 406 Not Acceptable for a request that accepts only unsupported media types",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, accept := range []string{"text/csv", "application/xml"} {
-				Expect(requestWithHeaders(ctx, cp, http.MethodGet, servicesPath(cp), "", accept, nil).status()).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
+				Expect(requestWithHeaders(ctx, cp, http.MethodGet, servicesPath(cp), "", accept, nil).statusAndSubject()).To(Equal(http.StatusNotAcceptable), "Accept: %s", accept)
 			}
 		})
 })

@@ -131,7 +131,7 @@ var _ = ginkgo.Describe("a dry run", func() {
 			Expect(cp.MergePatch(ctx, "dry", `{"metadata":{"labels":{"a":"b"}}}`, check.DryRun())).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "dry", check.DryRun())).To(check.BeAccepted())
 			cp.Arrange(ctx, check.Service("last"))
-			w.expectNext("ADDED", "last") // this must be the first event, which shows that the dry runs sent none
+			w.expectNextEvent("ADDED", "last") // this must be the first event, which shows that the dry runs sent none
 		})
 
 	check.It(spec.APIDryRunValidation, "rejects an invalid or conflicting dry-run request with the same error as a real one",

@@ -15,7 +15,7 @@ import (
 // dualStackPolicies are the policies that give a Service both IP families on a dual-stack cluster.
 var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack}
 
-// The allocation suite, not these checks, asserts that no other Service can get the address that an upgrade assigns.
+// These checks do not test that the new cluster IP is reserved against other Services. Package allocation tests that.
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {

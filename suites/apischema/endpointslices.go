@@ -20,20 +20,20 @@ import (
 
 // endpointSliceCase is a validation test case: the JSON fields of an EndpointSlice, and whether the server must accept them.
 type endpointSliceCase struct {
-	valid   bool
-	content string
+	wantAccepted bool
+	fieldsJSON   string
 }
 
-func sliceWithAddress(valid bool, addressType, address string) endpointSliceCase {
-	return endpointSliceCase{valid, fmt.Sprintf(`"addressType":%q,"endpoints":[{"addresses":[%q]}]`, addressType, address)}
+func sliceCaseWithAddress(wantAccepted bool, addressType, address string) endpointSliceCase {
+	return endpointSliceCase{wantAccepted, fmt.Sprintf(`"addressType":%q,"endpoints":[{"addresses":[%q]}]`, addressType, address)}
 }
 
-func sliceWithEndpoints(valid bool, endpoints string) endpointSliceCase {
-	return endpointSliceCase{valid, `"addressType":"IPv4","endpoints":[` + endpoints + `]`}
+func sliceCaseWithEndpoints(wantAccepted bool, endpoints string) endpointSliceCase {
+	return endpointSliceCase{wantAccepted, `"addressType":"IPv4","endpoints":[` + endpoints + `]`}
 }
 
-func sliceWithPorts(valid bool, ports string) endpointSliceCase {
-	return endpointSliceCase{valid, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
+func sliceCaseWithPorts(wantAccepted bool, ports string) endpointSliceCase {
+	return endpointSliceCase{wantAccepted, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
 }
 
 // joinNumberedEntries formats n comma-separated entries. The format string gets two numbers, which can serve as the last octets of an IPv4 address.
@@ -46,16 +46,16 @@ func joinNumberedEntries(n int, format string) string {
 }
 
 // writeEndpointSlice writes an EndpointSlice that belongs to no Service, so that no proxy uses it.
-func writeEndpointSlice(ctx context.Context, cp *check.ControlPlane, method, name, content string) check.Response {
+func writeEndpointSlice(ctx context.Context, cp *check.ControlPlane, method, name, fieldsJSON string) check.Response {
 	ginkgo.GinkgoHelper()
 	path := "/apis/discovery.k8s.io/v1/namespaces/" + cp.Namespace() + "/endpointslices"
 	if method == http.MethodPut {
 		path += "/" + name
 	}
-	body := fmt.Appendf(nil, `{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":%q},%s}`, name, content)
+	body := fmt.Appendf(nil, `{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":%q},%s}`, name, fieldsJSON)
 	a := cp.Do(ctx, method, path, "application/json", body)
 	if a.Code == http.StatusCreated {
-		ginkgo.DeferCleanup(func(ctx context.Context) { // another check may reuse the namespace
+		ginkgo.DeferCleanup(func(ctx context.Context) { // delete the slice, because another check may reuse the namespace
 			check.Must(candidate.Delete(ctx, cp.Client().DiscoveryV1().EndpointSlices(cp.Namespace()), name, metav1.DeleteOptions{}))
 		})
 	}
@@ -70,28 +70,28 @@ var sliceValidationRules = []struct {
 	cases       []endpointSliceCase
 }{
 	{spec.APISliceAddressType, "accepts only EndpointSlice addresses that match a valid addressType", []endpointSliceCase{
-		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(true, "IPv6", "2001:db8::1"), sliceWithAddress(true, "FQDN", "a.example.com"),
-		sliceWithAddress(false, "", "198.18.0.1"), sliceWithAddress(false, "IP", "198.18.0.1"), sliceWithAddress(false, "IPv4", "2001:db8::1"),
-		sliceWithAddress(false, "IPv6", "198.18.0.1"), sliceWithAddress(false, "IPv4", "a.example.com"), sliceWithAddress(false, "IPv4", "198.18.0.0/24"),
+		sliceCaseWithAddress(true, "IPv4", "198.18.0.1"), sliceCaseWithAddress(true, "IPv6", "2001:db8::1"), sliceCaseWithAddress(true, "FQDN", "a.example.com"),
+		sliceCaseWithAddress(false, "", "198.18.0.1"), sliceCaseWithAddress(false, "IP", "198.18.0.1"), sliceCaseWithAddress(false, "IPv4", "2001:db8::1"),
+		sliceCaseWithAddress(false, "IPv6", "198.18.0.1"), sliceCaseWithAddress(false, "IPv4", "a.example.com"), sliceCaseWithAddress(false, "IPv4", "198.18.0.0/24"),
 	}},
 	{spec.APISliceSpecialAddresses, "rejects an EndpointSlice with a loopback or link-local address", []endpointSliceCase{
-		sliceWithAddress(true, "IPv4", "198.18.0.1"), sliceWithAddress(false, "IPv4", "127.0.0.1"), sliceWithAddress(false, "IPv4", "127.8.9.10"),
-		sliceWithAddress(false, "IPv4", "169.254.0.7"), sliceWithAddress(false, "IPv4", "224.0.0.7"), sliceWithAddress(false, "IPv6", "::1"), sliceWithAddress(false, "IPv6", "fe80::7"),
-		sliceWithEndpoints(false, `{"addresses":["198.18.0.1"]},{"addresses":["198.18.0.2","127.0.0.1"]}`),
+		sliceCaseWithAddress(true, "IPv4", "198.18.0.1"), sliceCaseWithAddress(false, "IPv4", "127.0.0.1"), sliceCaseWithAddress(false, "IPv4", "127.8.9.10"),
+		sliceCaseWithAddress(false, "IPv4", "169.254.0.7"), sliceCaseWithAddress(false, "IPv4", "224.0.0.7"), sliceCaseWithAddress(false, "IPv6", "::1"), sliceCaseWithAddress(false, "IPv6", "fe80::7"),
+		sliceCaseWithEndpoints(false, `{"addresses":["198.18.0.1"]},{"addresses":["198.18.0.2","127.0.0.1"]}`),
 	}},
 	{spec.APISliceEndpoints, "enforces the limits on the endpoints, addresses, hints and hostnames of an EndpointSlice", []endpointSliceCase{
-		sliceWithEndpoints(true, joinNumberedEntries(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceWithEndpoints(false, joinNumberedEntries(1001, `{"addresses":["198.18.%d.%d"]}`)),
-		sliceWithEndpoints(true, `{"addresses":[`+joinNumberedEntries(100, `"198.18.%d.%d"`)+`]}`), sliceWithEndpoints(false, `{"addresses":[`+joinNumberedEntries(101, `"198.18.%d.%d"`)+`]}`),
-		sliceWithEndpoints(false, `{"addresses":[]}`), sliceWithEndpoints(true, endpointJSONPrefix+`"hostname":"0-a"}`),
-		sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"A"}`), sliceWithEndpoints(false, endpointJSONPrefix+`"hostname":"a.b"}`),
-		sliceWithEndpoints(true, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(8, `{"name":"z%d-%d"}`)+`]}}`),
-		sliceWithEndpoints(false, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(9, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceCaseWithEndpoints(true, joinNumberedEntries(1000, `{"addresses":["198.18.%d.%d"]}`)), sliceCaseWithEndpoints(false, joinNumberedEntries(1001, `{"addresses":["198.18.%d.%d"]}`)),
+		sliceCaseWithEndpoints(true, `{"addresses":[`+joinNumberedEntries(100, `"198.18.%d.%d"`)+`]}`), sliceCaseWithEndpoints(false, `{"addresses":[`+joinNumberedEntries(101, `"198.18.%d.%d"`)+`]}`),
+		sliceCaseWithEndpoints(false, `{"addresses":[]}`), sliceCaseWithEndpoints(true, endpointJSONPrefix+`"hostname":"0-a"}`),
+		sliceCaseWithEndpoints(false, endpointJSONPrefix+`"hostname":"A"}`), sliceCaseWithEndpoints(false, endpointJSONPrefix+`"hostname":"a.b"}`),
+		sliceCaseWithEndpoints(true, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(8, `{"name":"z%d-%d"}`)+`]}}`),
+		sliceCaseWithEndpoints(false, endpointJSONPrefix+`"hints":{"forZones":[`+joinNumberedEntries(9, `{"name":"z%d-%d"}`)+`]}}`),
 	}},
 	{spec.APISlicePorts, "validates the names, protocols and appProtocols of an EndpointSlice's ports", []endpointSliceCase{
-		sliceWithPorts(true, ""), sliceWithPorts(true, joinNumberedEntries(100, `{"name":"p%d-%d","port":80}`)), sliceWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
-		sliceWithPorts(true, `{"name":"`+strings.Repeat("a", 63)+`","appProtocol":"example.com/a","port":80}`), sliceWithPorts(false, `{"name":"`+strings.Repeat("a", 64)+`"}`),
-		sliceWithPorts(false, `{"name":"a"},{"name":"a"}`), sliceWithPorts(false, `{"port":80},{"port":81}`), sliceWithPorts(false, `{"name":"A"}`), sliceWithPorts(false, `{"name":"a-"}`),
-		sliceWithPorts(false, `{"protocol":"HTTP"}`), sliceWithPorts(false, `{"appProtocol":"a b"}`),
+		sliceCaseWithPorts(true, ""), sliceCaseWithPorts(true, joinNumberedEntries(100, `{"name":"p%d-%d","port":80}`)), sliceCaseWithPorts(true, `{"name":"","port":80},{"name":"a","protocol":"UDP","port":80}`),
+		sliceCaseWithPorts(true, `{"name":"`+strings.Repeat("a", 63)+`","appProtocol":"example.com/a","port":80}`), sliceCaseWithPorts(false, `{"name":"`+strings.Repeat("a", 64)+`"}`),
+		sliceCaseWithPorts(false, `{"name":"a"},{"name":"a"}`), sliceCaseWithPorts(false, `{"port":80},{"port":81}`), sliceCaseWithPorts(false, `{"name":"A"}`), sliceCaseWithPorts(false, `{"name":"a-"}`),
+		sliceCaseWithPorts(false, `{"protocol":"HTTP"}`), sliceCaseWithPorts(false, `{"appProtocol":"a b"}`),
 	}},
 }
 
@@ -100,17 +100,17 @@ var _ = ginkgo.Describe("an EndpointSlice", func() {
 		check.It(rule.requirement, rule.title, func(ctx context.Context, cp *check.ControlPlane) {
 			for _, c := range rule.cases {
 				want := check.BeRefusedWith(http.StatusUnprocessableEntity, metav1.StatusReasonInvalid)
-				if c.valid {
+				if c.wantAccepted {
 					want = check.BeAccepted()
 				}
-				Expect(writeEndpointSlice(ctx, cp, http.MethodPost, cp.Name("slice"), c.content)).To(want, "%.200s", c.content)
+				Expect(writeEndpointSlice(ctx, cp, http.MethodPost, cp.Name("slice"), c.fieldsJSON)).To(want, "%.200s", c.fieldsJSON)
 			}
 		})
 	}
 
 	check.It(spec.APISliceAddressType, "defaults the ports of an EndpointSlice and rejects an update of its addressType", check.Also(spec.APISlicePorts), func(ctx context.Context, cp *check.ControlPlane) {
 		name := cp.Name("slice")
-		a := writeEndpointSlice(ctx, cp, http.MethodPost, name, sliceWithPorts(true, `{"port":80}`).content)
+		a := writeEndpointSlice(ctx, cp, http.MethodPost, name, sliceCaseWithPorts(true, `{"port":80}`).fieldsJSON)
 		check.Deciding(func() {
 			var stored discoveryv1.EndpointSlice
 			Expect(a).To(check.BeAccepted())

@@ -35,7 +35,7 @@ var _ = ginkgo.Describe("external IPs", func() {
 	check.It(spec.APIExternalIPsUnmanaged, "assigns a requested clusterIP that another Service lists in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		var last check.Response
 		for i := range 10 { // another client may take a released address, but not ten times in a row
-			// Use a free address: as an external IP, the cluster IP of another Service would divert that Service's traffic.
+			// Get a free address by creating and deleting a Service. Listing a live cluster IP in externalIPs would divert its traffic.
 			own := cp.Arrange(ctx, check.Service(fmt.Sprintf("own-%d", i)))
 			ip := own.Spec.ClusterIP
 			Expect(cp.Delete(ctx, own.Name)).To(check.BeAccepted())

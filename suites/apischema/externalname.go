@@ -121,7 +121,7 @@ var _ = ginkgo.Describe("an alias", func() {
 	for _, field := range slices.Sorted(maps.Keys(fieldsInvalidForExternalName)) {
 		set := fieldsInvalidForExternalName[field]
 		check.It(spec.APIExternalNameOtherFields, "rejects a new ExternalName Service with "+field, func(ctx context.Context, cp *check.ControlPlane) {
-			// kube-apiserver spells the path of the source ranges with a capital letter.
+			// Accept a capitalized field name too, because kube-apiserver reports spec.LoadBalancerSourceRanges.
 			paths := []string{"spec." + field, "spec." + strings.ToUpper(field[:1]) + field[1:]}
 			svc := check.Service("a", check.ExternalName(externalNameHost), func(s *corev1.Service) { set(&s.Spec) })
 			Expect(cp.Create(ctx, svc)).To(check.BeInvalid(paths...))

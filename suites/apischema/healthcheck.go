@@ -30,28 +30,28 @@ func expectHealthCheckPort(ctx context.Context, cp *check.ControlPlane, a check.
 }
 
 // updatesClearingHealthCheck are the updates after which a Service no longer needs its health check node port.
-var updatesClearingHealthCheck = []struct{ what, patch string }{
+var updatesClearingHealthCheck = []struct{ description, patch string }{
 	{"to externalTrafficPolicy Cluster", `{"spec":{"externalTrafficPolicy":"Cluster"}}`},
 	{"to type NodePort", `{"spec":{"type":"NodePort"}}`},
 }
 
 var variantsWithoutHealthCheck = []serviceVariant{
-	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
-	{what: "type ClusterIP with external IPs and policy Local", versions: externalIPPolicyVersions, option: check.With(func(s *corev1.Service) {
+	{description: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
+	{description: "type ClusterIP with external IPs and policy Local", versionRange: externalIPPolicyVersions, option: check.With(func(s *corev1.Service) {
 		s.Spec.ExternalIPs, s.Spec.ExternalTrafficPolicy = []string{"192.0.2.10"}, externalPolicyLocal
 	})},
-	{what: "type NodePort with policy Local", option: check.With(func(s *corev1.Service) {
+	{description: "type NodePort with policy Local", option: check.With(func(s *corev1.Service) {
 		s.Spec.Type, s.Spec.ExternalTrafficPolicy = corev1.ServiceTypeNodePort, externalPolicyLocal
 	})},
-	{what: "type LoadBalancer with policy Cluster", option: asLoadBalancer()},
+	{description: "type LoadBalancer with policy Cluster", option: asLoadBalancer()},
 }
 
 var _ = ginkgo.Describe("the health check node port", func() {
 	check.It(spec.APIHealthCheckNodePortApplies, "leaves healthCheckNodePort unset except on a LoadBalancer with externalTrafficPolicy Local", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range supportedVariants(cp, variantsWithoutHealthCheck) {
 			a := cp.Create(ctx, check.Service(cp.Name("unchecked"), c.option))
-			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero(), c.what)
+			Expect(a).To(check.BeAccepted(), c.description)
+			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero(), c.description)
 		}
 	})
 
@@ -115,20 +115,20 @@ var _ = ginkgo.Describe("the health check node port", func() {
 		for _, c := range supportedVariants(cp, variantsWithoutHealthCheck) {
 			svc := check.Service(cp.Name("unchecked"), c.option)
 			svc.Spec.HealthCheckNodePort = port
-			Expect(cp.Create(ctx, svc)).To(check.BeRefused(), c.what)
+			Expect(cp.Create(ctx, svc)).To(check.BeRefused(), c.description)
 			cp.NotStored(ctx, svc.Name)
 		}
 	})
 
 	for _, change := range updatesClearingHealthCheck {
-		check.It(spec.APIHealthCheckNodePortCleared, "clears healthCheckNodePort on a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHealthCheckNodePortCleared, "clears healthCheckNodePort on a change "+change.description, func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("checked", withHealthCheckPort(0)))
 			a := cp.MergePatch(ctx, "checked", change.patch)
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "spec.healthCheckNodePort")).To(BeZero())
 		})
 
-		check.It(spec.APIHealthCheckNodePortCleared, "releases the healthCheckNodePort on a change "+change.what, func(ctx context.Context, cp *check.ControlPlane) {
+		check.It(spec.APIHealthCheckNodePortCleared, "releases the healthCheckNodePort on a change "+change.description, func(ctx context.Context, cp *check.ControlPlane) {
 			port := cp.FreeNodePorts(ctx, 1)[0]
 			cp.Arrange(ctx, check.Service("checked", withHealthCheckPort(port)))
 			Expect(cp.MergePatch(ctx, "checked", change.patch)).To(check.BeAccepted())

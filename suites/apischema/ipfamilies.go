@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// ipFamiliesErrorPaths are the field paths that the rejection of an IP family may name.
+// ipFamiliesErrorPaths are the field paths allowed in a validation error about an IP family.
 var ipFamiliesErrorPaths = []string{"spec.ipFamilies", "spec.ipFamilies[0]", "spec.ipFamilies[1]", "spec.ipFamilies[2]"}
 
 // dualStackCluster is a kind of dual-stack cluster that a check runs on.

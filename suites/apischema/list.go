@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-func listPage(ctx context.Context, cp *check.ControlPlane, path string, options ...check.RequestOption) corev1.ServiceList {
+func getServiceListPage(ctx context.Context, cp *check.ControlPlane, path string, options ...check.RequestOption) corev1.ServiceList {
 	ginkgo.GinkgoHelper()
 	a := cp.Do(ctx, http.MethodGet, path, "", nil, options...)
 	Expect(a).To(check.BeAccepted())
@@ -44,14 +44,15 @@ var _ = ginkgo.Describe("a list", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
-			list := listPage(ctx, cp, servicesPath(cp))
+			list := getServiceListPage(ctx, cp, servicesPath(cp))
 			Expect(list.Kind, check.As("kind of the list of Services")).To(Equal("ServiceList"))
 			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
 			Expect(serviceNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
-			Expect(serviceNames(listPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
-			// resourceVersion=0 lets a cache serve the list. The second name is a prefix of an existing namespace, to catch a cache that matches by key prefix.
+			Expect(serviceNames(getServiceListPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
+			// With resourceVersion=0, a cache may serve the list. The second namespace is a truncated copy of a real namespace's name,
+			// which catches a cache that matches namespaces by prefix.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
-				for _, svc := range listPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
+				for _, svc := range getServiceListPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
 					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)
 				}
 			}
@@ -62,7 +63,7 @@ var _ = ginkgo.Describe("a list", func() {
 			elsewhere := cp.NewNamespace(ctx)
 			cp.Arrange(ctx, check.Service("here"))
 			cp.Arrange(ctx, check.Service("there", check.InNamespace(elsewhere)))
-			of := slices.DeleteFunc(listPage(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
+			of := slices.DeleteFunc(getServiceListPage(ctx, cp, "/api/v1/services").Items, func(s corev1.Service) bool { return s.Namespace != cp.Namespace() && s.Namespace != elsewhere })
 			Expect(serviceNames(of), check.As("Services of both namespaces in the list of all namespaces")).To(ConsistOf("here", "there"))
 		})
 
@@ -120,7 +121,7 @@ var _ = ginkgo.Describe("a list", func() {
 				want = append(want, fmt.Sprintf("svc-%d", i))
 				cp.Arrange(ctx, check.Service(want[i]))
 			}
-			first := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"))
+			first := getServiceListPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"))
 			if first.Continue == "" && len(first.Items) == len(want) {
 				check.Record("limit", "not supported: the response contains all items")
 				Expect(serviceNames(first.Items), check.As("Services in a list with limit=2 from a server that does not paginate").After("listed %d Services", len(want))).To(Equal(want))
@@ -136,7 +137,7 @@ var _ = ginkgo.Describe("a list", func() {
 				if next == "" {
 					break
 				}
-				part := listPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"), check.Query("continue", next))
+				part := getServiceListPage(ctx, cp, servicesPath(cp), check.Query("limit", "2"), check.Query("continue", next))
 				Expect(len(part.Items), check.As("Services in a page").After("continued a list with limit=2")).To(BeNumerically("<=", 2))
 				Expect(check.Field(part, "metadata.resourceVersion")).To(Equal(first.ResourceVersion), "all pages must have the same resourceVersion")
 				got, next = append(got, serviceNames(part.Items)...), part.Continue

@@ -21,7 +21,6 @@ const (
 	loadBalancerClassPath = "spec.loadBalancerClass"
 )
 
-// clusterIPAndNodePortTypes are the types that have a cluster IP, other than LoadBalancer.
 var clusterIPAndNodePortTypes = []corev1.ServiceType{corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort}
 
 func withAllocateNodePorts(allocate bool) check.ServiceOption {
@@ -40,13 +39,13 @@ func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, val
 	ginkgo.GinkgoHelper()
 	for _, value := range values {
 		a := cp.Create(ctx, check.Service(cp.Name("ranges"), asLoadBalancer(), withSourceRanges(value)))
-		// kube-apiserver spells the field with a capital L, and older versions do not name the entry.
+		// Accept several field paths: kube-apiserver spells the field with a capital L, and older versions omit the index.
 		Expect(a).To(check.BeInvalid("spec.loadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges[0]", "spec.LoadBalancerSourceRanges"), "loadBalancerSourceRanges entry %q", value)
 	}
 }
 
-// expectTypeChangeAccepted asserts that a LoadBalancer can change its type without the client clearing the field at
-// path. A rejection because of another field makes the check inconclusive, as a separate requirement covers that field.
+// expectTypeChangeAccepted asserts that the server accepted a LoadBalancer's type change although the client left the given field set.
+// A rejection because of a different field makes the check inconclusive, as a separate requirement covers that field.
 func expectTypeChangeAccepted(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
@@ -122,7 +121,8 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) { // dry-run first: if the server drops the class, the suite's safety guard blocks a real create
+		// Try a dry run first. If the server drops the class, a real create could provision a load balancer, so the suite's safety guard blocks it.
+		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) {
 			a := cp.Create(ctx, check.Service("classified", asLoadBalancer()), check.DryRun())
 			Expect(a).To(check.BeAccepted())
 			Expect(check.Field(a.Service, "spec.loadBalancerClass")).To(HaveValue(Equal(unimplementedLBClass)))

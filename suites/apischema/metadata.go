@@ -99,7 +99,8 @@ var _ = ginkgo.Describe("the metadata", func() {
 	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
-			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() { // the server may be unable to allocate from this range at all
+			// The rejection may have nothing to do with the name. Create a valid Service to see whether the server can allocate an IP at all.
+			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() {
 				check.Deciding(func() { cp.Arrange(ctx, check.Service("named")) }, spec.AllocDynamicAssigned)
 			}
 			Expect(a).To(check.BeInvalid()) // accept any field path, because the error is on the cluster IP if allocation fails first
@@ -127,7 +128,7 @@ var _ = ginkgo.Describe("the metadata", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			elsewhere := cp.NewNamespace(ctx)
 			body := fmt.Appendf(nil, `{"metadata":{"name":"url","namespace":%q},"spec":{"ports":[{"port":80}]}}`, elsewhere)
-			Expect(postService(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
+			Expect(postServiceJSON(ctx, cp, body)).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest))
 			cp.NotStored(ctx, "url")
 			a := cp.Do(ctx, http.MethodGet, "/api/v1/namespaces/"+elsewhere+"/services/url", "", nil)
 			Expect(a).To(check.BeRefusedWith(http.StatusNotFound, metav1.StatusReasonNotFound), "in the namespace given in the request body")
@@ -335,6 +336,6 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		})
 })
 
-// resourceVersionErrorPattern matches the message of the 500 that kube-apiserver returns for a new object with a resourceVersion
-// (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). The checks of api-resource-version-client-error test status codes.
+// resourceVersionErrorPattern matches the error for a new object that has a resourceVersion. Checks match the message because kube-apiserver
+// returns a 500 (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). Requirement api-resource-version-client-error covers the code.
 var resourceVersionErrorPattern = regexp.MustCompile(`(?i)resource ?version`)

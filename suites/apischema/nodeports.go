@@ -68,7 +68,7 @@ func expectNodePortsAllocated(cp *check.ControlPlane, svc *corev1.Service) {
 // outOfRangeNodePorts returns -1 and the numbers just outside the node port range.
 func outOfRangeNodePorts(cp *check.ControlPlane) []int32 {
 	first, last := cp.NodePorts()
-	return slices.DeleteFunc([]int32{-1, int32(first - 1), int32(last + 1)}, func(port int32) bool { return port == 0 }) // 0 means unset
+	return slices.DeleteFunc([]int32{-1, int32(first - 1), int32(last + 1)}, func(port int32) bool { return port == 0 }) // drop 0, which is valid because it means unset
 }
 
 var _ = ginkgo.Describe("a node port that nobody names", func() {
@@ -119,8 +119,8 @@ var _ = ginkgo.Describe("a node port that the client names", func() {
 				}
 			}
 			Expect(free).To(HaveLen(2), "free node ports")
-			// A server that allocates the dynamic port first may pick the requested one. Requesting each free port in turn
-			// exposes that at least half of the time, whichever port the server prefers.
+			// A buggy server allocates the dynamic port first, and may pick the port that the same update requests explicitly. Requesting each
+			// of the two free ports in turn exposes that bug at least half of the time, whichever port the server prefers.
 			for range check.TrialsUntil(0.75) {
 				for i, requested := range free {
 					wanted := svc.DeepCopy()

@@ -24,8 +24,7 @@ func servicesPath(cp *check.ControlPlane) string {
 	return "/api/v1/namespaces/" + cp.Namespace() + "/services"
 }
 
-// postService creates a Service from a raw JSON body.
-func postService(ctx context.Context, cp *check.ControlPlane, body []byte, options ...check.RequestOption) check.Response {
+func postServiceJSON(ctx context.Context, cp *check.ControlPlane, body []byte, options ...check.RequestOption) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Do(ctx, http.MethodPost, servicesPath(cp), "application/json", body, options...)
 }
@@ -49,7 +48,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 				"sent":    `"apiVersion":"v1","kind":"Service",`,
 				"omitted": ``,
 			}) {
-				a := postService(ctx, cp, bodyWithTypeMeta(typeMeta, name))
+				a := postServiceJSON(ctx, cp, bodyWithTypeMeta(typeMeta, name))
 				Expect(a).To(check.BeAccepted(), "apiVersion %s", name)
 				Expect(a.Service, check.As("the object in the response").Got(a).Observed("%s", a.Body)).NotTo(BeNil(), "apiVersion %s: the response must be a Service: %s", name, a.Body)
 				Expect(check.Field(a.Service, "apiVersion")).To(Equal("v1"), "apiVersion %s", name)
@@ -59,7 +58,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 
 	check.It(spec.APIVersionUnrecognized, "rejects a Service with an unrecognized apiVersion or stores it as v1",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
+			a := postServiceJSON(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v2","kind":"Service",`, "unrecognized"))
 			if !a.Accepted() {
 				Expect(a).To(check.BeRefused())
 				cp.NotStored(ctx, "unrecognized")
@@ -70,7 +69,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 
 	check.It(spec.APIKindInferred, "infers kind Service when a create omits kind, or rejects the request",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1",`, "inferred"))
+			a := postServiceJSON(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1",`, "inferred"))
 			if !a.Accepted() {
 				Expect(a).To(check.BeRefused())
 				return
@@ -82,7 +81,7 @@ var _ = ginkgo.Describe("the type of the object", func() {
 	check.It(spec.APIKindMatchesEndpoint, "rejects a create at the services endpoint with a kind other than Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for _, kind := range []string{"Pod", "Foo", "service"} {
-				a := postService(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
+				a := postServiceJSON(ctx, cp, bodyWithTypeMeta(`"apiVersion":"v1","kind":"`+kind+`",`, "other-kind"))
 				Expect(a).To(check.BeRefused(), "kind %q", kind)
 				cp.NotStored(ctx, "other-kind")
 			}
@@ -167,7 +166,7 @@ var _ = ginkgo.Describe("the spec", func() {
 	check.It(spec.APIUnknownFieldDropped, "drops fields that are not in the Service schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			body := []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"unknown"},"spec":{"unheardOf":"value","ports":[{"port":80,"unheardOf":"value"}]}}`)
-			Expect(postService(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
+			Expect(postServiceJSON(ctx, cp, body, check.FieldValidation("Ignore"))).To(check.BeAccepted())
 			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))
 			Expect(cp.MergePatch(ctx, "unknown", `{"spec":{"unheardOf":"value"}}`, check.FieldValidation("Ignore"))).To(check.BeAccepted())
 			Expect(string(cp.Get(ctx, "unknown").Body), check.As("the stored Service").Expected("no unknown field").Observed("it has the field unheardOf")).NotTo(ContainSubstring("unheardOf"))

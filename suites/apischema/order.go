@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// sortedByKey yields the cases sorted by key, so that a failing check stops at the same case in every run. Expected-failure entries rely on that.
+// sortedByKey iterates over a map in key order, so that a failing check stops at the same case in every run. Users' lists of expected
+// failures rely on that.
 func sortedByKey[K cmp.Ordered, V any](cases map[K]V) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for _, key := range slices.Sorted(maps.Keys(cases)) {

@@ -211,7 +211,8 @@ var _ = ginkgo.Describe("a patch that changes nothing", func() {
 				s.Spec.Ports = nil
 				check.Must(json.Unmarshal([]byte(both), &s.Spec.Ports))
 			})))
-			for patch, body := range sortedByKey(map[types.PatchType]string{ // a strategic merge patch tells ports apart by their number alone
+			// The strategic merge patch omits the ports, because it identifies ports by number alone and these two share a number.
+			for patch, body := range sortedByKey(map[types.PatchType]string{
 				types.StrategicMergePatchType: `{"spec":{"type":"NodePort"}}`, types.MergePatchType: `{"spec":{"type":"NodePort","ports":` + both + `}}`,
 			}) {
 				Expect(cp.Patch(ctx, "dns", patch, body)).To(check.BeAccepted(), "%s", patch)

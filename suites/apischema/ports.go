@@ -45,7 +45,6 @@ func createWithJSONPorts(ctx context.Context, cp *check.ControlPlane, ports stri
 	return cp.Do(ctx, http.MethodPost, servicesPath(cp), "application/json", body)
 }
 
-// portsWithNames returns a TCP port for each name, numbered from 80.
 func portsWithNames(names ...string) []corev1.ServicePort {
 	var ports []corev1.ServicePort
 	for i, name := range names {
@@ -113,7 +112,7 @@ var _ = ginkgo.Describe("ports", func() {
 		twice := []corev1.ServicePort{check.Port("a", corev1.ProtocolTCP, 53, 0), check.Port("b", corev1.ProtocolTCP, 53, 0)}
 		Expect(createWithPorts(ctx, cp, twice...)).To(check.BeInvalid("spec.ports[1]"), "on create")
 		svc := cp.Arrange(ctx, check.Service("once"))
-		svc.Spec.Ports = append(twice[:1:1], check.Port("b", "", 53, 0)) // TCP by default
+		svc.Spec.Ports = append(twice[:1:1], check.Port("b", "", 53, 0)) // an empty protocol defaults to TCP, so this port is a duplicate
 		Expect(cp.Update(ctx, svc)).To(check.BeInvalid("spec.ports[1]"), "on update")
 	})
 

@@ -54,14 +54,15 @@ func (q quotaNamespace) writeQuota(ctx context.Context, request *rest.Request, n
 	check.Must(err)
 }
 
-// expectAdmission waits until the request is admitted (or forbidden, if the bool is false). It retries because admission caches quotas.
-func (q quotaNamespace) expectAdmission(ctx context.Context, what string, admitted bool, request func() error) {
+// expectAdmission retries the request until it is admitted, or until it is forbidden if wantAdmitted is false. Admission control caches quotas,
+// so a change takes a while to apply.
+func (q quotaNamespace) expectAdmission(ctx context.Context, what string, wantAdmitted bool, request func() error) {
 	ginkgo.GinkgoHelper()
 	bound, want := check.Bounded(check.ConvergenceBound), "403 Forbidden"
 	if q.cp.Simulated() {
 		bound = 0
 	}
-	if admitted {
+	if wantAdmitted {
 		want = "admitted"
 	}
 	Eventually(ctx, func() string {

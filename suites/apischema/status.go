@@ -16,13 +16,11 @@ import (
 
 const statusIngressPath = "status.loadBalancer.ingress"
 
-// patchIngress sets status.loadBalancer.ingress of the named Service to the given JSON.
 func patchIngress(ctx context.Context, cp *check.ControlPlane, name, ingress string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"loadBalancer":{"ingress":`+ingress+`}}}`)
 }
 
-// patchConditions sets status.conditions of the named Service to the given JSON.
 func patchConditions(ctx context.Context, cp *check.ControlPlane, name, conditions string) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.PatchStatus(ctx, name, `{"status":{"conditions":`+conditions+`}}`)
@@ -122,7 +120,7 @@ var _ = ginkgo.Describe("ingress points", func() {
 			{Hostname: "lb.example.com"},
 			{IP: "2001:db8::10", IPMode: new(corev1.LoadBalancerIPModeProxy), Hostname: "both.example.com"},
 		}
-		if cp.InUse() { // an address of the other IP family could crash a faulty proxy
+		if cp.InUse() { // on a cluster with real workloads, use only the primary IP family, as the other could crash a faulty proxy
 			ingress := svc.Status.LoadBalancer.Ingress
 			if cp.PrimaryFamily() == corev1.IPv4Protocol {
 				ingress[2].IP = "192.0.2.11"

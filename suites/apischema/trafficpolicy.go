@@ -21,18 +21,19 @@ const (
 
 // serviceVariant is a Service configuration in a table of test cases.
 type serviceVariant struct {
-	what     string
-	option   check.ServiceOption
-	versions string // the Kubernetes versions that support it, or "" for all
+	description  string
+	option       check.ServiceOption
+	versionRange string // the Kubernetes versions that support this variant, or "" for all
 }
 
 // externalIPPolicyVersions are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
 const externalIPPolicyVersions = ">=1.29"
 
-// supportedVariants returns the variants that the server's version supports. After the first, it omits those that use an unclaimed feature.
+// supportedVariants returns the variants that the server's version supports. It omits variants that need a feature that the implementation
+// does not claim, but always keeps the first variant, so that the check has something to test.
 func supportedVariants(cp *check.ControlPlane, all []serviceVariant) (cases []serviceVariant) {
 	for _, c := range all {
-		if (c.versions == "" || cp.OfVersion(c.versions)) && (len(cases) == 0 || cp.MayUse(c.option)) {
+		if (c.versionRange == "" || cp.OfVersion(c.versionRange)) && (len(cases) == 0 || cp.MayUse(c.option)) {
 			cases = append(cases, c)
 		}
 	}
@@ -40,15 +41,15 @@ func supportedVariants(cp *check.ControlPlane, all []serviceVariant) (cases []se
 }
 
 var externallyAccessibleVariants = []serviceVariant{
-	{what: "type NodePort", option: check.OfType(corev1.ServiceTypeNodePort)},
-	{what: "type LoadBalancer", option: asLoadBalancer()},
-	{what: "external IPs", option: withExternalIPs("192.0.2.10"), versions: externalIPPolicyVersions},
+	{description: "type NodePort", option: check.OfType(corev1.ServiceTypeNodePort)},
+	{description: "type LoadBalancer", option: asLoadBalancer()},
+	{description: "external IPs", option: withExternalIPs("192.0.2.10"), versionRange: externalIPPolicyVersions},
 }
 
 var internalOnlyVariants = []serviceVariant{
-	{what: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
-	{what: "headless", option: check.Headless()},
-	{what: "type ExternalName", option: check.ExternalName("example.com")},
+	{description: "type ClusterIP", option: check.OfType(corev1.ServiceTypeClusterIP)},
+	{description: "headless", option: check.Headless()},
+	{description: "type ExternalName", option: check.ExternalName("example.com")},
 }
 
 func withExternalPolicy(policy corev1.ServiceExternalTrafficPolicy) check.ServiceOption {
@@ -82,8 +83,8 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	check.It(spec.APIExternalTrafficPolicyDefault, "defaults externalTrafficPolicy to Cluster on an externally accessible Service", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range supportedVariants(cp, externallyAccessibleVariants) {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
-			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(externalPolicyCluster), c.what)
+			Expect(a).To(check.BeAccepted(), c.description)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(Equal(externalPolicyCluster), c.description)
 		}
 	})
 
@@ -102,7 +103,7 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 		for _, c := range internalOnlyVariants {
 			for _, policy := range []corev1.ServiceExternalTrafficPolicy{externalPolicyCluster, externalPolicyLocal} {
 				a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option, withExternalPolicy(policy)))
-				Expect(a).To(check.BeInvalid(externalPolicyPath), "%s, externalTrafficPolicy %s", c.what, policy)
+				Expect(a).To(check.BeInvalid(externalPolicyPath), "%s, externalTrafficPolicy %s", c.description, policy)
 			}
 		}
 	})
@@ -110,8 +111,8 @@ var _ = ginkgo.Describe("externalTrafficPolicy", func() {
 	check.It(spec.APIExternalTrafficPolicyExternal, "leaves externalTrafficPolicy unset on a Service that is not externally accessible", func(ctx context.Context, cp *check.ControlPlane) {
 		for _, c := range internalOnlyVariants {
 			a := cp.Create(ctx, check.Service(cp.Name("policy"), c.option))
-			Expect(a).To(check.BeAccepted(), c.what)
-			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty(), c.what)
+			Expect(a).To(check.BeAccepted(), c.description)
+			Expect(check.Field(a.Service, "spec.externalTrafficPolicy")).To(BeEmpty(), c.description)
 		}
 	})
 

@@ -21,7 +21,6 @@ func asLoadBalancer() check.ServiceOption {
 	}
 }
 
-// bodyWithSpec returns the JSON of a Service with one port and the given spec fields.
 func bodyWithSpec(name, spec string) []byte {
 	return []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + name + `"},"spec":{"ports":[{"port":80}],"selector":{"app":"a"},` + spec + `}}`)
 }
@@ -32,7 +31,6 @@ func createFromJSON(ctx context.Context, cp *check.ControlPlane, name, spec stri
 	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", bodyWithSpec(name, spec))
 }
 
-// getStoredService reads a Service, and asserts that it exists.
 func getStoredService(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Get(ctx, name)

@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// loadBalancerSpecJSON are the JSON spec fields that serviceOfType sets on a LoadBalancer, for patches to that type.
+// loadBalancerSpecJSON holds the spec fields that a patch to type LoadBalancer sets. They match the fields that serviceOfType sets.
 const loadBalancerSpecJSON = `"loadBalancerClass":"` + unimplementedLBClass + `","externalTrafficPolicy":"Local"`
 
 // serviceTypes are the four Service types. The checks give a LoadBalancer the policy Local, so that it has a health check node port.
@@ -55,7 +55,7 @@ func typeChangePatch(from, to corev1.ServiceType, more string) string {
 	if more != "" {
 		more = "," + more
 	}
-	if usesNodePorts(from) && !usesNodePorts(to) { // clear the policy explicitly; a separate check tests that the server clears it
+	if usesNodePorts(from) && !usesNodePorts(to) { // clear externalTrafficPolicy here, because a separate check tests that the server clears it
 		more = `,"externalTrafficPolicy":null` + more
 	}
 	if to == corev1.ServiceTypeExternalName {
@@ -81,15 +81,14 @@ func requestNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32
 		check.WithPorts(corev1.ServicePort{Port: 80, NodePort: nodePort})))
 }
 
-// expectNodePortHeld asserts that another Service's request for the node port is rejected.
-func expectNodePortHeld(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
+func expectNodePortReserved(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APINodePortInUse, func() {
 		Expect(requestNodePort(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
 	})
 }
 
-// typeChangeCase returns the generated test case for a change of type. The two ints are the indexes of the old and new type in serviceTypes.
+// typeChangeCase returns the generated test case for a change from type serviceTypes[from] to type serviceTypes[to].
 func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 	c := plan.Case{
 		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
@@ -139,7 +138,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 
 	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		const services = 50 // losing the reservation is a race, so many updates are needed to see it
+		const services = 50 // the server loses the reservation only in a race, so it takes many updates to catch the bug
 		cp.RaceRepairLoop(ctx, cp.PrimaryFamily(), services, func(ctx context.Context, requests []string) {
 			var ips []string
 			for _, ip := range requests {
@@ -149,7 +148,8 @@ var _ = ginkgo.Describe("a change of the type", func() {
 				}
 				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
 				// Ignore the rejection of a requested address, because a separate check tests requested addresses.
-				if a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field)); ip == "" || a.Accepted() {
+				a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field))
+				if ip == "" || a.Accepted() {
 					Expect(a).To(check.BeAccepted())
 					ips = append(ips, a.Service.Spec.ClusterIP)
 				}
@@ -209,7 +209,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 
 // conflictingTypeChanges are type changes that also change a field that does not apply to the new type.
 var conflictingTypeChanges = []struct {
-	field    string // the field path that the rejection names
+	field    string // the field path expected in the validation error
 	from, to corev1.ServiceType
 	change   func(before *corev1.Service) string
 }{
@@ -247,7 +247,7 @@ var _ = ginkgo.Describe("a change of the type together with a field", func() {
 			expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
 			for _, port := range []int32{firstNodePort(before), before.Spec.HealthCheckNodePort} {
 				if port != 0 {
-					expectNodePortHeld(ctx, cp, port)
+					expectNodePortReserved(ctx, cp, port)
 				}
 			}
 		})
@@ -309,9 +309,9 @@ var _ = ginkgo.Describe("a refused change of the type", func() {
 		Expect(cp.MergePatch(ctx, "a", patch)).To(check.BeInvalid())
 		expectServiceUnchanged(ctx, cp, before)
 		expectClusterIPInUse(ctx, cp, before.Spec.ClusterIP)
-		expectNodePortHeld(ctx, cp, firstNodePort(before))
+		expectNodePortReserved(ctx, cp, firstNodePort(before))
 		if cp.Claims(spec.FeatureHealthCheckNodePort) {
-			expectNodePortHeld(ctx, cp, before.Spec.HealthCheckNodePort)
+			expectNodePortReserved(ctx, cp, before.Spec.HealthCheckNodePort)
 		}
 	})
 })

@@ -26,7 +26,7 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationStrict, "rejects unknown and duplicate fields on create with fieldValidation Strict",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range bodiesWithBadFields {
-				Expect(postService(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
+				Expect(postServiceJSON(ctx, cp, []byte(body), check.FieldValidation("Strict"))).To(check.BeRefused(), "%s", field)
 				cp.NotStored(ctx, "sloppy")
 			}
 		})
@@ -47,7 +47,7 @@ var _ = ginkgo.Describe("field validation", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range bodiesWithBadFields {
 				for _, options := range [][]check.RequestOption{{check.FieldValidation("Warn")}, {}} { // Warn is the default
-					a := postService(ctx, cp, []byte(body), options...)
+					a := postServiceJSON(ctx, cp, []byte(body), options...)
 					Expect(a).To(check.BeAccepted(), "%s", field)
 					Expect(a).To(check.Warn(field))
 					Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())
@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("field validation", func() {
 	check.It(spec.APIFieldValidationIgnore, "accepts unknown and duplicate fields without a warning with fieldValidation Ignore",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, body := range bodiesWithBadFields {
-				a := postService(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
+				a := postServiceJSON(ctx, cp, []byte(body), check.FieldValidation("Ignore"))
 				Expect(a).To(check.BeAccepted(), "%s", field)
 				Expect(warningsAbout(unknownFieldPattern+"|"+regexp.QuoteMeta(field), a)).To(BeEmpty(), "%s", field)
 				Expect(cp.Delete(ctx, "sloppy")).To(check.BeAccepted())

@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("a verb", func() {
 				`{"apiVersion":"v1","kind":"Service","metadata":{"name":"malformed"},"spec":{"ports":[{"port":"80"}]}}`,
 				`{"apiVersion":"v1","kind":"Service","metadata":{"name":1},"spec":{"ports":[{"port":80}]}}`,
 			} {
-				Expect(postService(ctx, cp, []byte(body))).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "%s", body)
+				Expect(postServiceJSON(ctx, cp, []byte(body))).To(check.BeRefusedWith(http.StatusBadRequest, metav1.StatusReasonBadRequest), "%s", body)
 			}
 			Expect(cp.List(ctx), check.As("Services that remain in the namespace")).To(BeEmpty())
 		})

@@ -34,11 +34,11 @@ func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) 
 
 // These patterns match the warnings that the requirements expect from an API server.
 const (
-	warnedFieldPattern         = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
-	ignoredOrDeprecatedPattern = warnedFieldPattern + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedFieldPattern
-	nonCanonicalPattern        = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
-	unknownFieldPattern        = `(unknown|duplicate) field`
-	anyAPIWarningPattern       = ignoredOrDeprecatedPattern + "|" + nonCanonicalPattern + "|" + unknownFieldPattern
+	warnedFieldPattern           = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
+	ignoredOrDeprecatedPattern   = warnedFieldPattern + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedFieldPattern
+	nonCanonicalIPWarningPattern = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
+	unknownFieldPattern          = `(unknown|duplicate) field`
+	anyAPIWarningPattern         = ignoredOrDeprecatedPattern + "|" + nonCanonicalIPWarningPattern + "|" + unknownFieldPattern
 )
 
 func withSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningForm, "sends warnings as Warning headers with code 299 and quoted text",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// Send an unknown field and an ignored field, because a server may warn about only one of them.
-			withUnknownField := postService(ctx, cp, []byte(bodiesWithBadFields["spec.unheardOf"]), check.DryRun())
+			withUnknownField := postServiceJSON(ctx, cp, []byte(bodiesWithBadFields["spec.unheardOf"]), check.DryRun())
 			Expect(withUnknownField).To(check.BeAccepted())
 			ignored := cp.Create(ctx, check.Service("ignored", withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
 			headers := append(withUnknownField.Header.Values("Warning"), ignored.Header.Values("Warning")...)

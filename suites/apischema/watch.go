@@ -24,7 +24,6 @@ type serviceWatcher struct {
 	events *rewatch.Watch
 }
 
-// startWatch starts a watch on Services, which is stopped when the check ends.
 func startWatch(ctx context.Context, cp *check.ControlPlane, options metav1.ListOptions) *serviceWatcher {
 	ginkgo.GinkgoHelper()
 	w, err := rewatch.Start(ctx, cp.Client().CoreV1().Services(cp.Namespace()).Watch, options)
@@ -33,8 +32,8 @@ func startWatch(ctx context.Context, cp *check.ControlPlane, options metav1.List
 	return &serviceWatcher{ctx: ctx, events: w}
 }
 
-// expectNext waits for the next event, asserts the event type and the Service name, and returns the Service.
-func (w *serviceWatcher) expectNext(kind watch.EventType, name string) *corev1.Service {
+// expectNextEvent waits for the next event, asserts the event type and the Service name, and returns the Service.
+func (w *serviceWatcher) expectNextEvent(kind watch.EventType, name string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	select {
 	case e, open := <-w.events.ResultChan():
@@ -66,16 +65,16 @@ var _ = ginkgo.Describe("a watch", func() {
 			Expect(cp.Delete(ctx, "before")).To(check.BeAccepted())
 			Expect(cp.Delete(ctx, "watched")).To(check.BeAccepted())
 
-			seen := w.expectNext(watch.Added, "watched")
+			seen := w.expectNextEvent(watch.Added, "watched")
 			Expect(check.Field(seen, "spec")).To(Equal(created.Spec))
 			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(created.ResourceVersion))
-			seen = w.expectNext(watch.Modified, "watched")
+			seen = w.expectNextEvent(watch.Modified, "watched")
 			Expect(check.Field(seen, "spec.selector")).To(HaveKeyWithValue("app", "changed"))
 			Expect(check.Field(seen, "metadata.resourceVersion")).To(Equal(changed.Service.ResourceVersion))
 			Expect(check.Field(seen, "status.conditions")).To(BeEmpty(), "the event must contain the object as it was at that resourceVersion")
-			Expect(check.Field(w.expectNext(watch.Modified, "watched"), "status.conditions")).To(HaveLen(1), "status.conditions")
-			w.expectNext(watch.Deleted, "before")
-			seen = w.expectNext(watch.Deleted, "watched")
+			Expect(check.Field(w.expectNextEvent(watch.Modified, "watched"), "status.conditions")).To(HaveLen(1), "status.conditions")
+			w.expectNextEvent(watch.Deleted, "before")
+			seen = w.expectNextEvent(watch.Deleted, "watched")
 			Expect(check.Field(seen, "metadata.uid")).To(Equal(created.UID))
 			Expect(check.Field(seen, "status.conditions")).To(HaveLen(1), "the event must contain the last state of the deleted Service")
 		})
@@ -87,10 +86,10 @@ var _ = ginkgo.Describe("a watch", func() {
 			cp.Arrange(ctx, check.Service("third"))
 			Expect(cp.MergePatch(ctx, "first", `{"metadata":{"labels":{"a":"b"}}}`)).To(check.BeAccepted())
 			w := startWatch(ctx, cp, metav1.ListOptions{ResourceVersion: second.ResourceVersion})
-			w.expectNext(watch.Added, "third")
-			w.expectNext(watch.Modified, "first")
+			w.expectNextEvent(watch.Added, "third")
+			w.expectNextEvent(watch.Modified, "first")
 			cp.Arrange(ctx, check.Service("fourth"))
-			w.expectNext(watch.Added, "fourth")
+			w.expectNextEvent(watch.Added, "fourth")
 		})
 
 	check.It(spec.APIWatchInitial, "starts a watch without a resourceVersion with ADDED events for existing Services",
@@ -98,8 +97,8 @@ var _ = ginkgo.Describe("a watch", func() {
 			svc := cp.Arrange(ctx, check.Service("there"))
 			w := startWatch(ctx, cp, metav1.ListOptions{})
 			Expect(cp.Delete(ctx, "there")).To(check.BeAccepted())
-			Expect(check.Field(w.expectNext(watch.Added, "there"), "spec")).To(Equal(svc.Spec))
-			w.expectNext(watch.Deleted, "there")
+			Expect(check.Field(w.expectNextEvent(watch.Added, "there"), "spec")).To(Equal(svc.Spec))
+			w.expectNextEvent(watch.Deleted, "there")
 		})
 
 	check.It(spec.APIWatchSelector, "sends ADDED and DELETED watch events as a Service starts and stops matching the labelSelector",
@@ -112,8 +111,8 @@ var _ = ginkgo.Describe("a watch", func() {
 				Expect(cp.MergePatch(ctx, "watched", `{"metadata":{"labels":{"team":"`+team+`"}}}`)).To(check.BeAccepted())
 			}
 			cp.Arrange(ctx, check.Service("last", withLabel("team", "blue")))
-			w.expectNext(watch.Added, "watched")
-			w.expectNext(watch.Deleted, "watched")
-			w.expectNext(watch.Added, "last")
+			w.expectNextEvent(watch.Added, "watched")
+			w.expectNextEvent(watch.Deleted, "watched")
+			w.expectNextEvent(watch.Added, "last")
 		})
 })
