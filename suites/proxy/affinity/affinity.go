@@ -31,7 +31,6 @@ func clientsWithDistinctIPs(ctx context.Context, net *check.Network) []candidate
 	return kit.ClientPods(ctx, net)
 }
 
-// countDifferences counts the indexes at which two lists of the same length differ.
 func countDifferences(a, b []candidate.PodName) int {
 	n := 0
 	for i := range a {
@@ -125,7 +124,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				Expect(differ).To(BeZero(), "clients with different pods on the two ports; affinity is declared to be per Service")
 			case "port":
 				for tried := len(clients); differ == 0 && tried < check.TrialsUntil(1-1/float64(len(pods))); tried += len(clients) {
-					differ = differOn(net.Name("app")) // with few clients, each may get the same pod twice by chance
+					differ = differOn(net.Name("app")) // retry with a new Service, because a few clients may all get the same pod on both ports by chance
 				}
 				Expect(differ).NotTo(BeZero(), "clients with different pods on the two ports; affinity is declared to be per port")
 			}
@@ -144,7 +143,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 			ports, err := json.Marshal(append(slices.Clone(svc.Spec.Ports), check.Port("more", corev1.ProtocolTCP, 81, check.BackendPort)))
 			check.Must(err)
 			changed := net.Change(ctx, svc.Name, fmt.Sprintf(`{"spec":{"ports":%s}}`, ports))
-			slice.Ports = net.Slice(changed, pods...).Ports // update the existing slice; Services with several slices are tested elsewhere
+			slice.Ports = net.Slice(changed, pods...).Ports // reuse the slice, because a separate check covers Services with several slices
 			net.UpdateSlice(ctx, slice)
 			added := kit.OnNodePort(net, 0, changed, 2)
 			net.Expect(ctx, "a port is added to the Service", check.Case{From: check.Outside(net.Node(0)), To: added, Want: check.AnsweredBy(pods...)})
@@ -224,7 +223,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {
 		pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 		for k, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			// Use enough new clients that, even with one packet in six lost, losing every first packet is less likely than check.FalseAlarm.
+			// The check fails if no client's first packet gets a response. Use enough new clients that this is less likely than check.FalseAlarm
+			// even if the network drops one packet in six.
 			var cases []check.Case
 			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
 				svc := kit.ExposeSelectorless(ctx, net, net.Name("app"), kit.Sticky())

@@ -19,11 +19,10 @@ import (
 )
 
 const (
-	// affinityBackendCount is the number of pods behind each Service in the timeout checks.
 	affinityBackendCount = 3
 	// clockSkewTolerance is how much the check's clock and the implementation's clock may differ.
 	clockSkewTolerance = 100 * time.Millisecond
-	// expiryMargin is how much longer than the timeout a client must be idle before its session has to have expired.
+	// expiryMargin is the grace period after the affinity timeout. A client that is idle for both must have lost its session.
 	expiryMargin = 500 * time.Millisecond
 	// warmUpClientCount is the number of clients that are used only to wait until the Service is served. The remaining clients
 	// do not connect before the measurement begins, so waiting does not start or refresh their affinity timeouts.
@@ -36,17 +35,18 @@ type affinityClients struct {
 	// paths are pairs of a client and a destination. Each pair has its own affinity session.
 	paths        []check.Case
 	serviceNames []string
-	lastOutcomes []candidate.Outcome // indexed like paths
+	lastOutcomes []candidate.Outcome // the outcome of the last connection on each path
 }
 
-// servicesPerClientPod is how many Services each of three client pods connects to, to get enough sessions without many external source IPs.
+// servicesPerClientPod applies if the environment has no external clients with many source IPs. Three client pods then each connect to
+// this many Services, to get the same number of affinity sessions.
 const servicesPerClientPod = (candidate.ClientAddresses - warmUpClientCount) / 3
 
 // affinityTimeoutFixture holds the pods that all affinityClients of a check share.
 type affinityTimeoutFixture struct {
 	net  *check.Network
 	pods []candidate.Pod
-	// These client pods are set only if the environment lacks many external source IPs. warmUpClients poll until a Service is served.
+	// These client pods stand in for external clients if the environment has none with many source IPs. See warmUpClientCount for their roles.
 	warmUpClients, measuredClients []candidate.Client
 }
 
@@ -84,7 +84,8 @@ func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name stri
 			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.measuredClients, to, corev1.ProtocolTCP)...)
 		}
 	}
-	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 { // a 1s session may expire between two requests
+	// With a timeout of 1s, a session may expire between two requests. So wait for a response from any pod, not always from the same pod.
+	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 {
 		for i := range first {
 			first[i].Want = check.AnsweredBy(pods...)
 		}
@@ -96,7 +97,7 @@ func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name stri
 	return clients
 }
 
-func (clients *affinityClients) setTimeout(ctx context.Context, timeout time.Duration) {
+func (clients *affinityClients) setAffinityTimeout(ctx context.Context, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	for _, name := range clients.serviceNames {
 		clients.net.Change(ctx, name, fmt.Sprintf(`{"spec":{"sessionAffinityConfig":{"clientIP":{"timeoutSeconds":%.0f}}}}`, timeout.Seconds()))
@@ -141,7 +142,6 @@ func (clients *affinityClients) expectAffinityKept(ctx context.Context, idle, ti
 	}
 }
 
-// idleClientsMessageFormat is the format string with which a failure message describes what the idle clients did.
 const idleClientsMessageFormat = "%d clients connected, were idle for %s, and connected again; the session affinity timeout is %s"
 
 // expectAffinityKeptIfInTime asserts that clients keep their pod after idling. It returns false if none reconnected within the timeout.
@@ -184,10 +184,10 @@ func (clients *affinityClients) expectAffinityExpired(ctx context.Context, idle,
 			}
 		}
 	}
-	if allOnOnePod(before) && allOnOnePod(now) { // all clients seem to share one session
+	if allReachedSamePod(before) && allReachedSamePod(now) { // all clients seem to share one session
 		check.Abort("all %d clients shared one pod both before and after; they are not balanced independently, so the session affinity timeout cannot be tested", len(now))
 	}
-	// After its session expires, a client reaches a different one of n pods with probability 1-1/n.
+	// A client whose session has expired moves to another pod with probability 1-1/n for n pods. Require enough clients that one almost surely moves.
 	if needed := check.TrialsUntil(1 - 1./affinityBackendCount); counted < needed {
 		check.Abort("only %d clients were idle for longer than %s, but the check needs %d", counted, timeout, needed)
 	}
@@ -195,7 +195,7 @@ func (clients *affinityClients) expectAffinityExpired(ctx context.Context, idle,
 	Expect(moved, check.As("clients that moved to another backend").After(idleClientsMessageFormat, counted, idle, timeout).Observed("%d of %d", moved, counted).Kind(bug.AffinityKept)).NotTo(BeZero(), "clients, out of %d, that moved to another pod after being idle for %s with an affinity timeout of %s", counted, idle, timeout)
 }
 
-func allOnOnePod(lastOutcomes []candidate.Outcome) bool {
+func allReachedSamePod(lastOutcomes []candidate.Outcome) bool {
 	return !slices.ContainsFunc(lastOutcomes, func(o candidate.Outcome) bool { return o.Pod != lastOutcomes[0].Pod })
 }
 
@@ -217,7 +217,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			// Expiry can be tested even on a slow machine, so it is tested only in the first attempt, which has the shorter timeout.
+			// Test expiry only in the first attempt. A slow machine cannot spoil that test, so it need not be repeated with the longer timeout.
 			expiryTested := false
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			tryShortThenLongTimeout(func(timeout time.Duration) bool {
@@ -305,8 +305,8 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			shortened, lengthened := fixture.newClients(ctx, "shortened", kit.StickyTime(3600)), fixture.newClients(ctx, "lengthened", kit.StickyTime(1))
-			shortened.setTimeout(ctx, short)
-			lengthened.setTimeout(ctx, long)
+			shortened.setAffinityTimeout(ctx, short)
+			lengthened.setAffinityTimeout(ctx, long)
 			kit.Settled(ctx, net, fixture.pods[1], kit.Hosts(net)...)
 			lengthened.expectAffinityKept(ctx, between, long)
 			shortened.expectAffinityExpired(ctx, between, short)
