@@ -30,7 +30,6 @@ func addressRecordType(family corev1.IPFamily) candidate.RecordType {
 	return candidate.A
 }
 
-// primaryRecordType returns A if the cluster's primary IP family is IPv4, and AAAA if it is IPv6.
 func primaryRecordType(net *check.Network) candidate.RecordType {
 	return addressRecordType(net.PrimaryFamily())
 }

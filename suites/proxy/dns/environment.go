@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 	check.It(spec.ProxyEnvironmentHeadless, "sets no environment variables for headless and ExternalName Services", func(ctx context.Context, net *check.Network) {
 		net.Expose(ctx, kit.Exposed("headless", check.Headless()))
 		net.Expose(ctx, kit.Exposed("alias", check.ExternalName(kit.ExternalHost), check.WithPorts(check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, 0))))
-		// A node that has seen the last Service has seen the earlier ones too.
+		// Create an ordinary Service last. Once its variables appear, the node has also seen the two Services above.
 		last := net.Expose(ctx, kit.Exposed("last"))
 		expectEnvironment(ctx, net, "a headless, an ExternalName and a ClusterIP Service are created", candidate.Pod{}, func(g Gomega, env *containerEnv) {
 			expectServiceVariables(g, env, "LAST", last)

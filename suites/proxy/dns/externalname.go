@@ -24,7 +24,7 @@ var _ = ginkgo.Describe("type ExternalName", func() {
 				check.With(func(s *corev1.Service) { s.Spec.ExternalName = kit.ExternalHost })))
 			net.CreateSlice(ctx, net.Slice(alias, pods...))
 			callers := append(kit.Outsiders(net), clients...)
-			// As a control, a proxied Service uses the same external IP on another port.
+			// A second, ordinary Service uses the same external IP on another port, to show that the IP itself is reachable.
 			net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
 			cases := slices.Concat(kit.Once(kit.EachWay(kit.ExposedAt(external), check.NotBy(pods...), callers...)), kit.CaughtUp(ctx, net, pods[0], clients...))

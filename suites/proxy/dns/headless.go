@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			external := net.ExternalAddress()
 			net.Expose(ctx, kit.Exposed("app", check.Headless(), kit.OnExternalIPs(external)))
 			callers := append(kit.Outsiders(net), clients...)
-			// As a control, a proxied Service uses the same external IP on another port.
+			// A second, ordinary Service uses the same external IP on another port, to show that the IP itself is reachable.
 			other := net.Expose(ctx, check.Service("other", kit.Selecting("app"), kit.OnExternalIPs(external),
 				check.WithPorts(check.Port("", corev1.ProtocolTCP, 81, check.BackendPort))))
 			cases := slices.Concat(
@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
 			}
-			for _, c := range clients { // this control works even if the implementation does not support external IPs
+			for _, c := range clients { // also probe that Service's cluster IP, which works even without support for external IPs
 				cases = append(cases, check.Case{From: c, To: check.ServiceAddress(other, 81), Want: check.AnsweredBy(pods...)})
 			}
 			for _, pod := range pods {

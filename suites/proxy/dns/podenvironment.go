@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// containerEnv holds the environment variables that a container started with. Variables that admission added to the Pod are kept in
-// injectedValues instead. They override Service variables of the same name, and so cannot be used to test those variables.
+// containerEnv holds the environment variables that a container started with. Variables that admission control added to the Pod are kept
+// separately, in injectedValues, because they override any Service variable of the same name.
 type containerEnv struct {
 	variables, injectedValues map[string]string
 	injectedEntries           []corev1.EnvVar // the env entries that admission added to the Pod
@@ -93,7 +93,7 @@ func expectServiceVariables(g Gomega, env *containerEnv, prefix string, svc *cor
 		check.Abort("admission overrides both %s and %s in test pods; exempt namespaces with the label %s from that policy", host, port, candidate.RunLabel)
 	}
 	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.isSetByAdmission(host) && env.variables[link] != "" {
-		host = link // the Docker link variable also holds the cluster IP
+		host = link // admission has overridden _SERVICE_HOST, so read the cluster IP from the Docker link variable
 	}
 	env.expectVariable(g, prefix, host, svc.Spec.ClusterIP, "address of Service %s", svc.Name)
 	env.expectVariable(g, prefix, port, fmt.Sprint(svc.Spec.Ports[0].Port), "first port of Service %s", svc.Name)
