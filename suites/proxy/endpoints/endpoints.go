@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 			}
 			client := net.ClientPod(ctx, net.Node(0))
-			kit.Settled(ctx, net, pods[0], client) // sync first, so that the large batch of probes below is not retried
+			kit.Settled(ctx, net, pods[0], client) // wait for the proxy first, so that the many probes below need no retry
 			net.Expect(ctx, "the Service has more than 100 endpoints", kit.ToClusterIP(svc, wantEachPodAndPort(pods, numbers), client)...)
 		})
 
@@ -114,7 +114,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods...))
 			again := func(want check.Want) []check.Case {
 				var cases []check.Case
-				for i := range check.TrialsUntil(1 / float64(len(pods))) { // so that some source ports reach the pod that is removed later
+				for i := range check.TrialsUntil(1 / float64(len(pods))) { // use enough source ports that some reach the pod that is removed later
 					cases = append(cases, check.Case{From: clients[i%2], To: check.ServiceAddress(svc, kit.ExposedPort), SourcePort: kit.FirstChosenPort + i, Want: want})
 				}
 				return cases

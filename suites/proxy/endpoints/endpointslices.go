@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	var copies, deletions []Change // a proxy that counts duplicates would send A0 90% of the traffic instead of 50%
+	var copies, deletions []Change // eight more slices list A0, so a proxy that counts duplicates would send A0 90% of the traffic, not 50%
 	for n := 1; n <= 8; n++ {
 		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
 	}
@@ -104,9 +104,9 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			named.AddressType, named.Endpoints = discoveryv1.AddressTypeFQDN, ready(kit.ExternalHost)
 			net.CreateSlice(ctx, named)
 			other := net.Slice(svc)
-			other.AddressType, other.Endpoints = discoveryv1.AddressType(net.OtherFamily()), ready("2001:db8::1") // RFC 3849
+			other.AddressType, other.Endpoints = discoveryv1.AddressType(net.OtherFamily()), ready("2001:db8::1") // a documentation address (RFC 3849)
 			if net.OtherFamily() == corev1.IPv4Protocol {
-				other.Endpoints = ready("192.0.2.1") // RFC 5737
+				other.Endpoints = ready("192.0.2.1") // a documentation address (RFC 5737)
 			}
 			net.CreateSlice(ctx, other)
 			unnumbered := net.Slice(svc, pods[1])
@@ -133,7 +133,8 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				From(Pods(), Hosts(1)).To(ClusterIP).Gets(EachOf(A0, A1).OnTargetPort())),
 		}})
 
-	// An empty port name must not act as a wildcard. The slices that match no port are created first, so the proxy has seen them by the end.
+	// An empty port name must not act as a wildcard. The slices whose port name matches no Service port are created first, so a proxy
+	// that serves the matching slices has already seen the others.
 	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
 	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
 	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched, Options: engine.Options{check.Backends(3)},

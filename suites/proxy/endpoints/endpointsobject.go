@@ -29,7 +29,6 @@ func createEndpointsObject(ctx context.Context, net *check.Network, svc *corev1.
 	return object
 }
 
-// createEndpointsForPods creates an Endpoints object that lists the pods for the ports of the Service.
 func createEndpointsForPods(ctx context.Context, net *check.Network, svc *corev1.Service, pods ...candidate.Pod) *corev1.Endpoints {
 	ginkgo.GinkgoHelper()
 	subset := corev1.EndpointSubset{}

@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			callers := []candidate.Client{net.ClientPod(ctx, net.Node(0)), check.Host(net.Node(0))}
 			each, near := check.AnsweredByEach(pods...), check.AnsweredBy(pods[0])
-			// With internalTrafficPolicy Local, clients use only the endpoint on their node, so all others can be unused addresses.
+			// With internalTrafficPolicy Local, clients use only the endpoint on their own node. So the other endpoints need no real pods.
 			big := kit.ExposeSelectorless(ctx, net, "big", check.With(func(s *corev1.Service) {
 				s.Spec.InternalTrafficPolicy = new(corev1.ServiceInternalTrafficPolicyLocal)
 			}))

@@ -59,7 +59,7 @@ func expectMirrored(ctx context.Context, net *check.Network, svc *corev1.Service
 	})
 }
 
-func expectMirroredCount(ctx context.Context, net *check.Network, svc *corev1.Service, what string, n int) {
+func expectMirroredAddressCount(ctx context.Context, net *check.Network, svc *corev1.Service, what string, n int) {
 	ginkgo.GinkgoHelper()
 	kit.ExpectSlices(ctx, net, svc, what, func(g Gomega, found []discoveryv1.EndpointSlice) {
 		g.Expect(len(kit.AddressesIn(found))).To(Equal(n), "number of mirrored addresses")
@@ -78,14 +78,15 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		object = updateEndpointsObject(ctx, net, object)
 		expectMirrored(ctx, net, svc, "a port changes", object)
 		check.Must(candidate.Delete(ctx, net.Client().CoreV1().Endpoints(svc.Namespace), object.Name, metav1.DeleteOptions{}))
-		expectMirroredCount(ctx, net, svc, "the Endpoints object is deleted", 0)
+		expectMirroredAddressCount(ctx, net, svc, "the Endpoints object is deleted", 0)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually edited Endpoints object after its Service's selector is removed", check.Long(), func(ctx context.Context, net *check.Network) {
 		pods := net.Backends(ctx, "app", net.Node(0))
 		svc := net.Expose(ctx, kit.Exposed("app"))
 		kit.ExpectListed(ctx, net, svc, "the Service is created", pods...)
-		// Wait for the Endpoints object too: its controller skips a Service without a selector (syncService in pkg/controller/endpoint, v1.37.1).
+		// Wait for the Endpoints object before removing the selector. After that, the controller skips the Service and would never fill in
+		// the object (syncService in pkg/controller/endpoint, v1.37.1).
 		if !net.Poll(ctx, check.ConvergenceBound, func() bool { return len(kit.AddressesOfObject(ctx, net, svc)) > 0 }) {
 			check.Must(fmt.Errorf("the Endpoints controller has not listed the pod of Service %s", svc.Name))
 		}
@@ -111,7 +112,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		all, object := createManualEndpoints(ctx, net, "all", 1000, nil)
 		expectMirrored(ctx, net, all, "an Endpoints object with 1000 addresses is created", object)
 		more, _ := createManualEndpoints(ctx, net, "more", 1001, nil)
-		expectMirroredCount(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
+		expectMirroredAddressCount(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "does not mirror an Endpoints object that has the skip-mirror label", func(ctx context.Context, net *check.Network) {
@@ -122,7 +123,7 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints mirrored despite the skip-mirror label")
 		object.Labels = skip
 		updateEndpointsObject(ctx, net, object)
-		expectMirroredCount(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
+		expectMirroredAddressCount(ctx, net, svc, "the skip-mirror label is added to the Endpoints object", 0)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors an Endpoints object created before its Service and routes traffic to it", func(ctx context.Context, net *check.Network) {

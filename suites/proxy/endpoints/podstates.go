@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("a pod that has ended", func() {
 // unusablePodStates are states in which a pod cannot serve. Each is tested with a Service that also selects two working pods.
 var unusablePodStates = []struct {
 	name string
-	// mutate changes the Pod, which is otherwise running and ready, with a node and its own IP.
+	// mutate puts the Pod into this state. The Pod starts out running and ready, with a node and an IP.
 	mutate func(object *corev1.Pod)
 	// sharesIP means that the Pod has the IP of a working pod.
 	sharesIP bool
@@ -145,7 +145,8 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 							g.Expect(readyConditions(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
-					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayBeListedReady { // duplicate entries for one IP are tested elsewhere
+					// Send no traffic if the unusable pod may be listed as ready, or if it shares an IP. Another check covers duplicate endpoints.
+					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayBeListedReady {
 						cases = append(cases, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), pods...), client)...)
 					}
 				}

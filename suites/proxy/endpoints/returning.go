@@ -29,7 +29,7 @@ const duplicateEndpointServiceCount = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {
 	names, changes, lists := make([]string, duplicateEndpointServiceCount), make([]Change, duplicateEndpointServiceCount), []Setting{Endpoints(A0, A1), Endpoints(A0.Unready())}
-	for i := range duplicateEndpointServiceCount { // alternate whether the ready entry is first, by slice name and creation time
+	for i := range duplicateEndpointServiceCount { // the ready endpoint is in the first slice for even i, and in the second slice for odd i
 		names[i] = fmt.Sprint("twins-", i)
 		changes[i] = AtOnce(Service(names[i], lists[i%2]), Slice(names[i], 1, lists[1-i%2]))
 	}

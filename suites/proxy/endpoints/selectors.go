@@ -22,7 +22,6 @@ func startPodWithLabels(ctx context.Context, net *check.Network, labels map[stri
 	return net.Start(ctx, candidate.Pod{Node: net.Node(0), Labels: labels})
 }
 
-// patchPodLabels merge-patches the pod's labels with the given JSON object.
 func patchPodLabels(ctx context.Context, net *check.Network, pod candidate.Pod, labels string) {
 	ginkgo.GinkgoHelper()
 	patch := fmt.Sprintf(`{"metadata":{"labels":%s}}`, labels)
@@ -37,7 +36,6 @@ func awaitEndpointControllers(ctx context.Context, net *check.Network, app strin
 	kit.ExpectListed(ctx, net, later, "another Service is created", pods...)
 }
 
-// unmirroredSlices returns the EndpointSlices of the Service, except those of the mirroring controller.
 func unmirroredSlices(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	return slices.DeleteFunc(kit.SlicesNaming(ctx, net, svc), func(s discoveryv1.EndpointSlice) bool {

@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("the ports of generated EndpointSlices", func() {
 			check.Port("web", corev1.ProtocolTCP, 80, check.BackendPort), check.Port("metrics", corev1.ProtocolTCP, 90, 9090),
 			check.Port("names", corev1.ProtocolUDP, 53, check.BackendPort))))
 		single := check.Port("single", corev1.ProtocolTCP, 80, 0)
-		single.TargetPort = intstr.FromString("tcp") // differs from the name of the Service port
+		single.TargetPort = intstr.FromString("tcp") // the container port's name deliberately differs from the Service port's name
 		one := net.Expose(ctx, check.Service("one", kit.Selecting("app"), check.WithPorts(single)))
 		nameless := net.Expose(ctx, check.Service("nameless", kit.Selecting("app"), check.WithPorts(check.Port("", corev1.ProtocolTCP, 80, check.BackendPort))))
 		for _, c := range []struct {
@@ -154,7 +154,7 @@ var _ = ginkgo.Describe("a targetPort that is a name", func() {
 			return net.Start(ctx, pod)
 		}
 		both, web := having(0, map[string]int{"web": 8080, "admin": 9090}), having(1, map[string]int{"web": 8081})
-		other := having(2, map[string]int{"other": 8080}) // it listens on 8080, but under another port name
+		other := having(2, map[string]int{"other": 8080}) // this pod listens on 8080 too, but under a different port name
 		clients := kit.ClientPods(ctx, net)
 		byName := func(name string, number int32) corev1.ServicePort {
 			p := check.Port(name, corev1.ProtocolTCP, number, 0)

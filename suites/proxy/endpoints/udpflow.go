@@ -48,7 +48,8 @@ func withContinuousTraffic(flows []check.Case) []check.Case {
 	return busy
 }
 
-// startFlowsOnceServed waits until new sockets are served before it starts the flows, as a socket-level proxy picks a socket's endpoint only once.
+// startFlowsOnceServed waits until new sockets get responses, and only then starts the long-lived flows. The order matters because a proxy
+// that hooks into connect() picks a socket's endpoint only once.
 func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, steady []check.Case) {
 	ginkgo.GinkgoHelper()
 	fresh := slices.Clone(steady)
@@ -187,7 +188,8 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			busy := func(want check.Want) []check.Case {
 				return withContinuousTraffic(toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
 			}
-			atNodePort := func(want check.Want) []check.Case { // another check tests node ports after the last endpoint is removed
+			// atNodePort adds a flow to the node port. The step that removes the last endpoint omits that flow, because another check covers it.
+			atNodePort := func(want check.Want) []check.Case {
 				return append(busy(want), withContinuousTraffic(toUDPFlows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}
 			net.Expect(ctx, "a Service without endpoints is created", append(kit.Once(atNodePort(check.NotBy(pods...))), kit.CaughtUp(ctx, net, pods[0], clients...)...)...)
