@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The pairwise generated checks combine two field values only if both affect the same probe. But a proxy may also ignore a field
-// because an unrelated field is set, so the checks in this file set all fields at once.
+// The generated checks combine two Service fields only if both fields affect the same traffic. But a buggy proxy may ignore one field
+// whenever an unrelated field is set, so the checks in this file set all fields at once.
 
 // allFeaturesService is a Service that uses every feature that the implementation supports and the environment can test.
 type allFeaturesService struct {
@@ -128,7 +128,7 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 				net.CreateSlice(ctx, kit.SliceOf(net, s.Service, net.OtherFamily(), all...))
 				byRequirement[spec.ProxyDualStackAddresses] = kit.EachWay(kit.AtFamily(s.Service, net.OtherFamily()), check.AnsweredBy(all...), pods[0])
 			}
-			kit.Settled(ctx, net, all[0], pods[2]) // let this client's node sync, or getting no response proves nothing
+			kit.Settled(ctx, net, all[0], pods[2]) // wait for this client's node to sync, or the cases that expect no response would pass trivially
 			expectCasesByRequirement(ctx, net, "the Service is created", byRequirement)
 		})
 
@@ -146,7 +146,6 @@ var _ = ginkgo.Describe("a Service that uses all features", func() {
 		})
 })
 
-// casesWithSentProbes returns the cases of those observations for which probes were actually sent.
 func casesWithSentProbes(observations []check.Observation) (cases []verdict.Case) {
 	for _, o := range observations {
 		if o.Outcomes != nil {
