@@ -36,8 +36,8 @@ func skipUnlessDefaultBalancer(net *check.Network) {
 	}
 }
 
-// expectBalancerTraffic waits until traffic to each load balancer IP of svc meets the expectation. It refreshes *addresses from the status while it
-// waits, because with externalTrafficPolicy Local, implementations such as k3s' ServiceLB publish the nodes that have endpoints.
+// expectBalancerTraffic waits until traffic to each load balancer IP of svc meets the expectation. It keeps *addresses up to date with the status,
+// because with externalTrafficPolicy Local, implementations such as k3s' ServiceLB publish the IPs of whichever nodes have endpoints.
 func expectBalancerTraffic(ctx context.Context, net *check.Network, svc *corev1.Service, addresses *[]netip.AddrPort, what string, want func() check.Want) {
 	ginkgo.GinkgoHelper()
 	published := func() []netip.Addr {
@@ -55,7 +55,8 @@ func expectBalancerTraffic(ctx context.Context, net *check.Network, svc *corev1.
 	})
 }
 
-// wantNoResponseFrom returns the expectation that none of the pods responds. It skips the client's connectivity test, which another case covers.
+// wantNoResponseFrom returns the expectation that none of the pods responds. Unlike kit.NotBy, it sends no extra probes to verify that the
+// client has connectivity, so use it only together with a case that expects a response.
 func wantNoResponseFrom(pods ...candidate.Pod) check.Want {
 	want := kit.NotBy(pods...)
 	want.Silent = false
@@ -90,7 +91,7 @@ func pickNodeToExclude(ctx context.Context, net *check.Network) (targetNode stri
 	for _, node := range net.DistinctNodes() {
 		object, err := net.Client().CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 		check.Must(err)
-		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded { // control plane nodes usually have this label
+		if _, excluded := object.Labels[corev1.LabelNodeExcludeBalancers]; !excluded {
 			others = append(others, node.Name)
 		}
 	}
@@ -142,7 +143,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				ginkgo.GinkgoHelper()
 				expectBalancerTraffic(ctx, net, svc, &addresses, what, func() check.Want {
 					want := wantResponsesViaBalancer(net, requests, pods...)
-					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // the status lists separate IPs for each node
+					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has its own IP, so one IP need not reach every pod
 						want = kit.AnsweredOften(requests, pods...)
 					}
 					return check.AllOf(want, check.NotSeenFrom(kit.NodeAddresses(net)...))
@@ -197,7 +198,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				skipUnlessDefaultBalancer(net)
 			}
 			classed := net.Expose(ctx, loadBalancerService(net, "classed", kit.Balanced()))
-			if provisions { // once a later Service is provisioned, the implementation has also seen the Service with a class
+			if provisions { // provision a later Service, to be sure that the implementation has seen the earlier one
 				kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
@@ -279,7 +280,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			targetNode, nodes := pickNodeToExclude(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, targetNode)...)
 			held := net.Expose(ctx, loadBalancerService(net, "held", kit.Selecting("app"), check.With(func(s *corev1.Service) { s.Finalizers = []string{kit.Finalizer} })))
-			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // each node serves its own pod
+			stays := net.Expose(ctx, loadBalancerService(net, "stays", kit.Selecting("app"), kit.ExternalLocal)) // with policy Local, the responding pod shows which node was used
 			gone, left := kit.BalancerOf(ctx, net, held, nil), kit.BalancerOf(ctx, net, stays, nil)
 			check.Deciding(func() {
 				net.ExpectWithin(ctx, "load balancers are provisioned", kit.BalancersBound, append(kit.ThroughBalancer(gone, check.AnsweredBy(pods...)), kit.ThroughBalancer(left, check.AnsweredByEach(pods...))...)...)
@@ -299,7 +300,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				excludeNodeUntilCleanup(ctx, net, targetNode)
 				expectStillDeleted("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
 				check.Must(net.ExcludeNode(ctx, targetNode, false))
-				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...)) // once the remaining Service is updated, the controller has seen both Services
+				// Waiting for the live Service to use the node again also gives the controller its chance to wrongly restore the deleted one.
+				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...))
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
 		})
@@ -326,7 +328,8 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
-				if !wantForwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) { // only Kubernetes' service controller is required to use every node
+				// The load balancer does not use the node. Only Kubernetes' service controller must use every node, so skip other implementations.
+				if !wantForwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) {
 					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}
 				net.ExpectWithin(ctx, "its load balancer uses the node", kit.BalancersBound, kit.ThroughBalancer(addresses, wantForwardedByNode(targetNode, probes))...)
@@ -398,7 +401,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			kit.NeedBalancers(net)
 			targetNode, nodes := pickNodeToExclude(ctx, net)
 			pods := net.Backends(ctx, "app", append(nodes, targetNode)...)
-			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalLocal)) // each node serves its own pod
+			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalLocal)) // with policy Local, the responding pod shows which node was used
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
 			probes := check.TrialsUntil(1 / float64(len(pods)))
 			all := kit.ThroughBalancer(addresses, wantResponsesViaBalancer(net, probes, pods...))
