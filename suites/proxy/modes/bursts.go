@@ -104,7 +104,7 @@ var _ = ginkgo.Describe("the endpoints of a Service", func() {
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(app)+len(other), app...), client)...)
 		})
 
-	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // a controller restart resyncs all Services, which could hide bugs from other checks
+	check.It(spec.ProxyEndpointsSettle, "updates endpoints for pods and Services that changed while the controllers were stopped", check.Needs(spec.RestartControllers), check.Alone(), // runs alone because restarting the controllers resyncs all Services, which could hide bugs from other checks
 		func(ctx context.Context, net *check.Network) {
 			own := func(node int) candidate.Pod {
 				return kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(node))[0]

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// earlyStartTimeout is the time allowed for a proxy that starts too early to wait for its Node, or to restart after the Node has changed.
+// earlyStartTimeout is how long a proxy that started before its Node object was complete may take to serve traffic. It allows for a proxy restart.
 const earlyStartTimeout = 3 * check.ConvergenceBound
 
 // keepProxyRunning restarts the node's proxy whenever it exits, as a kubelet does, until the callback returns.
@@ -34,7 +34,7 @@ func keepProxyRunning(ctx context.Context, net *check.Network, node string, body
 				return
 			case <-ctx.Done():
 				return
-			case <-time.After(200 * time.Millisecond): // the polling interval
+			case <-time.After(200 * time.Millisecond):
 			}
 			state, err := net.OwnNodes().ProxyState(ctx, node)
 			check.Must(err)

@@ -23,7 +23,7 @@ func expectProxyCatchesUp(ctx context.Context, net *check.Network, node candidat
 	ginkgo.GinkgoHelper()
 	pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, node.Name)
 	inside := []candidate.Client{client, check.Host(node.Name)}
-	// Five slices with one endpoint each catch a proxy that reads only some of the slices, or keeps only the last slice.
+	// Give one Service five slices with one endpoint each, to catch a proxy that reads only some of the slices or keeps only the last.
 	many := kit.ExposeSelectorless(ctx, net, "many")
 	manySlices := createSlicePerPod(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
 	shrinks, deleted, unchanged := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
@@ -113,14 +113,14 @@ var _ = ginkgo.Describe("a proxy whose watches have expired", func() {
 				},
 				func(node string) {
 					net.Restart(ctx)
-					check.Record("a watch resumed from before the interruption", "%s", describeWatchFrom(ctx, net, before))
+					check.Record("a watch resumed from before the interruption", "%s", describeWatchResumption(ctx, net, before))
 					check.Must(net.OwnNodes().Interfere(ctx, node, candidate.Reconnect))
 				})
 		})
 })
 
-// describeWatchFrom tries to watch Services from the given resource version, and returns "continues" or "has expired" for the report.
-func describeWatchFrom(ctx context.Context, net *check.Network, version string) string {
+// describeWatchResumption tries to watch Services from the given resource version, and returns "continues" or "has expired" for the report.
+func describeWatchResumption(ctx context.Context, net *check.Network, version string) string {
 	ginkgo.GinkgoHelper()
 	w, err := net.Client().CoreV1().Services(net.Namespace()).Watch(ctx, metav1.ListOptions{ResourceVersion: version, TimeoutSeconds: new(int64(1))})
 	if apierrors.IsResourceExpired(err) || apierrors.IsGone(err) {
@@ -162,7 +162,6 @@ var _ = ginkgo.Describe("a proxy whose API server was restarted", func() {
 		})
 })
 
-// podsWithSlices holds pods and one EndpointSlice for each of them.
 type podsWithSlices struct {
 	pods   []candidate.Pod
 	slices []*discoveryv1.EndpointSlice

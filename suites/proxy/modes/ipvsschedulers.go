@@ -39,9 +39,9 @@ func setUpIPVSScheduler(ctx context.Context, net *check.Network, scheduler strin
 	return node, client, pods, svc
 }
 
-// leastConnectionsCheck returns the body of a check for an IPVS scheduler that counts open connections. Whenever one endpoint has fewer open
+// leastConnectionsCheckBody returns the body of a check for an IPVS scheduler that counts open connections. Whenever one endpoint has fewer open
 // connections than all the others, it must get every short connection, and also the next long-lived one.
-func leastConnectionsCheck(scheduler string) check.TrafficBody {
+func leastConnectionsCheckBody(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
 		_, from, pods, svc := setUpIPVSScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
@@ -70,9 +70,9 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: wantRoundRobinOrder(pods...)})
 		})
 
-	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", leastConnectionsCheck("lc"))
-	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", leastConnectionsCheck("sed"))
-	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", leastConnectionsCheck("nq"))
+	check.It(spec.ProxyIPVSSchedulerLc, "chooses the endpoint with the fewest open connections with the IPVS scheduler lc", leastConnectionsCheckBody("lc"))
+	check.It(spec.ProxyIPVSSchedulerSed, "chooses the endpoint with the shortest expected delay with the IPVS scheduler sed", leastConnectionsCheckBody("sed"))
+	check.It(spec.ProxyIPVSSchedulerNq, "chooses an idle endpoint, or else the least loaded one, with the IPVS scheduler nq", leastConnectionsCheckBody("nq"))
 
 	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {

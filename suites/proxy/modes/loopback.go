@@ -28,19 +28,19 @@ var _ = ginkgo.Describe("node ports on loopback", func() {
 	check.It(spec.ProxyLocalhostNodePorts, "serves TCP node ports on loopback when nodePortAddresses names localhost, in nftables mode",
 		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"),
 		func(ctx context.Context, net *check.Network) {
-			expectNodePortsOnLoopback(ctx, net, nftablesWithLocalhost(net), kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP)
+			expectNodePortsOnLoopback(ctx, net, nftablesLocalhostConfig(net), kit.Exposed("app", kit.OnNodePorts()), corev1.ProtocolTCP)
 		})
 
 	check.It(spec.ProxyLocalhostNodePorts, "serves the TCP node ports of a dual-stack Service on 127.0.0.1 and ::1, in nftables mode",
 		check.Needs(spec.NFTablesMode), check.Claiming(spec.FeatureNodePort), check.Versions(">=1.37"), check.DualStack(),
 		func(ctx context.Context, net *check.Network) {
 			svc := kit.Exposed("app", kit.OnNodePorts(), kit.InBothFamilies())
-			expectNodePortsOnLoopback(ctx, net, nftablesWithLocalhost(net), svc, corev1.ProtocolTCP)
+			expectNodePortsOnLoopback(ctx, net, nftablesLocalhostConfig(net), svc, corev1.ProtocolTCP)
 		})
 })
 
-// nftablesWithLocalhost returns an nftables mode configuration that serves node ports on both loopback and the primary node IP.
-func nftablesWithLocalhost(net *check.Network) candidate.ProxyConfiguration {
+// nftablesLocalhostConfig returns an nftables mode configuration that serves node ports on both loopback and the primary node IP.
+func nftablesLocalhostConfig(net *check.Network) candidate.ProxyConfiguration {
 	config := candidate.ProxyConfiguration{Mode: candidate.NFTables, NodePortAddresses: []string{"primary", "localhost"}}
 	if !net.OfVersion(">=1.38") { // the feature gate is on by default since 1.38
 		config.FeatureGates = map[string]bool{"KubeProxyNFTablesLocalhostNodePorts": true}

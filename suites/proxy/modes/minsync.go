@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
-				gaps = s.runSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
+				gaps = s.runChangeSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
 				Expect(gaps).To(HaveLen(2), "intervals between changes that took effect in time")
 			}, spec.ProxySyncMinPeriodDelay)
 			check.Deciding(func() {
@@ -91,37 +91,38 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 		check.Also(spec.ProxySyncMinPeriodZero), check.Needs(spec.ProxyMetrics), check.Alone(),
 		func(ctx context.Context, net *check.Network) {
 			const second = time.Second
-			// A gap this long means that the proxy waits although minSyncPeriod is 0s. It is just below the default of one second.
+			// Two syncs this far apart show that the proxy waits although minSyncPeriod is 0s. The value is just below the default minSyncPeriod of 1s.
 			const noticeableDelay = 900 * time.Millisecond
 			start := func(name, period string, changes int, stopEarly time.Duration) *endpointChangeSeries {
 				node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: period}).Name
 				return &endpointChangeSeries{
-					switchableService: createSwitchableService(ctx, net, name), node: node, changes: changes, timeout: check.ConvergenceBound,
+					switchableService: createSwitchableService(ctx, net, name), node: node, changeCount: changes, timeout: check.ConvergenceBound,
 					stopEarly: func(gap time.Duration) bool { return gap < stopEarly },
 				}
 			}
 			unset, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, noticeableDelay)
 			net.Expect(ctx, "two Services are created", unset.currentEndpointCase(unset.node), zero.currentEndpointCase(zero.node))
-			// Both series can run at once. Each node also sees the changes of the other series, but applies them in the same sync or equally late.
+			// The two series can run concurrently. Each proxy also sees the other series' changes, but they do not alter the measured intervals:
+			// the proxy applies them in the same sync, or after the same delay.
 			unsetBefore, zeroBefore := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			runAllSeries(ctx, net, unset, zero)
 			unsetAfter, zeroAfter := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			check.Deciding(func() {
-				shortest := slices.Min(unset.gaps)
+				shortest := slices.Min(unset.syncIntervals)
 				Expect(shortest).To(BeNumerically(">=", second), "upper bound on the interval between the syncs of two changes; minSyncPeriod is not set")
 				if shortest >= 2*second {
-					unset.abortIfMachineTooSlow(unsetBefore, unsetAfter, unset.gaps, 2*second-second/4)
+					unset.abortIfMachineTooSlow(unsetBefore, unsetAfter, unset.syncIntervals, 2*second-second/4)
 				}
 				Expect(shortest).To(BeNumerically("<", 2*second),
-					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unset.changes)
+					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is not set", unset.changeCount)
 			}, spec.ProxySyncMinPeriodDefault)
 			check.Deciding(func() {
-				shortest := slices.Min(zero.gaps)
+				shortest := slices.Min(zero.syncIntervals)
 				if shortest >= noticeableDelay {
-					zero.abortIfMachineTooSlow(zeroBefore, zeroAfter, zero.gaps, noticeableDelay/2)
+					zero.abortIfMachineTooSlow(zeroBefore, zeroAfter, zero.syncIntervals, noticeableDelay/2)
 				}
 				Expect(shortest).To(BeNumerically("<", noticeableDelay),
-					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is 0s", zero.changes)
+					"shortest interval between the syncs of consecutive changes, out of %d; minSyncPeriod is 0s", zero.changeCount)
 			}, spec.ProxySyncMinPeriodZero)
 		})
 
@@ -132,7 +133,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
 			s := createSwitchableServiceAndWait(ctx, net, "app", slowly.Name, quickly.Name)
 			before := scrapeMetrics(ctx, net, slowly.Name)
-			s.runSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
+			s.runChangeSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
 			after := scrapeMetrics(ctx, net, slowly.Name)
 			expectSyncRate(before, after, slow)
 		})

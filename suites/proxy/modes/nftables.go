@@ -68,7 +68,7 @@ var _ = ginkgo.Describe("the nftables mode", func() {
 	check.It(spec.ProxyNftablesUnallocatedRangeAdded, "drops traffic to an unallocated IP in a newly added ServiceCIDR in nftables mode",
 		func(ctx context.Context, net *check.Network) {
 			pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0))
-			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // wait out a new proxy's full syncs, which would hide a missed ServiceCIDR event
+			kit.Settled(ctx, net, pods[0], kit.Hosts(net)...) // let the proxies finish starting: their initial full syncs would hide a missed ServiceCIDR event
 			added := netip.MustParsePrefix("10.97.0.9/32")
 			if net.PrimaryFamily() == corev1.IPv6Protocol {
 				added = netip.MustParsePrefix("fd00:10:97::9/128")

@@ -23,14 +23,13 @@ type switchableService struct {
 	pods  []candidate.Pod
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
-	// minOverhead is the shortest time that the check itself has taken to make a change, which is one probe plus one API request.
+	// minOverhead is the shortest time that making a change (one probe plus one API request) has taken so far.
 	minOverhead time.Duration
 }
 
-// effectWindow is the interval in which a change took effect on a node, on the clock of the implementation under test.
-type effectWindow struct{ earliest, latest time.Time }
+// changeEffectWindow is the interval in which a change took effect on a node, on the clock of the implementation under test.
+type changeEffectWindow struct{ earliest, latest time.Time }
 
-// createSwitchableServiceAndWait creates a switchableService, and waits until each of the given nodes serves it.
 func createSwitchableServiceAndWait(ctx context.Context, net *check.Network, name string, nodes ...string) *switchableService {
 	ginkgo.GinkgoHelper()
 	s := createSwitchableService(ctx, net, name)
@@ -87,23 +86,23 @@ func (s *switchableService) startChange(ctx context.Context, node string, timeou
 	s.switchEndpoint(ctx)
 	took := time.Since(begun)
 	s.minOverhead = min(s.minOverhead, took)
-	w.acceptedAt = w.lastStaleOutcome.Start.Add(took) // on the clock of the implementation under test, which may be virtual
+	w.acceptedAt = w.lastStaleOutcome.Start.Add(took) // convert to the clock of the implementation under test, which may be simulated
 	return w
 }
 
-// pollChanges sends one probe for each change, and returns each change's effectWindow, or nil if still pending. An overdue change fails the check.
-func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*effectWindow {
+// pollChanges probes each change once, and returns when each took effect, or nil if it is still pending. An overdue change fails the check.
+func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChange) []*changeEffectWindow {
 	ginkgo.GinkgoHelper()
 	var probes []candidate.Probe
 	for _, w := range changes {
 		probes = append(probes, w.probe())
 	}
-	found := make([]*effectWindow, len(changes))
+	found := make([]*changeEffectWindow, len(changes))
 	for i, seen := range net.Send(ctx, probes...) {
 		w, now := changes[i], seen[0] //nolint:gosec // a probe for each change
 		at := now.Start.Add(now.Duration)
 		if now.Result == candidate.Answered && now.Pod == w.pods[0].PodName {
-			found[i] = &effectWindow{w.lastStaleOutcome.Start, at}
+			found[i] = &changeEffectWindow{w.lastStaleOutcome.Start, at}
 			continue
 		}
 		if late := at.Sub(w.acceptedAt); late > w.timeout {
@@ -130,26 +129,26 @@ func (s *switchableService) changeAndWait(ctx context.Context, node string, time
 // endpointChangeSeries is a series of changes to one Service, each made after the previous change has taken effect on a node.
 type endpointChangeSeries struct {
 	*switchableService
-	node    string
-	changes int // the number of changes after the first
-	timeout time.Duration
-	// stopEarly, if set, is called with the latest entry of gaps. The series ends if it returns true.
-	stopEarly func(gap time.Duration) bool
-	gaps      []time.Duration // upper bounds on the time between the syncs of consecutive changes
+	node        string
+	changeCount int // how many changes follow the initial one
+	timeout     time.Duration
+	// stopEarly, if set, is called with each new entry of syncIntervals. The series ends if it returns true.
+	stopEarly     func(gap time.Duration) bool
+	syncIntervals []time.Duration // upper bounds on the time between the syncs of consecutive changes
 }
 
-// runSeries makes an initial endpoint change, then the given number of further changes. It returns upper bounds on the time between the node's syncs.
-func (s *switchableService) runSeries(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
+// runChangeSeries makes one endpoint change, then the given number more. It returns upper bounds on the time between the node's syncs.
+func (s *switchableService) runChangeSeries(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
 	ginkgo.GinkgoHelper()
-	p := &endpointChangeSeries{switchableService: s, node: node, changes: changes, timeout: timeout}
+	p := &endpointChangeSeries{switchableService: s, node: node, changeCount: changes, timeout: timeout}
 	runAllSeries(ctx, s.net, p)
-	return p.gaps
+	return p.syncIntervals
 }
 
-// runAllSeries runs several series of endpoint changes at the same time, and fills in the gaps field of each.
+// runAllSeries runs several series of endpoint changes at the same time, and fills in the syncIntervals of each.
 func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointChangeSeries) {
 	ginkgo.GinkgoHelper()
-	running, last := slices.Clone(series), map[*endpointChangeSeries]*effectWindow{}
+	running, last := slices.Clone(series), map[*endpointChangeSeries]*changeEffectWindow{}
 	var changes []*pendingChange
 	for _, p := range running {
 		changes = append(changes, p.startChange(ctx, p.node, p.timeout))
@@ -161,10 +160,10 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointCh
 			p, change := running[i], changes[i]
 			if at != nil {
 				if before := last[p]; before != nil {
-					p.gaps = append(p.gaps, at.latest.Sub(before.earliest))
+					p.syncIntervals = append(p.syncIntervals, at.latest.Sub(before.earliest))
 				}
 				last[p] = at
-				if len(p.gaps) == p.changes || p.stopEarly != nil && len(p.gaps) > 0 && p.stopEarly(p.gaps[len(p.gaps)-1]) {
+				if len(p.syncIntervals) == p.changeCount || p.stopEarly != nil && len(p.syncIntervals) > 0 && p.stopEarly(p.syncIntervals[len(p.syncIntervals)-1]) {
 					continue
 				}
 				change = p.startChange(ctx, p.node, p.timeout)
@@ -177,7 +176,7 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointCh
 		}
 	}
 	for _, p := range series {
-		check.Record(fmt.Sprintf("intervals between changes taking effect on %s, each made after the previous one took effect", p.node), "%v", p.gaps)
+		check.Record(fmt.Sprintf("intervals between changes taking effect on %s, each made after the previous one took effect", p.node), "%v", p.syncIntervals)
 	}
 }
 

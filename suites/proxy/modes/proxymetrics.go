@@ -31,7 +31,7 @@ type metricsSnapshot struct {
 	requestedAt, receivedAt time.Time
 }
 
-// metricsTimeout is how long a loaded machine may take to gather metrics.
+// metricsTimeout is the timeout for a request to /metrics. It is long because a busy machine gathers metrics slowly.
 const metricsTimeout = 10 * time.Second
 
 func scrapeMetrics(ctx context.Context, net *check.Network, node string) *metricsSnapshot {
@@ -65,7 +65,7 @@ func parseMetrics(text string) ([]metricSample, error) {
 		rest := line[end:]
 		for strings.HasPrefix(rest, "{") || strings.HasPrefix(rest, ",") {
 			label, after, found := strings.Cut(rest[1:], "=")
-			if strings.HasPrefix(label, "}") { // no labels, or a comma after the last one
+			if strings.HasPrefix(label, "}") { // the label set is empty, or ends with a trailing comma
 				rest = rest[1:]
 				break
 			}
@@ -101,7 +101,6 @@ const (
 	programmingDurationMetric    = "kubeproxy_network_programming_duration_seconds"
 )
 
-// sumSamples returns the sum of all samples of the given metric, or 0 if there are none.
 func (m *metricsSnapshot) sumSamples(name string) float64 {
 	sum := 0.
 	for _, v := range m.sumByFamily(name, nil) {

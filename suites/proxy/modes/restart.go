@@ -19,7 +19,7 @@ var _ = ginkgo.Describe("a restart of the proxy", func() {
 			node := kit.Stoppable(ctx, net)
 			pods, client := net.Backends(ctx, "app", net.Node(0), node.Name), net.ClientPod(ctx, node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.OnNodePorts()))
-			for i := range 20 { // with many Services, a proxy that syncs before it has listed them all is likely to be caught
+			for i := range 20 { // many Services make it likely to catch a proxy that writes its rules before it has listed all Services
 				net.Expose(ctx, kit.Exposed(fmt.Sprintf("more-%d", i), kit.Selecting("app")))
 			}
 			each, by := check.AnsweredByEach(pods...), check.AnsweredBy(pods...)

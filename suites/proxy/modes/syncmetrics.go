@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			s := createSwitchableServiceAndWait(ctx, net, "app", node)
 			// The Service is served by now, so every sync that is counted from here on began after its creation.
 			before := scrapeMetrics(ctx, net, node)
-			s.runSeries(ctx, node, changes-1, check.ConvergenceBound)
+			s.runChangeSeries(ctx, node, changes-1, check.ConvergenceBound)
 			var after *metricsSnapshot
 			var syncs float64
 			check.Converge(ctx, "the last of several syncs is counted", check.ConvergenceBound, func(g Gomega) {
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				syncs = after.sumForFamily(family, syncDurationMetric+"_count", nil) - before.sumForFamily(family, syncDurationMetric+"_count", nil)
 				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
-			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // the implementation under test may run on a virtual clock
+			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // use the longer of two clocks, as the implementation's clock may be simulated
 			sum := after.sumForFamily(family, syncDurationMetric+"_sum", nil) - before.sumForFamily(family, syncDurationMetric+"_sum", nil)
 			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			family := net.PrimaryFamily()
 			begun, begunHere := scrapeMetrics(ctx, net, net.Node(0)), time.Now()
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			net.Pass(ctx, timestampPrecision) // the metric ignores changes with a timestamp before the proxy started
+			net.Pass(ctx, timestampPrecision) // wait, because the metric ignores changes whose rounded timestamp precedes the proxy's start
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			call := func() check.Case {

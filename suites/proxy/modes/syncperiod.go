@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// shortSyncPeriod is the syncPeriod for checks that tamper with a node's rules. ruleRepairTimeout is half of the default syncPeriod.
-// pauseAfterRepair gives a proxy time to recreate the canary chain with which it may detect that its rules were flushed.
+// shortSyncPeriod is the syncPeriod for checks that tamper with a node's rules. The proxy must restore the rules within ruleRepairTimeout, half of
+// the default syncPeriod. pauseAfterRepair lets the proxy recreate its canary chain, an iptables chain whose loss tells it that rules were flushed.
 const shortSyncPeriod, ruleRepairTimeout, pauseAfterRepair = 2 * time.Second, 15 * time.Second, 12 * time.Second
 
 // idleNode is a node whose proxy receives no changes, so that only its periodic sync can restore rules that were removed.
@@ -28,7 +28,6 @@ type idleNode struct {
 	trafficCases   []check.Case
 }
 
-// newIdleNode adds the node, and creates a Service that the node serves.
 func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	ginkgo.GinkgoHelper()
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: shortSyncPeriod.String()})
@@ -43,7 +42,7 @@ func newIdleNode(ctx context.Context, net *check.Network) *idleNode {
 	if took := time.Since(begun); took > net.Patiently(ruleRepairTimeout/2) {
 		check.TooSlow("the machine is too slow: an ordinary change took %s to reach %s, but rules must be restored within %s", took, node.Name, net.Patiently(ruleRepairTimeout))
 	}
-	// A Service change would also make the proxy restore its rules. So block the API server, and let the proxy apply pending changes.
+	// Cut the proxy off from the API server, because any Service change would also make it restore its rules. Then let pending syncs finish.
 	check.Must(net.OwnNodes().Interfere(ctx, node.Name, candidate.CutOff))
 	net.Pass(ctx, shortSyncPeriod)
 	return &idleNode{net: net, node: node, probeClient: client, serviceAddress: check.ServiceAddress(svc, kit.ExposedPort), trafficCases: trafficCases}

@@ -66,8 +66,8 @@ func (m *scaleTestService) replaceEndpoints(ctx context.Context, net *check.Netw
 	m.slice = net.UpdateSlice(ctx, m.slice)
 }
 
-// targetPortCases returns a case from each client with the given expectation, which also requires the Service's target port. Consecutive
-// Services have different target ports, so this detects a proxy that mixes up Services.
+// targetPortCases is like clusterIPCases, but the responses must also come from the Service's target port. Consecutive Services have
+// different target ports, so this detects a proxy that mixes up Services.
 func (m *scaleTestService) targetPortCases(want check.Want, clients ...candidate.Client) []check.Case {
 	onPort := check.OnPort(int(m.svc.Spec.Ports[0].TargetPort.IntVal))
 	return m.clusterIPCases(check.AllOf(want, onPort), clients...)

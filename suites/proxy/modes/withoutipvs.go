@@ -86,7 +86,6 @@ var _ = ginkgo.Describe("the ipvs mode on a node without IPVS", func() {
 		})
 })
 
-// describeLogTail quotes the end of a proxy's log for a message.
 func describeLogTail(log string) string {
 	if log == "" {
 		return "its log is empty"
