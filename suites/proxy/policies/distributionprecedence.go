@@ -19,7 +19,6 @@ func withTrafficDistribution(distribution string) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })
 }
 
-// nodeIndex returns the index in net.Nodes() of the node with the given name.
 func nodeIndex(net *check.Network, name string) int {
 	return slices.IndexFunc(net.Nodes(), func(n candidate.Node) bool { return n.Name == name })
 }
@@ -28,9 +27,9 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTrafficDistributionNodeFallsBack, "falls back to the zone, then to all endpoints, with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far, in.far)
+			pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode, in.otherZoneNode)
 			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
-			client := net.ClientPod(ctx, in.near)
+			client := net.ClientPod(ctx, in.baseNode)
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "the client's node has no ready endpoint", kit.ClusterIPCalls(svc, kit.OnlyBy(4, pods[1]), client, client)...)
 			net.SetReady(ctx, pods[1], false)
@@ -40,15 +39,15 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 	check.It(spec.ProxyTrafficDistributionExternal, "keeps external traffic in the receiving node's zone with trafficDistribution PreferClose",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
+			pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode)
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose))
 			net.Expect(ctx, "the Service is created", slices.Concat(
-				kit.Arrivals(net, nodeIndex(net, in.near), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, nodeIndex(net, in.far), svc, addresses, kit.OnlyBy(3, pods[2])))...)
+				kit.Arrivals(net, nodeIndex(net, in.baseNode), svc, addresses, kit.OnlyBy(3, pods[:2]...)), kit.Arrivals(net, nodeIndex(net, in.otherZoneNode), svc, addresses, kit.OnlyBy(3, pods[2])))...)
 		})
 
 	check.It(spec.ProxyTopologyModeFirst, "gives the topology-mode annotation precedence over trafficDistribution when it sets hints",
 		func(ctx context.Context, net *check.Network) {
-			kit.PodObjects(ctx, net, "app", 1, newZoneLayout(net).near)
+			kit.PodObjects(ctx, net, "app", 1, newZoneLayout(net).baseNode)
 			zoned := withTrafficDistribution(corev1.ServiceTrafficDistributionPreferClose)
 			auto := check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 			by := net.Expose(ctx, check.Service("field", kit.Selecting("app"), zoned, check.Headless()))

@@ -40,12 +40,12 @@ var _ = ginkgo.Describe("a node that is drained", func() {
 			net.ExpectNow(ctx, "a connection is opened", held)
 			check.Must(candidate.Patch(ctx, net.Client().CoreV1().Nodes(), node.Name, types.MergePatchType, kit.DrainTaint))
 			draining := proxyHealthzCases(net, node, http.StatusServiceUnavailable)
-			if draining == nil { // without /healthz, wait for a later Service change to give the proxy time to see the taint
+			if draining == nil { // the proxy has no /healthz, so wait until it serves a newer Service, which gives it time to see the taint
 				draining = kit.CaughtUp(ctx, net, pods[0], check.Host(node.Name))
 			}
 			net.Expect(ctx, "the node is about to be deleted", append(draining, fresh)...)
 			net.ExpectNow(ctx, "the node is being drained", held)
-			// The assertions above apply to every proxy, but the requirement can pass only with /healthz. Without it, end as skipped.
+			// The requirement is about /healthz, so mark the check as skipped if the proxy has none. This comes last so that the assertions above still run.
 			kit.AsDeclared(net, spec.ProxyHealth, "port-10256")
 		})
 

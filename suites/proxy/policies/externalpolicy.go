@@ -134,7 +134,7 @@ var _ = ginkgo.Describe("the traffic policies", func() {
 
 	check.It(spec.ProxyPolicyReadyBackends, "sends traffic only to ready endpoints with Cluster and Local traffic policies", check.KeepsTimeline(), check.Backends(3),
 		func(ctx context.Context, net *check.Network) {
-			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), nodeOtherThanSecond(net))
+			pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(1), thirdNodeOrFirst(net))
 			ready, unready, alone, far := pods[0], pods[1], pods[2], pods[3]
 			net.SetReady(ctx, unready, false)
 			net.SetReady(ctx, alone, false)
@@ -177,7 +177,7 @@ func expectSourceIPKeptOnSecondaryIP(ctx context.Context, net *check.Network, sv
 	}
 }
 
-// addNoResponseCases returns the cases, plus a copy of each that expects no response. A failing copy fails the given requirement.
+// addNoResponseCases returns the cases, plus a stricter copy of each that expects no response at all and counts toward the given requirement.
 // Use it for a node without a usable endpoint under a Local policy, where the original cases only expect that no local pod responds.
 func addNoResponseCases(requirement spec.ID, cases ...check.Case) []check.Case {
 	silent := check.About(requirement, cases...)
@@ -187,7 +187,7 @@ func addNoResponseCases(requirement spec.ID, cases ...check.Case) []check.Case {
 	return append(silent, cases...)
 }
 
-func nodeOtherThanSecond(net *check.Network) string {
+func thirdNodeOrFirst(net *check.Network) string {
 	if net.Has(spec.ThreeNodes) {
 		return net.Node(2)
 	}

@@ -26,13 +26,13 @@ func wantNoHealthyResponse(svc *corev1.Service) check.Want {
 	}}
 }
 
-// healthCheckCases returns a case for the healthCheckNodePort of each node. If the bool is true, the i-th node must report the
-// health that follows from endpointCounts[i] local endpoints. Otherwise no node may respond for svc.
-func healthCheckCases(net *check.Network, svc *corev1.Service, served bool, endpointCounts ...int) (cases []check.Case) {
+// healthCheckCases returns a case for the healthCheckNodePort of each node. If wantServed is true, the i-th node must respond as a node with
+// endpointCounts[i] local endpoints does. Otherwise no node may report svc as healthy.
+func healthCheckCases(net *check.Network, svc *corev1.Service, wantServed bool, endpointCounts ...int) (cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	for i, n := range endpointCounts[:min(len(endpointCounts), kit.NodeCount(net))] {
 		want := kit.Health(n)
-		if !served {
+		if !wantServed {
 			want = kit.NoHealth(svc)
 		}
 		cases = append(cases, kit.HealthAt(net, i, svc, want))
@@ -118,8 +118,8 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 
 	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
 		func(ctx context.Context, net *check.Network) {
-			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // /healthz shows when the proxy has seen the taint
-			net.Backends(ctx, "app", net.Node(0))               // the connectivity controls need a backend on another node
+			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // the check needs /healthz to tell when the proxy has seen the taint
+			net.Backends(ctx, "app", net.Node(0))               // the probes that verify the clients' connectivity need a backend on another node
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
@@ -137,7 +137,8 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 		})
 })
 
-// changeHealthCheckPort gives svc a different healthCheckNodePort. The field is immutable, so it switches to policy Cluster and back.
+// changeHealthCheckPort gives svc a different healthCheckNodePort. That field is immutable, so the function clears it by switching
+// externalTrafficPolicy to Cluster, and then switches back to Local.
 func changeHealthCheckPort(ctx context.Context, net *check.Network, svc *corev1.Service) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	port := net.FreeNodePorts(ctx, 1)[0] // request a specific port, because dynamic allocation may return the old one

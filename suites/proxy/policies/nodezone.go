@@ -62,7 +62,7 @@ func expectSlicesFollowZone(ctx context.Context, net *check.Network, forceResync
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 	setZoneLabel(ctx, net, node.Name, "")
 	pod := kit.OwnBackends(ctx, net, map[string]string{"app": "zoned"}, node.Name)[0]
-	services := make([]*corev1.Service, 8) // several, because a controller that ignores Nodes may resync one of them by chance
+	services := make([]*corev1.Service, 8) // use several Services: a controller that ignores Node changes may still resync one by chance
 	if forceResync {
 		services = services[:1]
 	}

@@ -17,8 +17,8 @@ import (
 type rollingUpdate struct {
 	svc             *corev1.Service
 	pods            []candidate.Pod // the ready pod of each node
-	paths           []check.Case    // only From and To are set
-	openConnections []check.Case    // each expects the pod that it first reached
+	paths           []check.Case    // the client (From) and destination (To) of each connection to test
+	openConnections []check.Case    // long-lived connections, each of which must stay with the pod that it first reached
 }
 
 // startRollingUpdate waits until every path (a client and a destination) reaches one of the pods, and then opens a long-lived connection on each path.
@@ -70,7 +70,7 @@ func (r *rollingUpdate) replacePod(ctx context.Context, net *check.Network, i in
 	r.openConnections = slices.DeleteFunc(r.openConnections, func(c check.Case) bool {
 		return c.Want.Met([]candidate.Outcome{{Result: candidate.Answered, Pod: old.PodName}})
 	})
-	// No connection to the old pod is open at this point.
+	// The connections to the old pod are no longer tested (see above), so the pod can now be removed.
 	current := check.AnsweredBy(r.pods...)
 	check.Deciding(func() {
 		kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a rolling update", func() {
 				by := check.AnsweredBy(r.pods...)
 				kit.EveryRequest(ctx, net, func() {
 					net.Terminate(ctx, r.pods[0])
-					// The cluster IP has policy Cluster and so moves to the ready pod on the other node. That shows when the change is applied.
+					// Cluster IP traffic is not subject to the Local policy, so it moves to the other node's pod. That shows that the proxy has synced.
 					net.Expect(ctx, "the last pod on a node starts terminating",
 						append(r.newConnectionCases(by), kit.ClusterIPCalls(svc, kit.OnlyBy(2, r.pods[1]), check.Host(net.Node(0)))...)...)
 				}, r.newConnectionCases(by)...)

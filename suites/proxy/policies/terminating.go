@@ -36,9 +36,9 @@ var endpointStates = []endpointState{
 const (
 	stateReady = 1 << iota
 	stateDraining
-	stateFinished
+	stateTerminatingNotServing
 	stateUnready
-	stateSetCount
+	stateSetCount // the number of possible combinations of the four bits above
 )
 
 func stateSetName(stateSet int) string {
@@ -71,15 +71,15 @@ func (m stateSetFilter) String() string {
 // node for each state in its set, and optionally a ready endpoint on the second node. All the Services share the same pods.
 type stateSetServices struct {
 	stateSetFilter
-	ready, draining candidate.Pod
-	services        []*corev1.Service
-	firstNodePods   []candidate.Pod
+	readyPod, drainingPod candidate.Pod
+	services              []*corev1.Service
+	firstNodePods         []candidate.Pod
 }
 
 func newStateSetServices(ctx context.Context, net *check.Network, filter stateSetFilter, readyElsewhere bool, options ...check.ServiceOption) *stateSetServices {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(0), net.Node(1))
-	m := &stateSetServices{stateSetFilter: filter, ready: pods[0], draining: pods[1], firstNodePods: pods[:4]}
+	m := &stateSetServices{stateSetFilter: filter, readyPod: pods[0], drainingPod: pods[1], firstNodePods: pods[:4]}
 	var stateSets []int
 	for stateSet := range stateSetCount {
 		if stateSet&filter.requiredStates == filter.requiredStates && stateSet&filter.excludedStates == 0 {
@@ -114,7 +114,7 @@ func newStateSetServices(ctx context.Context, net *check.Network, filter stateSe
 func (m *stateSetServices) expectTraffic(ctx context.Context, net *check.Network, i int, wantInternal, wantExternal check.Want) {
 	ginkgo.GinkgoHelper()
 	client := net.ClientPod(ctx, net.Node(i))
-	m.expectAfterSync(ctx, net, client, append(m.clusterIPCases(client, wantInternal), m.nodePortCases(net, wantExternal)...))
+	m.expectCasesAfterSync(ctx, net, client, append(m.clusterIPCases(client, wantInternal), m.nodePortCases(net, wantExternal)...))
 }
 
 func (m *stateSetServices) clusterIPCases(client candidate.Client, want check.Want) (cases []check.Case) {
@@ -131,10 +131,10 @@ func (m *stateSetServices) nodePortCases(net *check.Network, want check.Want) (c
 	return cases
 }
 
-func (m *stateSetServices) expectAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
+func (m *stateSetServices) expectCasesAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
-	// Getting no response proves nothing until the proxies have seen these Services, so also wait for a newer Service.
-	cases = append(cases, kit.CaughtUp(ctx, net, m.ready, client, check.Host(net.Node(0)))...)
+	// A case that expects no response would pass before the proxies have seen these Services. So also wait until they serve a newer Service.
+	cases = append(cases, kit.CaughtUp(ctx, net, m.readyPod, client, check.Host(net.Node(0)))...)
 	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.stateSetFilter), cases...)
 }
 
@@ -142,33 +142,33 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
-			m.expectTraffic(ctx, net, 0, kit.OnlyBy(4, m.draining), kit.OnlyBy(4, m.draining))
+			m.expectTraffic(ctx, net, 0, kit.OnlyBy(4, m.drainingPod), kit.OnlyBy(4, m.drainingPod))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newStateSetServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, true, kit.InternalLocal, kit.ExternalLocal)
 			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.firstNodePods...)
-			m.expectAfterSync(ctx, net, client, append(
+			m.expectCasesAfterSync(ctx, net, client, append(
 				addNoResponseCases(spec.ProxyInternalLocalDrops, m.clusterIPCases(client, none)...), addNoResponseCases(spec.ProxyExternalLocalDrops, m.nodePortCases(net, none)...)...))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
-			m.expectTraffic(ctx, net, 0, kit.OnlyBy(5, m.ready), kit.OnlyBy(5, m.ready))
+			m.expectTraffic(ctx, net, 0, kit.OnlyBy(5, m.readyPod), kit.OnlyBy(5, m.readyPod))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, false)
-			m.expectTraffic(ctx, net, 2, kit.OnlyBy(4, m.ready), kit.OnlyBy(4, m.ready))
+			m.expectTraffic(ctx, net, 2, kit.OnlyBy(4, m.readyPod), kit.OnlyBy(4, m.readyPod))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
 			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, false)
-			m.expectTraffic(ctx, net, 2, kit.OnlyBy(3, m.draining), kit.OnlyBy(3, m.draining))
+			m.expectTraffic(ctx, net, 2, kit.OnlyBy(3, m.drainingPod), kit.OnlyBy(3, m.drainingPod))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
@@ -189,7 +189,7 @@ var _ = ginkgo.Describe("a pod that terminates", func() {
 			kit.Settled(ctx, net, pods[1], check.Host(net.Node(0)))
 			kit.EveryRequest(ctx, net, func() {
 				net.Terminate(ctx, pods[0])
-				// The cluster IP has policy Cluster and so moves to the ready pod on the other node. That shows when the change is applied.
+				// Cluster IP traffic is not subject to the Local policy, so it moves to the other node's pod. That shows that the proxy has synced.
 				net.Expect(ctx, "the last pod on a node starts terminating", append(
 					kit.Arrivals(net, 0, svc, addresses, kit.OnlyBy(2, pods[0])),
 					kit.ClusterIPCalls(svc, kit.OnlyBy(2, pods[1]), check.Host(net.Node(0)))...)...)

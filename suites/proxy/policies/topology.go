@@ -63,7 +63,7 @@ func endpointWithZoneHint(net *check.Network, pod candidate.Pod, zone string) di
 }
 
 var _ = ginkgo.Describe("topology hints", func() {
-	// Set the trafficDistribution that matches the kind of hint, because a proxy may otherwise ignore the hints.
+	// Each Service sets the trafficDistribution that matches its hints (zone or node), because a proxy may otherwise ignore the hints.
 	byZone, byNode := All(TypeNodePort, PreferClose), All(TypeNodePort, PreferSameNode)
 	via := func(nodes ...int) Traffic {
 		return Pods(nodes...).To(ClusterIP).Port(0).And(Outside(nodes...).To(NodePort))
@@ -125,7 +125,8 @@ var _ = ginkgo.Describe("topology hints", func() {
 				via(1).Of("app").And(via(0).Of("elsewhere")).Gets(EachOf(A0, A1))),
 		}})
 
-	// The client's node has no endpoint, because a proxy that uses nodeName instead of hints would prefer a local endpoint. That is tested elsewhere.
+	// The client is on node 2, which has no endpoint. Some proxies implement PreferSameNode from the endpoints' nodeName instead of the hints.
+	// On a node with an endpoint, those proxies would use only the local endpoint, and fail this check for a reason that another check covers.
 	engine.Declare(engine.Row{ID: "proxy-topology-hints-incomplete-3", Requirement: spec.ProxyTopologyHintsIncomplete, Options: engine.Options{check.Versions(">=1.34"), check.Needs(spec.ThreeNodes)}, TwoZones: true,
 		Title: "ignores node hints when none names the node or a ready endpoint has no hint", Steps: Steps{
 			When("the Services are created",

@@ -23,9 +23,9 @@ func exposeWithDistribution(ctx context.Context, net *check.Network, app, distri
 	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
 }
 
-// zoneLayout names three nodes: the nodes near and neighbor share a zone, and the node far is in another zone.
+// zoneLayout holds the names of three nodes: two in one zone, and one in another zone.
 type zoneLayout struct {
-	near, neighbor, far string
+	baseNode, sameZoneNode, otherZoneNode string
 }
 
 func newZoneLayout(net *check.Network) zoneLayout {
@@ -45,9 +45,9 @@ func newZoneLayout(net *check.Network) zoneLayout {
 func expectSameZonePreferred(ctx context.Context, net *check.Network, distribution string) {
 	ginkgo.GinkgoHelper()
 	in := newZoneLayout(net)
-	pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
+	pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode)
 	svc := exposeWithDistribution(ctx, net, "app", distribution)
-	near, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.far)
+	near, far := net.ClientPod(ctx, in.baseNode), net.ClientPod(ctx, in.otherZoneNode)
 	calls := func(wantNear, wantFar check.Want) []check.Case {
 		at := check.ServiceAddress(svc, kit.ExposedPort)
 		return []check.Case{
@@ -77,9 +77,9 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 	check.It(spec.ProxyTrafficDistributionSameNode, "prefers ready endpoints on the client's node with trafficDistribution PreferSameNode",
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
-			pods := net.Backends(ctx, "app", in.near, in.neighbor, in.far)
+			pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode)
 			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
-			near, neighbor, far := net.ClientPod(ctx, in.near), net.ClientPod(ctx, in.neighbor), net.ClientPod(ctx, in.far)
+			near, neighbor, far := net.ClientPod(ctx, in.baseNode), net.ClientPod(ctx, in.sameZoneNode), net.ClientPod(ctx, in.otherZoneNode)
 			calls := func(wantNear check.Want) []check.Case {
 				at := check.ServiceAddress(svc, kit.ExposedPort)
 				return []check.Case{
@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 			}
 			net.Expect(ctx, "the Service is created", calls(kit.OnlyBy(3, pods[0]))...)
 			net.SetReady(ctx, pods[0], false)
-			// The documentation does not specify the fallback. kube-proxy keeps the traffic in the zone.
+			// Expect the traffic to stay in the client's zone, as it does with kube-proxy. The documentation does not specify this fallback.
 			net.Expect(ctx, "the only endpoint of a node is no longer ready", calls(kit.OnlyBy(3, pods[1], pods[2]))...)
 			net.SetReady(ctx, pods[0], true)
 			net.Expect(ctx, "the node has a ready endpoint again", calls(kit.OnlyBy(3, pods[0]))...)
@@ -116,7 +116,8 @@ func withTopologyModeAuto() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Annotations = map[string]string{corev1.AnnotationTopologyMode: "Auto"} })
 }
 
-// endpointCountForHints is enough endpoints that no zone is overloaded by more than 20%, however the CPUs are divided among up to four zones.
+// endpointCountForHints is enough endpoints for topology-mode Auto to set hints. The controller sets none if a zone would be overloaded
+// by more than 20%, which cannot happen with this many endpoints, however the CPUs are divided among up to four zones.
 const endpointCountForHints = 24
 
 // countHintsByZone returns the number of endpoints that are hinted for each zone. Those without hints are counted under "without a hint".
@@ -146,7 +147,7 @@ func expectHintsForZones(ctx context.Context, net *check.Network, svc *corev1.Se
 }
 
 var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
-	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // a node without a zone, added by a concurrent check, would disable the hints
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto, and none when there are too few endpoints", check.Alone(), // runs alone because another check could add a node without a zone, which disables hints
 		func(ctx context.Context, net *check.Network) {
 			names, zones := nodeAndZoneNames(net)
 			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
@@ -160,7 +161,7 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			})
 		})
 
-	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // the check disables the hints of all Services for a while
+	check.It(spec.ProxyTopologyModeAuto, "sets hints for every zone with topology-mode Auto after a node without a zone label gets one", check.Needs(spec.OwnNodes), check.Alone(), check.Long(), // runs alone because its node without a zone disables the hints of all Services
 		func(ctx context.Context, net *check.Network) {
 			names, zones := nodeAndZoneNames(net)
 			kit.PodObjects(ctx, net, "many", endpointCountForHints, names...)
@@ -168,7 +169,8 @@ var _ = ginkgo.Describe("the annotation topology-mode Auto", func() {
 			expectHintsForZones(ctx, net, many, "a Service with 24 endpoints is created", zones)
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			setZoneLabel(ctx, net, node.Name, "")
-			net.Poll(ctx, 5*time.Second, func() bool { // wait for the hints to vanish; if they stay, 5s lets the controller see the node
+			// Give the controller up to 5s to see the node without a zone. Stop waiting early if the hints disappear, which shows that it has.
+			net.Poll(ctx, 5*time.Second, func() bool {
 				return countHintsByZone(kit.SlicesNaming(ctx, net, many))["without a hint"] == endpointCountForHints
 			})
 			later := net.Expose(ctx, kit.Exposed("later", kit.Selecting("many"), check.Headless()))
