@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("an added ServiceCIDR", func() {
 				added = ranges.SpareCIDRs(ctx, net.ControlPlane, 4)[0]
 			}
 			net.AddServiceCIDR(ctx, added.String())
-			// Retry until the API server allocates from the new CIDR. If it never does, the empty patch below ends the check as inconclusive.
+			// Retry until the API server allocates from the new CIDR. If it never does, net.Change below finds no Service and aborts the check.
 			net.Poll(ctx, check.ConvergenceBound, func() bool {
 				return net.Create(ctx, kit.Exposed("app", check.WithClusterIP(added.Addr().Next().Next().String()))).Accepted()
 			})

@@ -145,7 +145,8 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)
 		})
 
-	// A connected socket accepts replies only from the address that it sent to. That catches a same-node reply that skips the reverse NAT.
+	// The clients use connected sockets, which drop replies from any other address. So this catches a proxy that fails to rewrite the source
+	// address of a reply from an endpoint on the client's node.
 	engine.Declare(engine.Row{ID: "proxy-redirect-transparent-1", Requirement: spec.ProxyRedirectTransparent, Options: engine.Options{check.MayFail(spec.ProxyHairpin, spec.ProxyHairpinDeclared)},
 		Title: "sends replies from the cluster IP or node port that the client connected to", Steps: Steps{
 			When("the Service is created", Service("app", Selects(A0), TypeNodePort)).Then(

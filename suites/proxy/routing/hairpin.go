@@ -40,7 +40,7 @@ var _ = ginkgo.Describe("a backend", func() {
 			When("the Service is created", Service("app", Selects(A0, B0, A1))).Then(Backends(A0, B0, A1).To(ClusterIP).Port(0).Gets(EachOf(A0, B0, A1))),
 		}})
 
-	// This check uses net.Send, because net.Expect may skip a pod's probes to its own Service if hairpin traffic is not declared to work.
+	// This check uses net.Send, because net.Expect may skip a pod's probes to its own Service unless the implementation supports hairpin traffic.
 	check.It(spec.ProxyClusterIPReachable, "lets a pod reach the other endpoint of its own Service, whether or not it can reach itself",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// manyPortsCount is more than 100, which the EndpointSlice documentation once gave as the maximum number of ports.
+// manyPortsCount is chosen to exceed 100, which the EndpointSlice documentation once gave as the maximum number of ports.
 const manyPortsCount = 120
 
 // withManyPorts gives a Service n ports from 1000 upward. They alternate between TCP and UDP, and cycle through targetPorts.

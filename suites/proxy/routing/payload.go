@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			}
 		}
 		net.Expect(ctx, "Services are created", withLargePayload(cases)...)
-		// The client pod comes last, because starting it ends the check if the pod network has no per-pod routes on which to lower the MTU.
+		// Test the client pod last. Starting it ends the check early if the pod network cannot lower the MTU, which requires per-pod routes.
 		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
 		for i := range fromPod {
 			fromPod[i].From = inside

@@ -16,7 +16,7 @@ import (
 // expectProtocolForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
 func expectProtocolForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
-	// The pods listen on a port for the protocol, and on the TCP port that the control probes use.
+	// The pods also listen on a TCP port, for the probes that verify the clients' connectivity.
 	ports := []candidate.PodPort{{Protocol: protocol, Number: 9090}, {Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
 	pods, clients := make([]candidate.Pod, 2), []candidate.Client(nil)
 	check.Concurrently(3, func(i int) {
@@ -28,7 +28,7 @@ func expectProtocolForwarded(ctx context.Context, net *check.Network, protocol c
 	})
 	options := []check.ServiceOption{check.WithPorts(check.Port("", protocol, kit.ExposedPort, 9090))}
 	var external netip.Addr
-	if protocol == corev1.ProtocolSCTP { // the checks of node ports and external IPs already cover TCP and UDP
+	if protocol == corev1.ProtocolSCTP { // add a node port and an external IP only for SCTP, as other checks cover TCP and UDP
 		external = net.ExternalAddress()
 		options = append(options, kit.OnNodePorts(), kit.OnExternalIPs(external))
 	}
