@@ -192,8 +192,8 @@ func requestKind(verb string, code int) string {
 	return verb
 }
 
-// bareRequests is how many requests of each kind the bare client sends, and bareClients is how many it sends concurrently. Its Services fill a /20
-// Service CIDR, as do those of the checks that send the most requests.
+// bareRequests is how many requests of each kind the bare client sends, and bareClients is how many it sends concurrently. That many Services fill a /20
+// Service CIDR, as the checks that send the most requests do.
 const bareRequests, bareClients = 4000, 4
 
 // measureBareClient starts an API server. It returns the CPU seconds that one request of each kind costs, and the CPU seconds of the startup.
@@ -337,7 +337,7 @@ func cpuSecondsOf(pids []string) (seconds float64) {
 		var user, system float64
 		_, _ = fmt.Sscan(fields[11], &user)
 		_, _ = fmt.Sscan(fields[12], &system)
-		seconds += (user + system) / 100 // USER_HZ of Linux
+		seconds += (user + system) / 100 // Linux counts 100 clock ticks per second (USER_HZ)
 	}
 	return seconds
 }

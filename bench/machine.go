@@ -70,7 +70,7 @@ func machineCPUSeconds() float64 {
 		n, _ := strconv.ParseFloat(field, 64)
 		ticks += n
 	}
-	return ticks / 100 // USER_HZ of Linux
+	return ticks / 100 // Linux counts 100 clock ticks per second (USER_HZ)
 }
 
 const utilizationPeriod = 3 * time.Second
