@@ -16,10 +16,10 @@ type DataPlaneRequest struct {
 	LendNamespace bool `json:"lendNamespace,omitempty"`
 	// LendIfDNSUncached is like LendNamespace, but applies only if the cluster DNS does not cache names from earlier checks.
 	LendIfDNSUncached bool `json:"lendIfDNSUncached,omitempty"`
-	// Backends is the most pods that the check runs on one node at a time, not counting shared client pods. Zero
+	// Backends is the maximum number of pods that the check runs on one node at a time, not counting shared client pods. Zero
 	// means UsualBackends. On a cluster, the request blocks until the nodes have room for that many pods.
 	Backends int `json:"backends,omitempty"`
-	// OwnNodes is the most nodes that the check will add with NodeOwner.AddNode, so that enough spare nodes can be reserved.
+	// OwnNodes is the maximum number of nodes that the check will add with NodeOwner.AddNode, so that enough spare nodes can be reserved.
 	OwnNodes int `json:"ownNodes,omitempty"`
 	// LoadBalancers is how many load balancers the check needs at a time. The request blocks while MaxLoadBalancers would be exceeded.
 	LoadBalancers int `json:"loadBalancers,omitempty"`
@@ -139,15 +139,15 @@ type PodPort struct {
 	Number   int             `json:"number"`
 }
 
-// Client is where a probe is sent from; exactly one of Pod, Node, Gateway and Balanced is set.
+// Client is the source of a probe; exactly one of Pod, Node, Gateway and Balanced is set.
 type Client struct {
-	// Pod sends from a pod that StartPod or LendPod has returned to the check.
+	// Pod, if set, sends the probe from a pod that StartPod or LendPod has returned to the check.
 	Pod PodName `json:"pod,omitzero"`
-	// Node sends from the host network of a node.
+	// Node, if set, sends the probe from the host network of the named node.
 	Node string `json:"node,omitempty"`
-	// Gateway sends from outside the cluster, and routes everything beyond the client's own network through this node.
+	// Gateway, if set, sends the probe from outside the cluster, and names the node that serves as the client's default gateway.
 	Gateway string `json:"gateway,omitempty"`
-	// Balanced sends from outside the cluster, through its load balancers (spec.LoadBalancers), which choose the node for
+	// Balanced, if set, sends from outside the cluster, through its load balancers (spec.LoadBalancers), which choose the node for
 	// each connection. An address that no load balancer has is unreachable for this client.
 	Balanced bool `json:"balanced,omitempty"`
 	// Address selects the source address of an external client, as an index from 0 to ClientAddresses-1.
@@ -208,7 +208,7 @@ type Probe struct {
 	Interval time.Duration `json:"interval,omitempty"`
 	// Timeout is how long to wait for a response before the outcome is Dropped. Zero means DefaultProbeTimeout.
 	Timeout time.Duration `json:"timeout,omitempty"`
-	// Repeats is how many times an unanswered datagram is resent within the timeout. For connections, the kernel retransmits.
+	// Repeats is how many times an unanswered datagram is resent within the timeout. It does not apply to connections, where the kernel retransmits.
 	Repeats int `json:"repeats,omitempty"`
 	// Rate is how many empty datagrams per second to send in the background on the UDP socket of a named Connection, at most MaxRate.
 	// They get no reply. They start with the first request that sets Rate, and continue between calls until the socket is closed.
@@ -224,7 +224,7 @@ const (
 	MaxDatagram = 65000
 )
 
-// DefaultProbeTimeout is far longer than a round trip between two network namespaces takes, even on a loaded machine.
+// DefaultProbeTimeout is the default of Probe.Timeout. It far exceeds a round trip between two network namespaces, even on a loaded machine.
 const DefaultProbeTimeout = time.Second
 
 // Result is how one request ended.
@@ -261,7 +261,7 @@ type Outcome struct {
 	// Wire is set to Probe.Wire if that extra exchange was attempted. Mishap describes how the exchange failed, and is empty if it succeeded.
 	Wire   Wire   `json:"wire,omitempty"`
 	Mishap string `json:"mishap,omitempty"`
-	// Unfragmented means that the Fragments exchange sent each datagram in one packet, because the client's MTU is so high.
+	// Unfragmented means that the Fragments exchange sent each datagram in one packet, because the client's MTU was high enough for that.
 	Unfragmented bool `json:"unfragmented,omitempty"`
 	// Start is when the request was sent, and Duration is how long it took, both on the candidate's clock.
 	Start    time.Time     `json:"start"`
@@ -300,7 +300,7 @@ type ProxyConfiguration struct {
 	// WithoutIPVS asks for a node whose kernel lacks IPVS, whatever the mode. If there is no such node, the result is
 	// an *UnavailableError. It is a property of the node, so set it in AddNode and in every StartProxy for that node.
 	WithoutIPVS bool `json:"withoutIPVS,omitempty"`
-	// Absent starts the node without a proxy.
+	// Absent, if true, starts the node without a proxy.
 	Absent bool `json:"absent,omitempty"`
 	// Rewrite changes the configuration file of a running proxy without restarting it. Only StartProxy accepts it.
 	Rewrite bool `json:"rewrite,omitempty"`
@@ -336,7 +336,7 @@ const (
 	BlockRules Interference = "block rules"
 	// DropRealServers removes every real server from the virtual servers of IPVS.
 	DropRealServers Interference = "drop real servers"
-	// AddRealServer adds an address where nothing listens as a real server of every IPVS virtual server.
+	// AddRealServer adds a dead backend (a real server, in IPVS terms) to every IPVS virtual server.
 	AddRealServer Interference = "add real server"
 	// AddVirtualServer adds a copy of every IPv4 virtual server of IPVS, at the address that TwinAddress returns for it.
 	AddVirtualServer Interference = "add virtual server"

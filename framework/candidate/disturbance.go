@@ -24,7 +24,7 @@ type Use struct {
 	LeftOut bool `json:"leftOut,omitempty"`
 	// Namespaces are the check's namespaces. It counts as interference if one has been deleted.
 	Namespaces []string `json:"namespaces,omitempty"`
-	// Failed says that the check did not pass, and Outage that an outage of the API server could explain that.
+	// Failed says that the check did not pass, and Outage that an API server outage could explain the failure.
 	Failed bool `json:"failed,omitempty"`
 	Outage bool `json:"outage,omitempty"`
 	// LastWrite is the time of the check's last write. If it is set, only an API server outage within OutageDelay of it is reported.

@@ -106,8 +106,8 @@ func GaveUp(err error) bool {
 	return errors.As(err, &broken) && broken.Code == http2.ErrCodeInternal
 }
 
-// TimeoutInside reports whether a response shows that the API server timed out on its storage or on a request to
-// itself. kube-apiserver reports that with ordinary error codes: 403 from admission (NewForbidden in its admission
+// TimeoutInside reports whether a response shows that the API server timed out on its storage or on a loopback
+// request. kube-apiserver reports that with ordinary error codes: 403 from admission (NewForbidden in its admission
 // package, as LimitRanger uses it for pods), and 422 from an allocator (allocClusterIPs in its Service storage).
 func TimeoutInside(code int, message string) bool {
 	switch code {

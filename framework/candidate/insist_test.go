@@ -73,7 +73,7 @@ func TestInsistEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// The API server carries out the first request, but then reports a timeout.
+// Create and SetStatus must succeed if the API server carries out the first request but then reports a timeout.
 func TestCreateAndSetStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 		clientset := fake.NewClientset()
@@ -115,7 +115,7 @@ func TestCreateAndSetStatus(t *testing.T) {
 	})
 }
 
-// The API server carries out the first update, patch and delete, but then reports a timeout.
+// Update, Patch and Delete must succeed if the API server carries out the first request but then reports a timeout.
 func TestInsistingOnWhatIsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a fake clock skips the retry delays
 		clientset := fake.NewClientset(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a", ResourceVersion: "7"}})

@@ -41,7 +41,7 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
-// fieldsSetByTier maps each field that the test environment (the tier) sets itself to the flag that a user can pass instead, or to "".
+// fieldsSetByTier lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
 var fieldsSetByTier = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }

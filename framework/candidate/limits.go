@@ -4,7 +4,7 @@ package candidate
 const (
 	// UsualBackends is how many pods a check may start on one node, unless it declares that it needs more.
 	UsualBackends = 2
-	// MostBackends is the most pods per node that a check may declare, if the check is required for certification.
+	// MostBackends is the maximum number of pods per node that a check may ask for, if certification requires the check.
 	MostBackends = 7
 	// MostClients is the number of client pods on a node. All checks share them.
 	MostClients = 3

@@ -13,7 +13,7 @@ import (
 // Misconfiguration is a service proxy setting that violates a requirement. It explains why a check fails; the check still counts as failed.
 type Misconfiguration struct {
 	Requirement spec.ID `json:"requirement"`
-	// From is the kind of client that is affected, such as "pod", spelled as in known deviations. Empty means all clients.
+	// From is the kind of client that is affected, such as "pod", with the same values as an expectations entry. Empty means all clients.
 	From string `json:"from,omitempty"`
 	// Explanation names the setting, its effect and the fix.
 	Explanation string `json:"explanation"`
@@ -36,7 +36,7 @@ type KubeProxyTraffic struct {
 // maps each node name to its spec.podCIDRs.
 func (t *KubeProxyTraffic) Misconfigurations(mode string, serviceCIDRs []netip.Prefix, nodes []Node, podCIDRs map[string][]string) (all []Misconfiguration) {
 	for _, cidr := range serviceCIDRs {
-		// IPVS mode uses local traffic detection only for masquerading.
+		// IPVS mode is exempt, because it uses local traffic detection only for masquerading.
 		if missing := t.whyPodsAreNotDetected(cidr.Addr(), nodes, podCIDRs); missing != "" && mode != IPVS {
 			all = append(all, Misconfiguration{spec.ProxyExternalLocalFromCluster, "pod", "kube-proxy treats traffic from pods as external, because " + missing})
 		}
@@ -64,7 +64,7 @@ func (t *KubeProxyTraffic) whyPodsAreNotDetected(like netip.Addr, nodes []Node, 
 	family := map[bool]string{true: "IPv4", false: "IPv6"}[like.Is4()]
 	covers := func(text string) bool {
 		cidr, err := netip.ParsePrefix(strings.TrimSpace(text))
-		return text != "" && (err != nil || cidr.Addr().Is4() == like.Is4()) // a flag can refer to a variable, whose value is not known
+		return text != "" && (err != nil || cidr.Addr().Is4() == like.Is4()) // text that is not a CIDR may be a variable reference, so assume that it matches
 	}
 	switch cmp.Or(t.DetectLocalMode, "ClusterCIDR") {
 	case "ClusterCIDR":

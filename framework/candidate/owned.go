@@ -5,7 +5,7 @@ import (
 	"net/netip"
 )
 
-// ServerOwner is a ControlPlane whose API server checks may stop and start. A cluster that others use does not implement it.
+// ServerOwner is a ControlPlane that lets a check stop and start its API server. A cluster that others use does not implement it.
 type ServerOwner interface {
 	// Restart kills the API server and starts it again on the same storage. It returns once Services can be created, which can be after
 	// the server reports ready. If serviceCIDRs are given, they replace the previous ones. It needs the capability restart-control-plane.

@@ -12,9 +12,9 @@ const (
 	PortReuse Wire = "port-reuse"
 	// HalfClose sends a request and a FIN. The backend replies only after it has seen the FIN.
 	HalfClose Wire = "half-close"
-	// EachSize exchanges one packet of each size from SmallestPacket to LargestPacket, and around the client's MTU if that is higher.
+	// EachSize exchanges one packet of each size from SmallestPacket to LargestPacket, and of the sizes around the client's MTU if the MTU is higher.
 	EachSize Wire = "each-size"
-	// Fragments exchanges datagrams of each of the FragmentedSizes. If jumbo frames fit those, it adds one that exceeds the client's MTU.
+	// Fragments exchanges datagrams of each of the FragmentedSizes. If they all fit the client's MTU, it adds a larger datagram that does not.
 	Fragments Wire = "fragments"
 	// ReversedFragments is Fragments with the client's packets in reverse order. The client needs a raw socket.
 	ReversedFragments Wire = "reversed-fragments"
