@@ -113,7 +113,7 @@ func New(config *rest.Config) (Interface, error) {
 	if config.UserAgent == "" {
 		config.UserAgent = rest.DefaultKubernetesUserAgent()
 	}
-	client, err := rest.HTTPClientFor(config) // the client's transport sets the User-Agent header
+	client, err := rest.HTTPClientFor(config) // built after UserAgent is set, because the transport adds that header
 	if err != nil {
 		return nil, err
 	}
