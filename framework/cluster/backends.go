@@ -25,7 +25,7 @@ type backends struct {
 	namespaces namespacePool
 	pods       candidate.IdlePods[*pod] // keyed by "namespace/node"
 
-	initCapacity sync.Once
+	podSlotsOnce sync.Once
 	podSlots     *semaphore.Weighted // limits the backend pods per node; see reserveBackends
 }
 
@@ -92,7 +92,7 @@ func (c *Cluster) deleteAllSlices(ctx context.Context, name string) error {
 	}
 }
 
-// lendBackend returns an idle pooled pod that matches the requested pod, except for its name. It starts a new pod if none is idle.
+// lendBackend returns an idle pooled pod, reconfigured to match the requested pod in all but its name. It starts a new pod if none is idle.
 func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candidate.Pod, error) {
 	key := want.Namespace + "/" + want.Node
 	for {

@@ -27,12 +27,12 @@ const (
 	maxCanaryLag    = 90 * time.Second
 )
 
-// Canary is an ordinary Service that stands in for the workloads of a cluster in use.
+// Canary is an ordinary Service that is monitored to detect whether the run harms the other workloads of a live cluster.
 type Canary struct {
 	// reachesBackend reports whether a client pod reaches the backend through a port of the Service.
 	reachesBackend  func(ctx context.Context, port int32) (bool, error)
 	setChangingPort func(ctx context.Context, port int32) error
-	// replaceIfEvicted starts a new canary if a node drain or a deletion explains the failure, and otherwise returns nil. The field is optional.
+	// replaceIfEvicted starts a new canary if this one failed because of a node drain or a deletion, and otherwise returns nil. It may be nil.
 	replaceIfEvicted func(ctx context.Context) (*Canary, error)
 }
 
@@ -110,7 +110,7 @@ func (c *Canary) Watch(ctx context.Context) error {
 	}
 }
 
-// errCanaryUnobserved means that the API server or the client pod failed, which is no evidence about Services.
+// errCanaryUnobserved means that the API server or the client pod failed, so it is unknown whether the canary Service works.
 var errCanaryUnobserved = errors.New("the canary cannot be observed")
 
 func (c *Canary) watch(ctx context.Context) error {
@@ -140,7 +140,7 @@ func (c *Canary) watch(ctx context.Context) error {
 		} else if err == nil && time.Since(changed) > maxCanaryLag {
 			return fmt.Errorf("the service proxy has not applied a change to the canary Service for %s", maxCanaryLag)
 		}
-		if c.setChangingPort(ctx, port) != nil { // repeated until it takes effect, in case a request was lost
+		if c.setChangingPort(ctx, port) != nil { // set the port on every tick, in case a request was lost; a failed request restarts the clock
 			changed = time.Now()
 		}
 	}

@@ -87,7 +87,7 @@ func (c *Cluster) maxBackendsPerNode() int {
 
 // reserveBackends waits until the nodes have capacity for n more backend pods. If n exceeds the total capacity, it reserves all of it.
 func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), err error) {
-	c.backends.initCapacity.Do(func() { c.backends.podSlots = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
+	c.backends.podSlotsOnce.Do(func() { c.backends.podSlots = semaphore.NewWeighted(int64(c.maxBackendsPerNode())) })
 	weight := int64(min(cmp.Or(n, candidate.UsualBackends), c.maxBackendsPerNode()))
 	if err := c.backends.podSlots.Acquire(ctx, weight); err != nil {
 		return nil, fmt.Errorf("wait for room for test pods: %w", err)
@@ -97,7 +97,7 @@ func (c *Cluster) reserveBackends(ctx context.Context, n int) (release func(), e
 
 // TrafficWorkers returns how many checks should run in parallel if some of them send traffic. It is lower if the nodes are nearly full.
 func (c *Cluster) TrafficWorkers() int {
-	const maxWorkers = 8 // the workers mostly wait for pods
+	const maxWorkers = 8 // independent of the CPU count, because the workers mostly wait for pods
 	return min(cmp.Or(c.options.MaxTrafficWorkers, maxWorkers), c.maxBackendsPerNode())
 }
 
@@ -111,7 +111,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 		needed[corev1.ResourceServicesNodePorts] = c.nodePorts.Size()
 	}
 	var quotas corev1.ResourceQuotaList
-	_ = c.client.CoreV1().RESTClient().Get().Namespace(c.trialNamespace.name).Resource("resourcequotas").Do(ctx).Into(&quotas) // on an error, the checks will run into the quota themselves
+	_ = c.client.CoreV1().RESTClient().Get().Namespace(c.trialNamespace.name).Resource("resourcequotas").Do(ctx).Into(&quotas) // best effort: the checks report any quota that they hit
 	for _, q := range quotas.Items {
 		for _, name := range slices.Sorted(maps.Keys(q.Spec.Hard)) {
 			if limit := q.Spec.Hard[name]; limit.Value() < int64(needed[name]) {
@@ -131,8 +131,8 @@ func (c *Cluster) removeSurplusBackends(ctx context.Context, namespace string) {
 	}
 }
 
-// freePodCapacity deletes idle backend pods on the node, from the first pooled namespace that has such pods.
-func (c *Cluster) freePodCapacity(ctx context.Context, node string) {
+// deleteIdleBackendsOn deletes idle backend pods on the node, from the first pooled namespace that has such pods.
+func (c *Cluster) deleteIdleBackendsOn(ctx context.Context, node string) {
 	for _, namespace := range c.backends.namespaces.names() {
 		idle := c.backends.pods.Trim(namespace+"/"+node, 0)
 		for _, p := range idle {
@@ -154,7 +154,7 @@ var (
 func (p *pod) start(ctx context.Context) (err error) {
 	waited := wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(context.Context) (bool, error) {
 		if err = p.createWithAgent(ctx); errors.Is(err, errNodeFull) || errors.Is(err, errOverQuota) {
-			p.cluster.freePodCapacity(ctx, p.Node)
+			p.cluster.deleteIdleBackendsOn(ctx, p.Node)
 			return false, p.remove(ctx)
 		}
 		return true, nil

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/kubeconfig"
 )
 
-// NoRunLasts is longer than any run, so an older test namespace must be left over from a killed run.
+// NoRunLasts is a duration that no run reaches, so a test namespace older than that must be left over from a killed run.
 const NoRunLasts = 24 * time.Hour
 
 // Connect returns a client for a kubeconfig or, if that is "", for the pod's service account. It sends no request.

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// cniPlugins collects hints at the cluster's CNI plugins, because no API names them.
+// cniPlugins is the set of CNI plugins that the cluster seems to run, inferred from pods and nodes because no API lists them.
 type cniPlugins map[string]bool
 
 // addPod records the DaemonSet and the image of a pod that mounts its node's CNI configuration or binaries.

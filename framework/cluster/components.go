@@ -117,7 +117,7 @@ func (w *Components) recordCrash(old, p *corev1.Pod) {
 	}
 }
 
-// isExitCausedByCheck recognizes the exits that checks cause in a test cluster: by a signal, or by a lost leader election.
+// isExitCausedByCheck reports whether a check may have caused a container's exit, by sending a signal or making it lose its leader election.
 func isExitCausedByCheck(container string, code int32) bool {
 	const sigkill, sigterm = 128 + 9, 128 + 15
 	return code == 0 || code == sigkill || code == sigterm || code == 1 && container == "kube-controller-manager"
@@ -136,10 +136,10 @@ func (w *Components) Watch(ctx context.Context) error {
 	return w.Crashed()
 }
 
-// Latency implements runner.Supervisor. A proxy syncs within a second, and the kubelet polls its containers once a second.
+// Latency implements runner.Supervisor. A crash shows within this time: a proxy syncs within a second, and the kubelet polls once a second.
 func (*Components) Latency() time.Duration { return 3 * time.Second }
 
-// recoverTimeout is longer than the kubelet's longest back-off between restarts, five minutes.
+// recoverTimeout bounds the wait for crashed pods to recover. It exceeds the kubelet's longest back-off between restarts, five minutes.
 const recoverTimeout = 6 * time.Minute
 
 // Recover implements runner.Supervisor for disposable clusters only: it deletes crashed pods to avoid the kubelet's back-off.

@@ -123,7 +123,7 @@ func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pa
 func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	batches := map[candidate.Client][]int{}
 	for i, p := range probes {
-		if p.To.Port() != 0 && !p.To.Addr().IsValid() && d.cluster.MissingAddress() != nil { // a port on an address that a node lacks
+		if p.To.Port() != 0 && !p.To.Addr().IsValid() && d.cluster.MissingAddress() != nil { // the probe targets a node in an IP family that the node lacks
 			return nil, d.cluster.MissingAddress()
 		}
 		batches[p.From] = append(batches[p.From], i)
@@ -236,14 +236,14 @@ func conditionsText(ready, serving, terminating *bool) string {
 	return strings.Join(words, ", ")
 }
 
-// Release implements candidate.ControlPlane. It deletes the lease's own pods, and returns the pooled ones.
+// Release implements candidate.ControlPlane. It deletes the pods that the lease started, and puts borrowed pods back in the pool.
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
 	d.direct.Close()
 	d.restartStoppedProxies()
 	starting, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
-	_ = d.StartControllers(starting) // an error is tolerable on a disposable cluster
+	_ = d.StartControllers(starting) // best effort: controllers are stopped only on disposable clusters
 	pods, _ := d.pods.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), candidate.InsistTimeout)
 	defer cancel()
@@ -270,7 +270,7 @@ func (d *dataPlane) Release() {
 	}
 	cleanup.Wait()
 	if d.namespace != "" {
-		d.cluster.backends.namespaces.giveBack(d.cluster, d.namespace, d.cleanFuncIfReusable(func(ctx context.Context) error {
+		d.cluster.backends.namespaces.cleanAndReturn(d.cluster, d.namespace, d.cleanFuncIfReusable(func(ctx context.Context) error {
 			return d.cluster.cleanNamespace(ctx, d.namespace, pooled)
 		}))
 	}
@@ -279,6 +279,6 @@ func (d *dataPlane) Release() {
 // closeConnections tells the agent of a shared or pooled pod to close this lease's connections, if the lease has sent probes from it.
 func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
 	if _, sent := d.usedAgents.Load(a); sent {
-		_ = a.End(ctx, d.id) // connections that stay open do no harm
+		_ = a.End(ctx, d.id) // best effort: connections that stay open do no harm
 	}
 }

@@ -34,7 +34,7 @@ var errNoAgent = errors.New("the agent was not delivered")
 type sources struct {
 	namespace sharedNamespace
 	nodes     sync.Map // maps a node name to its *nodeSource
-	started   atomic.Int64
+	podCount  atomic.Int64
 
 	payloadsLock sync.Mutex
 	payloads     map[string]packedAgent // keyed by architecture
@@ -65,9 +65,9 @@ func (c *Cluster) image() string {
 
 // sourceNamespace returns the namespace of the pods that serve the agent binary. It has no test pods, so the very first download shows whether a
 // network policy blocks traffic between the run's namespaces.
-func (c *Cluster) sourceNamespace() string { return c.sources.namespace.nameFor(c, "sources") }
+func (c *Cluster) sourceNamespace() string { return c.sources.namespace.currentName(c, "sources") }
 
-// payloadFor returns the agent for a node. The first call for an architecture may compile it.
+// payloadFor returns the agent binary for a node's architecture. The first call for an architecture may compile the binary.
 func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payload, error) {
 	s, architecture := &c.sources, c.selection.architecture(node)
 	s.payloadsLock.Lock()
@@ -89,7 +89,7 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourcePodOn returns the pod that serves the agent binary on a node. It starts a new pod if none exists or the current pod is the lost one.
+// sourcePodOn returns the pod that serves the agent binary on a node. It starts one if there is none, or if the current pod is the argument lost.
 func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod, error) {
 	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{podLock: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)
@@ -113,13 +113,13 @@ func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod
 	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
-	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortNodeName(node), c.sources.started.Add(1))}
+	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortNodeName(node), c.sources.podCount.Add(1))}
 	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readinessMode: readyAtStart, servedPayload: payload}
 	if err = p.start(ctx); err == nil {
 		err = p.upload(ctx, payload.Compressed)
 	}
 	if err != nil {
-		_ = p.remove(ctx) // err is the more useful error to report
+		_ = p.remove(ctx) // ignore a failed removal, because err is more useful to report
 		return nil, err
 	}
 	s.pod = p

@@ -31,7 +31,7 @@ type directClient struct {
 
 const directProbeTimeout = 3 * time.Second
 
-// largeCIDRHostBits is the number of host bits of a /20, which has more than three times the addresses that 1,000 Services need.
+// largeCIDRHostBits is the fewest host bits that a Service CIDR needs to count as large. A /20 holds 1,000 Services more than three times over.
 const largeCIDRHostBits = 12
 
 // describePaths sets the capabilities that depend on the number of nodes, the external client and the Service CIDR.
@@ -54,7 +54,7 @@ func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	}
 }
 
-// usesExternalRanges reports whether the cluster has addresses of its own in the ranges that checks take external IPs from.
+// usesExternalRanges reports whether the cluster already uses addresses in the ranges that checks take external IPs from.
 func (c *Cluster) usesExternalRanges(nodes *corev1.NodeList) bool {
 	own := slices.Clone(c.cidrs)
 	for i := range nodes.Items {
@@ -217,7 +217,7 @@ func (c *Cluster) verifyOutsideCluster(ctx context.Context, addresses []netip.Ad
 	return nil
 }
 
-// unusedNodePort returns a port of the static band, which is allocated only on request. Shards take different ones.
+// unusedNodePort returns a free node port from the static band, where ports are allocated only on request. Each shard gets a different port.
 func (c *Cluster) unusedNodePort(ctx context.Context) (int, error) {
 	services, err := c.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// recoveryDelay is how long checks that send traffic wait after an outage or a drain. Proxies reconnect within the 30 seconds of
-// client-go's longest backoff, and evicted DNS pods are replaced.
+// recoveryDelay is how long checks that send traffic wait after an outage or a drain. That gives proxies time to reconnect
+// (client-go's longest backoff is 30 seconds), and evicted DNS pods time to be replaced.
 const recoveryDelay = 30 * time.Second
 
 type lastEvent struct{ atomic.Pointer[event] }
@@ -56,7 +56,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 		evidence = c.outages.since(cp.began)
 	}
 	if !use.LastWrite.IsZero() {
-		return c.server.outageAfter(use.LastWrite), nil
+		return c.server.describeOutageAfter(use.LastWrite), nil
 	}
 	for _, name := range use.Namespaces {
 		if c.isDeleted(ctx, name) {
@@ -113,7 +113,7 @@ func (c *Cluster) detectLostNodesAndObjects(ctx context.Context) {
 	}
 }
 
-// detectDrainedNodes updates the set of drained nodes. With cordonedOnly it makes a cheap request, and only adds to the set.
+// detectDrainedNodes updates the set of drained nodes. If cordonedOnly is true, it lists only cordoned nodes, which is cheaper, and only adds to the set.
 func (c *Cluster) detectDrainedNodes(ctx context.Context, cordonedOnly bool) {
 	var options metav1.ListOptions
 	if cordonedOnly {
@@ -150,7 +150,7 @@ func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 		return c.nodes, nil
 	}
 	for waited := false; ; waited = true {
-		// Skip the request on a disposable kind cluster with enough nodes: nobody cordons them, and lost nodes are detected when a check fails.
+		// Do not list the nodes of a disposable kind cluster while enough remain: nobody cordons them, and a failed check detects lost nodes.
 		if enough := len(c.undrainedNodes()) >= min(2, len(c.nodes)); !enough || !c.options.Fenced || !c.options.Disposable {
 			c.detectDrainedNodes(ctx, enough)
 		}

@@ -44,7 +44,7 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 		ObjectMeta: meta, Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "trial"}, Ports: []corev1.ServicePort{{Port: 80}}},
 	}))
 	try("EndpointSlice", dryRun(ctx, c.client.DiscoveryV1().EndpointSlices(namespace).Create, &discoveryv1.EndpointSlice{
-		// OpenShift restricts addresses of the pod and Service networks alike.
+		// A Service CIDR address stands in for a pod IP here, because OpenShift restricts endpoint addresses in both networks alike.
 		ObjectMeta: meta, AddressType: family, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{c.cidrs[0].Addr().Next().String()}}},
 	}))
 	try("Endpoints", dryRun(ctx, c.client.CoreV1().Endpoints(namespace).Create, &corev1.Endpoints{ObjectMeta: meta}))
@@ -70,7 +70,7 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 	defer func() { _ = services.Delete(ctx, svc.Name, metav1.DeleteOptions{}) }() // if this fails, deleting the namespace removes the object
 	second := svc.DeepCopy()
 	second.Name = "second"
-	if err := dryRun(ctx, services.Create, second)(); isRefusedForContent(err) {
+	if err := dryRun(ctx, services.Create, second)(); isObjectRejectedByPolicy(err) {
 		return &Refusal{Kind: "Service", Err: err, Fix: exemptionAdvice}
 	}
 	return nil
@@ -100,7 +100,7 @@ func dryRun[T any](ctx context.Context, create func(context.Context, T, metav1.C
 	}
 }
 
-// RefusedByPolicy reports whether authorization or admission refused a request. The texts are kube-apiserver's.
+// RefusedByPolicy reports whether authorization or admission refused a request. It recognizes kube-apiserver's error messages.
 func RefusedByPolicy(err error) bool {
 	if err == nil || candidate.GaveUp(err) || strings.Contains(err.Error(), "does not support dry run") {
 		return false

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// How many ports a run tries for the control servers of its agents, and for backends.
+// These are the numbers of host ports that a run tries for its agents' control servers and for its backends.
 const controlPortsToTry, backendPortsToTry = 96, 256
 
 // shardPorts returns the part of the port range that belongs to this shard, truncated to the given size limit.
@@ -43,7 +43,7 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	var trials errgroup.Group
 	for i, node := range nodes {
 		trials.Go(func() error {
-			host, err := c.startHost(ctx, node.Name)
+			host, err := c.startHostAgent(ctx, node.Name)
 			if err == nil && len(node.Addresses) > 0 {
 				unusable[i] = slices.Concat(unusablePorts(ctx, host, node.Addresses[0], control), unusablePorts(ctx, host, node.Addresses[0], backends))
 				err = host.Listen(ctx, nil)
@@ -60,8 +60,8 @@ func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	return err
 }
 
-// startHost starts the agent in the host network of a node. The agent's port may be taken, so a failure is retried once on another port.
-func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Client, err error) {
+// startHostAgent starts the agent in the host network of a node. The agent's port may be taken, so a failure is retried once on another port.
+func (c *Cluster) startHostAgent(ctx context.Context, node string) (host *agent.Client, err error) {
 	control, _ := c.description.SplitHostPorts()
 	for range 2 {
 		var p *pod
@@ -74,7 +74,7 @@ func (c *Cluster) startHost(ctx context.Context, node string) (host *agent.Clien
 		if err == nil || RefusedByPolicy(err) {
 			break
 		}
-		c.hostPort.Add(37) // neighboring ports are often reserved together
+		c.hostPort.Add(37) // skip well ahead, because neighboring ports are often reserved together
 		if p != nil {
 			c.discardShared(ctx, p)
 		}

@@ -28,7 +28,7 @@ type sharedPodStart struct {
 	err  error
 }
 
-func (c *Cluster) hostNamespace() string { return c.hosts.namespace.nameFor(c, "hosts") }
+func (c *Cluster) hostNamespace() string { return c.hosts.namespace.currentName(c, "hosts") }
 
 func (c *Cluster) hostNetworkAgent(ctx context.Context, node string) (*agent.Client, error) {
 	return c.sharedAgent(ctx, hostPod(node))
@@ -73,7 +73,7 @@ func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, is
 		c.hosts.mu.Lock()
 		defer c.hosts.mu.Unlock()
 		if s.pod, s.err = p, err; err != nil {
-			_ = p.remove(ctx) // the next caller tries again
+			_ = p.remove(ctx) // clean up the failed pod, so that the next caller can start it again
 			delete(c.hosts.agents, want.Name)
 		}
 	})

@@ -56,7 +56,7 @@ func loadBalancerDeletionPending(ctx context.Context, client apiclient.Interface
 
 // servicesWithForeignFinalizers returns the test Services that have finalizers of other controllers. The copies omit the run's finalizers.
 func servicesWithForeignFinalizers(ctx context.Context, client apiclient.Interface, namespace string) (held []corev1.Service) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // it must also work after a wait has timed out
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reachTimeout) // callers may pass a context that has already expired
 	defer cancel()
 	list, err := client.CoreV1().Services(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {

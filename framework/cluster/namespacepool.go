@@ -20,7 +20,7 @@ type namespacePool struct {
 	changed       chan struct{} // closed whenever a namespace has been cleaned
 	idle          []string
 	cleaningCount int      // how many namespaces are being cleaned
-	serial        int      // the number in the most recent name
+	serial        int      // the numeric suffix of the newest namespace's name
 	allNames      []string // every namespace that may exist
 
 	cleaning sync.WaitGroup
@@ -29,8 +29,8 @@ type namespacePool struct {
 // cleanTimeout bounds the cleaning of a namespace. If that takes longer, the namespace is deleted.
 const cleanTimeout = 20 * time.Second
 
-// take returns an idle namespace, or creates the one that the object callback builds, with infix in its name. It prefers to wait for a namespace
-// that is being cleaned, because a new one needs new pods. Consecutive checks get the same namespace.
+// take returns the most recently used idle namespace. It prefers waiting for a namespace that is being cleaned to creating one, which needs
+// new pods. A new namespace has the parameter infix in its name, and is built by the given callback.
 func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
 	p.mu.Lock()
 	for ; p.cleaningCount > 0 && (len(p.idle) == 0 || len(p.idle)+p.cleaningCount == len(p.allNames)); p.mu.Lock() {
@@ -61,8 +61,8 @@ func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, obje
 	return name, nil
 }
 
-// giveBack cleans a namespace in the background, and lends it again. If clean fails, the namespace is deleted instead.
-func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Context) error) {
+// cleanAndReturn cleans a namespace in the background, and returns it to the pool. If the cleaning fails, the namespace is deleted instead.
+func (p *namespacePool) cleanAndReturn(c *Cluster, name string, clean func(context.Context) error) {
 	p.mu.Lock()
 	p.cleaningCount++
 	p.mu.Unlock()
@@ -70,7 +70,7 @@ func (p *namespacePool) giveBack(c *Cluster, name string, clean func(context.Con
 		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 		defer cancel()
 		reusable := clean(ctx) == nil
-		ctx, cancel = context.WithTimeout(context.Background(), candidate.InsistTimeout) // the cleaning may have timed out
+		ctx, cancel = context.WithTimeout(context.Background(), candidate.InsistTimeout) // a new context, because the first one may have expired
 		defer cancel()
 		deleted := !reusable && c.deleteNamespaceAndPods(ctx, name) == nil
 		p.mu.Lock()
@@ -96,7 +96,7 @@ func (p *namespacePool) names() []string {
 }
 
 func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
-	defer p.cleaning.Wait() // wait last: cleaning may wait for pods, and an interrupted run has little time
+	defer p.cleaning.Wait() // delete first and wait afterwards, because background cleaning can be slow and an interrupted run has little time
 	allNames := p.names()
 	errs := make([]error, len(allNames))
 	var done sync.WaitGroup
@@ -117,7 +117,7 @@ func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error 
 	}
 	release := lease.release
 	lease.namespace, lease.release = name, sync.OnceFunc(func() {
-		c.apiNamespaces.giveBack(c, name, lease.cleanFuncIfReusable(func(ctx context.Context) error { return c.ensureNoServices(ctx, name) }))
+		c.apiNamespaces.cleanAndReturn(c, name, lease.cleanFuncIfReusable(func(ctx context.Context) error { return c.ensureNoServices(ctx, name) }))
 		release()
 	})
 	return nil

@@ -25,7 +25,7 @@ func (c *Cluster) plainNamespace(name string) *corev1.Namespace {
 	return ns
 }
 
-// trafficNamespace returns a namespace for test pods. Some use the host network, which the baseline Pod Security Standard forbids.
+// trafficNamespace returns a namespace for test pods. It is privileged by default, because some test pods use the host network.
 func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
 	ns := c.plainNamespace(name)
 	ns.Labels[candidate.PodSecurityLabel] = cmp.Or(ns.Labels[candidate.PodSecurityLabel], "privileged")
@@ -34,7 +34,7 @@ func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
 
 // createNamespace creates a namespace, and remembers if the cluster admits it only without the Pod Security label.
 func (c *Cluster) createNamespace(ctx context.Context, ns *corev1.Namespace) error {
-	// An interruption must not cut the request off: the server could carry it out after the namespace has been removed.
+	// An interruption must not cancel the request: the server could still create the namespace after cleanup has tried to delete it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
 	withoutLabel, err := c.metadata().CreateNamespace(ctx, c.client.CoreV1().Namespaces(), ns)
@@ -70,8 +70,8 @@ type sharedNamespace struct {
 	renewalCount atomic.Int64
 }
 
-// nameFor returns the current name of the namespace, which changes whenever a deleted namespace is replaced.
-func (n *sharedNamespace) nameFor(c *Cluster, purpose string) string {
+// currentName returns the current name of the namespace, which changes whenever a deleted namespace is replaced.
+func (n *sharedNamespace) currentName(c *Cluster, purpose string) string {
 	return strings.TrimSuffix(fmt.Sprintf("conformance-%s-%s-%d", c.runID, purpose, n.renewalCount.Load()), "-0")
 }
 

@@ -30,8 +30,8 @@ func hasFamily(addresses []netip.Addr, like netip.Addr) bool {
 	return slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == like.Is4() })
 }
 
-// missingFamily returns an IP family of the Services in which a node has no address, or "".
-func (c *Cluster) missingFamily(node candidate.Node) string {
+// missingIPFamily returns an IP family of the Services in which a node has no address, or "".
+func (c *Cluster) missingIPFamily(node candidate.Node) string {
 	for _, cidr := range c.cidrs {
 		if !hasFamily(node.Addresses, cidr.Addr()) {
 			return familyName(cidr)
@@ -47,7 +47,7 @@ func (c *Cluster) excludeNodesByAddress(nodes []candidate.Node) {
 	for _, n := range nodes {
 		addresses := c.addressPerServiceFamily(n)
 		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return owners[a] != "" }); i >= 0 {
-			c.selection.leaveOut(n.Name, fmt.Sprintf("its address %s is also that of node %s; set the kubelet's --node-ip", addresses[i], owners[addresses[i]]))
+			c.selection.excludeNode(n.Name, fmt.Sprintf("its address %s is also that of node %s; set the kubelet's --node-ip", addresses[i], owners[addresses[i]]))
 			continue
 		}
 		for _, a := range addresses {
@@ -58,8 +58,8 @@ func (c *Cluster) excludeNodesByAddress(nodes []candidate.Node) {
 		}
 	}
 	for _, n := range nodes {
-		if family := c.missingFamily(n); family != "" && complete >= nodesForAllChecks {
-			c.selection.leaveOut(n.Name, "no "+family+" address in status.addresses")
+		if family := c.missingIPFamily(n); family != "" && complete >= nodesForAllChecks {
+			c.selection.excludeNode(n.Name, "no "+family+" address in status.addresses")
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (c *Cluster) excludeNodesByAddress(nodes []candidate.Node) {
 // MissingAddress returns an error if a node of the run has no address in an IP family of the Services.
 func (c *Cluster) MissingAddress() error {
 	for _, n := range c.nodes {
-		if family := c.missingFamily(n); family != "" {
+		if family := c.missingIPFamily(n); family != "" {
 			return fmt.Errorf("node %s has no %s address in status.addresses, so its node ports cannot be tested; set the kubelet's --node-ip", n.Name, family)
 		}
 	}
@@ -84,14 +84,14 @@ func nobodyIn(list *corev1.NodeList, podIPs ...netip.Addr) (unassigned []netip.A
 		}
 		for _, text := range list.Items[i].Spec.PodCIDRs {
 			p, err := netip.ParsePrefix(text)
-			if err != nil || p.Addr().BitLen()-p.Bits() < 8 { // a small range may be used up
+			if err != nil || p.Addr().BitLen()-p.Bits() < 8 { // skip a small pod CIDR, in which every address may be in use
 				continue
 			}
 			bytes := p.Masked().Addr().AsSlice()
 			for bit := p.Bits(); bit < p.Addr().BitLen()-1; bit++ {
 				bytes[bit/8] |= 0x80 >> (bit % 8)
 			}
-			a, _ := netip.AddrFromSlice(bytes) // the last address but one, because the last is the IPv4 broadcast address
+			a, _ := netip.AddrFromSlice(bytes) // the second-to-last address, because the last is the IPv4 broadcast address
 			if slices.Contains(podIPs, a) {
 				unassigned = nil
 				break

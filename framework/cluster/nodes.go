@@ -17,7 +17,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// maxSourcePods is the most nodes that a run uses if it has to upload the agent to each.
+// maxSourcePods limits the pods that serve the agent binary. Each node needs one if there is no agent image, so it also limits the nodes.
 const maxSourcePods = 10
 
 // nodeSelection holds the node details that candidate.Node lacks. Its maps are keyed by node name.
@@ -31,7 +31,7 @@ func (s *nodeSelection) architecture(node string) string {
 	return cmp.Or(s.architectures[node], "amd64")
 }
 
-func (s *nodeSelection) leaveOut(node, reason string) {
+func (s *nodeSelection) excludeNode(node, reason string) {
 	if s.exclusionReasons == nil {
 		s.exclusionReasons = map[string]string{}
 	}
@@ -54,11 +54,11 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 		switch taint := firstUntoleratedTaint(n, c.options.Pods.Tolerations); {
 		case !isUsableNode(n):
 		case !selector.Matches(labels.Set(n.Labels)):
-			s.leaveOut(n.Name, "not matched by --node-selector")
+			s.excludeNode(n.Name, "not matched by --node-selector")
 		case isVirtualNode(n):
-			s.leaveOut(n.Name, "a virtual node")
+			s.excludeNode(n.Name, "a virtual node")
 		case taint != nil:
-			s.leaveOut(n.Name, "tainted; to use it, pass --toleration "+taint.ToString())
+			s.excludeNode(n.Name, "tainted; to use it, pass --toleration "+taint.ToString())
 		}
 	}
 	isLeftOut := func(n candidate.Node) bool { return s.exclusionReasons[n.Name] != "" }
@@ -67,7 +67,7 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 	nodes = slices.DeleteFunc(nodes, isLeftOut)
 	if c.deliversAgent() && len(nodes) > maxSourcePods {
 		for _, n := range interleaveZones(nodes)[maxSourcePods:] {
-			s.leaveOut(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", maxSourcePods))
+			s.excludeNode(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", maxSourcePods))
 		}
 	}
 	return slices.DeleteFunc(nodes, isLeftOut), nil
@@ -129,10 +129,10 @@ func isVirtualNode(n *corev1.Node) bool {
 // The labels of vcluster's fake nodes, and of the nodes that it copies from its host cluster.
 const vclusterFakeNode, vclusterSyncedNode = "vcluster.loft.sh/fake-node", "vcluster.loft.sh/managed-by"
 
-// ErrSharedRanges means that a cluster cannot be treated as disposable, because it allocates from the ranges of another.
+// ErrSharedRanges means that a cluster cannot be treated as disposable, because it allocates from another cluster's ranges.
 var ErrSharedRanges = errors.New("this is a vcluster, whose cluster IPs and node ports are those of its host cluster, and --disposable would exhaust them; omit that flag, or test the host")
 
-// ownsRanges returns ErrSharedRanges if the cluster allocates from the ranges of another.
+// ownsRanges returns ErrSharedRanges if the cluster is a vcluster, which allocates from its host cluster's ranges.
 func (c *Cluster) ownsRanges(ctx context.Context) error {
 	list, err := c.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {

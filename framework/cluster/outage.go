@@ -18,8 +18,8 @@ import (
 // OutageLimit is how long a run pauses for an API server that is down, or for drained nodes that it cannot do without.
 const OutageLimit = 5 * time.Minute
 
-// maxOutages is the number of API server outages that stops a run on a cluster with other users, because many checks may send the kind of request
-// that causes them. It is high enough to identify two such requests.
+// maxOutages is how many API server outages stop a run on a cluster with other users, because the run's requests may be causing them.
+// The limit is high enough to identify two different requests that crash the server.
 const maxOutages = 5
 
 // serverProbeInterval is the interval at which the API server is probed.
@@ -67,8 +67,8 @@ func (c *Cluster) Outages() (n int) {
 	return n
 }
 
-// outageAfter describes an outage that began right after t, or returns "".
-func (w *serverWatch) outageAfter(t time.Time) string {
+// describeOutageAfter describes an outage that began within candidate.OutageDelay after t, or returns "" if there was none.
+func (w *serverWatch) describeOutageAfter(t time.Time) string {
 	for began := range w.outages.Range {
 		if delay := began.(time.Time).Sub(t); delay > -serverProbeInterval && delay < candidate.OutageDelay {
 			return "the API server went down"
@@ -77,8 +77,8 @@ func (w *serverWatch) outageAfter(t time.Time) string {
 	return ""
 }
 
-// awaitServer returns once the API server is up. If the server is lost for good, it returns the error after a delay
-// that lets the run stop. Otherwise every remaining check would be inconclusive in turn.
+// awaitServer returns once the API server is up. If the server is lost for good, it returns the error only after a delay,
+// so that the run stops first. Otherwise the remaining checks would start, and each would be inconclusive.
 func (c *Cluster) awaitServer(ctx context.Context) error {
 	w := c.server
 	if w == nil {
@@ -116,9 +116,9 @@ func (c *Cluster) probeServer() (any, error) {
 	return nil, nil
 }
 
-// waitOutOutage returns when the API server responds, and records an outage if it did not at first.
+// waitOutOutage returns when the API server responds, and records an outage if the first request failed.
 func (c *Cluster) waitOutOutage(ctx context.Context) error {
-	// An authenticator behind the API server may fail for a moment.
+	// Tolerate authentication errors for this long, because an authenticator behind the API server may fail briefly.
 	const authenticatorLag = 1500 * time.Millisecond
 	began, path := time.Now(), "/version"
 	for down := false; ; {
@@ -145,14 +145,14 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 			return fmt.Errorf("it has been down for %s: %w; when it is back, repeat the command with --resume", OutageLimit, err)
 		case !down:
 			c.server.outages.Store(began, true)
-			down, path = true, "/readyz" // a starting server answers /version before it can authorize or allocate
+			down, path = true, "/readyz" // poll /readyz from now on: a starting server answers /version before it can authorize or allocate
 			c.recordDisturbance(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}
 		_ = pause(ctx, serverProbeInterval/4)
 	}
 }
 
-// isAuthenticationError reports whether the server refused the credentials, or their exec plugin failed.
+// isAuthenticationError reports whether the server refused the credentials, or the kubeconfig's credential plugin failed.
 func isAuthenticationError(err error) bool {
 	return apierrors.IsUnauthorized(err) || err != nil && strings.Contains(err.Error(), "getting credentials: ")
 }

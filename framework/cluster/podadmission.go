@@ -23,7 +23,7 @@ import (
 const namespaceSetupTimeout = 30 * time.Second
 
 // retryUntilNamespaceReady repeats a request while it is refused only because its namespace is new: the default ServiceAccount does
-// not exist yet, or a ResourceQuota has no status. The texts are those of kube-apiserver's admission plugins.
+// not exist yet, or a ResourceQuota has no status. It recognizes the messages of kube-apiserver's admission plugins.
 func retryUntilNamespaceReady(ctx context.Context, request func() error) (err error) {
 	_ = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, namespaceSetupTimeout, true, func(context.Context) (bool, error) {
 		err = request()
@@ -36,8 +36,8 @@ func isNamespaceNotReady(err error) bool {
 	return isForbiddenWithText(err, "error looking up service account") || isForbiddenWithText(err, "status unknown for quota")
 }
 
-// isRefusedForContent reports whether a policy rejected the object itself, rather than because the namespace is new or at its quota.
-func isRefusedForContent(err error) bool {
+// isObjectRejectedByPolicy reports whether a policy rejected the object itself, rather than because the namespace is new or at its quota.
+func isObjectRejectedByPolicy(err error) bool {
 	return RefusedByPolicy(err) && !isNamespaceNotReady(err) && !isForbiddenWithText(err, "exceeded quota")
 }
 
@@ -79,10 +79,10 @@ func (c *Cluster) createAdaptedPod(ctx context.Context, object *corev1.Pod, port
 				adaptation.Store(true)
 			}
 			return stored, nil
-		// OpenShift, for example, rejects a user ID outside the range of the namespace, and assigns one to a pod that names none.
+		// OpenShift, for example, rejects a user ID outside the range of the namespace, but assigns a valid ID to a pod that sets none.
 		case spec.SecurityContext.RunAsUser != nil && isForbiddenWithText(err, "runAsUser"):
 			spec.SecurityContext.RunAsUser, tried = nil, append(tried, &c.adapted.noUserID)
-		case spec.Containers[0].LivenessProbe == nil && isRefusedForContent(err):
+		case spec.Containers[0].LivenessProbe == nil && isObjectRejectedByPolicy(err):
 			addRequiredProbes(&spec.Containers[0], port)
 			tried = append(tried, &c.adapted.addsAllProbes)
 		default:

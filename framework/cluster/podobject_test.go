@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// The Pod must have the variables that a check asks for, in addition to the agent's own.
+// The Pod must have the variables that a check asks for, in addition to the agent's configuration variable.
 func TestEnvironmentOfAPodIsAskedFor(t *testing.T) {
 	c := &Cluster{runID: "run"}
 	name := candidate.PodName{Namespace: "ns", Name: "p"}
@@ -29,7 +29,7 @@ func TestEnvironmentOfAPodIsAskedFor(t *testing.T) {
 	}
 }
 
-// Only a check's own pods get a readiness probe. The others get just a startup probe.
+// Each readinessMode must give the Pod the right combination of readiness probe, startup probe and readiness gate.
 func TestWhatDecidesReadiness(t *testing.T) {
 	for by, want := range map[readinessMode]struct{ readinessProbe, startupProbe, gated bool }{
 		readyByProbe: {readinessProbe: true},
@@ -80,7 +80,7 @@ func TestRequiredProbesLeaveReadinessAlone(t *testing.T) {
 	adapted.adapted.addsAllProbes.Store(true)
 	for _, by := range []readinessMode{readyByProbe, readyByGate, readyAtStart} {
 		c := adapted.podObject(&pod{readinessMode: by}, controlPort, "{}").Spec.Containers[0]
-		// An unready pod must stay alive, and only a check's own pod may become unready by a probe.
+		// Liveness must be a TCP probe, which an unready pod passes. Only with readyByProbe may one failed probe make the pod unready.
 		if c.LivenessProbe.TCPSocket == nil || (c.ReadinessProbe.FailureThreshold == 1) != (by == readyByProbe) {
 			t.Errorf("%d: liveness %v, readiness %v", by, c.LivenessProbe, c.ReadinessProbe)
 		}

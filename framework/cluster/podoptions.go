@@ -11,9 +11,9 @@ import (
 // PodOptions say where and how test pods run.
 type PodOptions struct {
 	// BaseImage is an image with BusyBox, such as DefaultBaseImage. Without Options.AgentImage, test pods start from it
-	// and receive the agent from AgentBinary. Unless both are set, such a run sends no traffic.
+	// and receive the agent from AgentBinary. If BaseImage or AgentBinary is then unset, the run sends no traffic.
 	BaseImage string
-	// AgentBinary returns a static Linux binary of the agent for an architecture, as Go names it.
+	// AgentBinary returns a static Linux binary of the agent for an architecture, given as a GOARCH value.
 	AgentBinary func(ctx context.Context, architecture string) ([]byte, error) `json:"-"`
 	// NodeSelector is a label selector for the nodes that test pods may use. Empty selects all.
 	NodeSelector string

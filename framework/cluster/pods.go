@@ -121,7 +121,7 @@ func (p *pod) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.Unready { // the API does not show whether an unready pod's agent is up
+	if p.Unready { // poll the agent directly, because an unready pod's status does not show whether the agent is up
 		if err := p.awaitAgent(ctx); err != nil {
 			return err
 		}
@@ -306,7 +306,7 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 		return err
 	}
 	d.pods.Forget(name)
-	_ = p.kill(ctx) // the kubelet can be slow to stop the container
+	_ = p.kill(ctx) // stop the backend first, because the kubelet can be slow to stop the container
 	return p.remove(ctx)
 }
 
@@ -317,7 +317,7 @@ func (p *pod) remove(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)
 	defer cancel()
-	if p.terminating.Load() { // the kubelet keeps waiting for the grace period of the first deletion, even once the Pod is gone
+	if p.terminating.Load() { // tell the agent to exit, or the kubelet waits out the long grace period of the first deletion
 		asking, cancel := context.WithTimeout(ctx, agentResponseTimeout)
 		defer cancel()
 		_ = p.agent.Exit(asking) // if this fails, the container stops at the end of that grace period

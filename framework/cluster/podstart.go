@@ -70,7 +70,7 @@ func startError(o *corev1.Pod) error {
 		}
 	}
 	switch {
-	case strings.HasPrefix(o.Status.Reason, "OutOf"): // pods, cpu or memory
+	case strings.HasPrefix(o.Status.Reason, "OutOf"): // OutOfpods, OutOfcpu or OutOfmemory
 		return errNodeFull
 	case o.Status.Phase == corev1.PodFailed:
 		return fmt.Errorf("it failed: %s", strings.TrimSpace(o.Status.Reason+" "+o.Status.Message))

@@ -26,8 +26,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent/delivery"
 )
 
-// The API server's proxy connects to a pod itself, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
-// costs more. So it is used only for the nodes and networks where it works and the proxy does not.
+// With pods/proxy, the API server connects directly to the pod, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
+// costs more. So port forwarding is used only for the nodes and networks where it works and pods/proxy does not.
 
 // route identifies a path to agents: a node, and its host network or its pod network.
 type route struct {
@@ -35,20 +35,20 @@ type route struct {
 	hostNetwork bool
 }
 
-// routeTimeout is how long the first request on a route may take.
-const routeTimeout = 5 * time.Second
+// firstRequestTimeout is how long the first request on a route may take.
+const firstRequestTimeout = 5 * time.Second
 
 func (c *Cluster) newAgentClient(p *pod, port int) *agent.Client {
 	p.tunnel.close()
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
 	p.tunnel = t
 	proxied, forwarded := c.proxiedAgentClient(p.PodName, port), newHTTPAgentClient(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
-	if c.options.Fenced && p.servedPayload == nil { // Fenced means a kind cluster, where no gateway drops idle connections
+	if c.options.Fenced && p.servedPayload == nil { // keep connections open only on kind (Fenced), where no gateway drops idle connections
 		at := c.client.CoreV1().RESTClient().Post().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + t.port).SubResource("proxy").URL()
 		return newUpgradingAgentClient(c.config, at.String(), c.token, proxied)
 	}
 	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
-		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, firstRequestTimeout)
 		defer cancel()
 		if p.servedPayload == nil {
 			return a.End(ctx, "none")
@@ -105,7 +105,7 @@ func (t *tunnel) open(ctx context.Context) error {
 		}
 	}
 	at := t.cluster.client.CoreV1().RESTClient().Post().Namespace(t.pod.Namespace).Resource("pods").Name(t.pod.Name).SubResource("portforward").URL().String()
-	// Many gateways pass only WebSocket. Old API servers, and roles that may create but not get pods/portforward, allow only SPDY.
+	// Try both protocols: many gateways pass only WebSocket, but old API servers, and roles without "get" on pods/portforward, allow only SPDY.
 	session, first := dialWebSocket(ctx, t.cluster.config, at)
 	if first != nil {
 		var second error
@@ -175,7 +175,7 @@ func (t *tunnel) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		}
 		streams = append(streams, stream)
 	}
-	// Any error ends the connection, which the HTTP client then reports.
+	// Copy errors are ignored: any error ends the connection, and the HTTP client then reports that.
 	near, far := net.Pipe()
 	go func() { _, _ = io.Copy(io.Discard, streams[0]) }()
 	go func() { _, _ = io.Copy(streams[1], far); _ = streams[1].Close() }()

@@ -34,7 +34,7 @@ func fakeGateway(passes string) http.HandlerFunc {
 		case websocket.IsWebSocketUpgrade(r):
 			upgrader := websocket.Upgrader{Subprotocols: []string{protocols.WebsocketsSPDYTunnelingPortForwardV1}}
 			if conn, err := upgrader.Upgrade(w, r, nil); err == nil {
-				_, _ = spdy.NewServerConnection(portforward.NewTunnelingConnection("server", conn), echo) // the client sees an error
+				_, _ = spdy.NewServerConnection(portforward.NewTunnelingConnection("server", conn), echo) // if this fails, the client reports an error
 			}
 		default:
 			if _, err := httpstream.Handshake(r, w, []string{portforward.PortForwardProtocolV1Name}); err == nil {

@@ -25,14 +25,14 @@ import (
 const (
 	presenceLabel     = "service-conformance/presence"
 	heartbeatInterval = 2 * time.Second
-	// heartbeatTimeout is how long the annotation must stay the same for the run to count as killed.
+	// heartbeatTimeout is how long a run's heartbeat annotation must stay unchanged for that run to count as killed.
 	heartbeatTimeout = 3 * heartbeatInterval
 )
 
 // ErrAnotherRun says that the cluster is being tested already.
 var ErrAnotherRun = errors.New("another run is testing this cluster")
 
-// runHeartbeat is a run's heartbeat, which is the value of the annotation.
+// runHeartbeat is a run's heartbeat, which is stored as JSON in the annotation presenceLabel of a headless Service.
 type runHeartbeat struct {
 	Time     time.Time       `json:"time"`
 	Shard    candidate.Shard `json:"shard,omitzero"`
@@ -47,7 +47,7 @@ type presence struct {
 	stop      func()
 }
 
-// claimCluster announces the run, and fails if another run is active. It does nothing if the cluster rejects the Service.
+// claimCluster announces the run, and fails if another run is active. If the cluster rejects the heartbeat Service, the run goes unannounced.
 func (c *Cluster) claimCluster(ctx context.Context) error {
 	first, killed := c.findOtherRuns(ctx, nil)
 	if o := &c.options; first == "" && o.Shard.Of == 0 && (o.Resumes != "" && o.Resumes == c.Identity(ctx) || o.Disposable && len(killed) > 0) {
@@ -75,7 +75,7 @@ func (c *Cluster) claimCluster(ctx context.Context) error {
 	return nil
 }
 
-func (c *Cluster) presenceNamespace() string { return c.presence.namespace.nameFor(c, "run") }
+func (c *Cluster) presenceNamespace() string { return c.presence.namespace.currentName(c, "run") }
 
 func (c *Cluster) writeHeartbeat(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)

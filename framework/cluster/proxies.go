@@ -102,7 +102,7 @@ func (d *dataPlane) restartStoppedProxies() {
 	ctx, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
 	for _, node := range d.stopped.nodes {
-		_ = d.cluster.startProxy(ctx, node) // an error is tolerable on a disposable cluster
+		_ = d.cluster.startProxy(ctx, node) // best effort: proxies are stopped only on disposable clusters
 	}
 	d.stopped.nodes = nil
 }

@@ -44,7 +44,7 @@ func (c *Cluster) kubeProxyConfiguration(ctx context.Context, p *corev1.Pod) (*c
 	return configuration, nil
 }
 
-// flagValue finds a flag in a command line, which may be the argument of a shell.
+// flagValue returns the value of the named flag in a command line, which may be a script passed to a shell.
 func flagValue(line, name string) string {
 	if found := regexp.MustCompile(`(?:^|\s)--` + name + `[= ]["']?([^\s"']+)`).FindStringSubmatch(line); found != nil {
 		return found[1]
@@ -98,7 +98,7 @@ func configMapOfMountedFile(p *corev1.Pod, container *corev1.Container, file str
 
 var kubeProxyImagePattern = regexp.MustCompile(`kube-proxy[^/:]*:(v1\.\d+\.\d+)`)
 
-// kubeProxyVersion reads the version from the image tag, or returns "". It can be older than that of the API server.
+// kubeProxyVersion reads the version from the image tag, or returns "". kube-proxy can be older than the API server.
 func kubeProxyVersion(p *corev1.Pod) string {
 	for _, container := range p.Spec.Containers {
 		if found := kubeProxyImagePattern.FindStringSubmatch(container.Image); found != nil {

@@ -9,7 +9,7 @@ import (
 // defaultMetricsAddress is where checks ask for the metrics of a node's kube-proxy.
 var defaultMetricsAddress = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), candidate.ProxyMetricsPort)
 
-// metricsOnIPv6 reports whether kube-proxy serves its metrics on ::1 instead. That is the default with an IPv6 bindAddress, which kubeadm
+// metricsOnIPv6 reports whether kube-proxy serves its metrics on ::1, not 127.0.0.1. That is the default with an IPv6 bindAddress, which kubeadm
 // sets on IPv6-only and IPv6-first clusters (getDefaultAddresses in pkg/proxy/apis/config/v1alpha1/defaults.go).
 func metricsOnIPv6(c *candidate.KubeProxyConfiguration) bool {
 	if c.MetricsBindAddress == "" {

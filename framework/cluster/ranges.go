@@ -38,7 +38,7 @@ func (c *Cluster) discoverRanges(ctx context.Context, client apiclient.Interface
 		c.cidrs, c.description.FurtherServiceCIDRs = reported, further
 	case err != nil && !apierrors.IsNotFound(err):
 		return fmt.Errorf("read the Service CIDRs: %w", err)
-	default: // before Kubernetes 1.33
+	default: // no ServiceCIDR API, as before Kubernetes 1.33
 		if reported, err = rangesFromRejections(ctx, client); err != nil {
 			return fmt.Errorf("discover the Service CIDRs: %w", err)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// podStartTimeout leaves time to pull the image.
+// podStartTimeout bounds the start of a test pod, including the pull of its image.
 const podStartTimeout = 2 * time.Minute
 
 // errUnreachable says that a pod runs, but that requests through the API server do not arrive.
@@ -52,7 +52,7 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	}
 	for i, node := range c.nodes {
 		if errs[i] != nil {
-			c.selection.leaveOut(node.Name, errs[i].Error())
+			c.selection.excludeNode(node.Name, errs[i].Error())
 		}
 	}
 	if err := c.findDataPlane(ctx); err != nil || c.withoutDataPlane() == nil {
@@ -67,7 +67,7 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 
 // tryNode starts a test pod on a node, and deletes it again.
 func (c *Cluster) tryNode(ctx context.Context, node string) error {
-	if c.deliversAgent() { // compiling does not count against the time that a pod has to start
+	if c.deliversAgent() { // compile the agent first, so that compiling does not count against the pod's start timeout
 		if _, err := c.payloadFor(ctx, node); err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	defer cancel()
 	client, err := start(ctx)
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout+2*routeTimeout)
+		ctx, cancel := context.WithTimeout(ctx, agentResponseTimeout+2*firstRequestTimeout)
 		defer cancel()
 		if err = client.Ready(ctx, true); err == nil {
 			return nil
@@ -98,7 +98,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	}
 	switch {
 	case errors.Is(err, errUnreachable):
-		return fmt.Errorf("%w; %s", err, c.reachAdvice(ctx, ports))
+		return fmt.Errorf("%w; %s", err, c.podAccessAdvice(ctx, ports))
 	case errors.Is(err, errNoAgent):
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):
@@ -113,10 +113,10 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s and run it (a registry that needs a login takes --image-pull-secret)", err, c.options.AgentImage)
 }
 
-// reachAdvice says how to let the API server reach test pods on some ports, by port forwarding or through its proxy.
-// Since Kubernetes 1.38 it may serve neither, and then no permission or firewall rule helps.
-func (c *Cluster) reachAdvice(ctx context.Context, ports string) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeTimeout) // the pod may have used up its time
+// podAccessAdvice says how to let the API server reach test pods on some ports, by port forwarding or through its proxy.
+// Since Kubernetes 1.38 the API server can disable both, and then no permission or firewall rule helps.
+func (c *Cluster) podAccessAdvice(ctx context.Context, ports string) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstRequestTimeout) // ctx may have expired while waiting for the pod
 	defer cancel()
 	var served metav1.APIResourceList
 	body, err := c.client.CoreV1().RESTClient().Get().AbsPath("/api/v1").SetHeader("Accept", "application/json").DoRaw(ctx)

@@ -33,7 +33,7 @@ func TestAdviceForUnreachablePodsNamesDisabledSubresources(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := (&Cluster{client: client}).reachAdvice(t.Context(), "pods"); got != want {
+		if got := (&Cluster{client: client}).podAccessAdvice(t.Context(), "pods"); got != want {
 			t.Errorf("%s: got %q, want %q", resources, got, want)
 		}
 		server.Close()

@@ -17,19 +17,19 @@ import (
 type readinessMode int
 
 const (
-	// readyByProbe is a readiness probe, once a second. It is for a check's own pods: their readiness can be switched
-	// while they terminate, and the probe itself can be tested.
+	// readyByProbe uses a readiness probe that runs once a second. Pods that are started for a single check use it, because it
+	// can switch readiness while a pod terminates, and lets the check test the probe.
 	readyByProbe readinessMode = iota
-	// readyByGate is a readiness gate that this package sets. Pooled pods use it, because a hundred probes a second would load a small machine.
+	// readyByGate uses a readiness gate that this package sets. Pooled pods use it, because a hundred probes a second would load a small machine.
 	readyByGate
-	// readyAtStart is only a startup probe. It is for pods that no Service selects.
+	// readyAtStart uses only a startup probe. It is for pods that no Service selects.
 	readyAtStart
 )
 
-// gateCondition is the readiness gate of pooled pods (KEP-580).
-const gateCondition corev1.PodConditionType = "service-conformance/ready"
+// readinessGateCondition is the readiness gate of pooled pods (KEP-580).
+const readinessGateCondition corev1.PodConditionType = "service-conformance/ready"
 
-// startupFailureThreshold is the failure threshold of the startup probe, which runs once a second. A check times out sooner.
+// startupFailureThreshold is the failure threshold of the startup probe, which runs once a second. It is so high that a check times out first.
 const startupFailureThreshold = 600
 
 // addProbe adds the probe for this mechanism to a container, and returns the readiness gates that the pod needs.
@@ -45,7 +45,7 @@ func (r readinessMode) addProbe(container *corev1.Container, port int) []corev1.
 	probe.FailureThreshold = startupFailureThreshold
 	container.StartupProbe = probe
 	if r == readyByGate {
-		return []corev1.PodReadinessGate{{ConditionType: gateCondition}}
+		return []corev1.PodReadinessGate{{ConditionType: readinessGateCondition}}
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func (p *pod) setGate(ctx context.Context, ready bool) error {
 	if ready {
 		status = corev1.ConditionTrue
 	}
-	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":%q}]}}`, gateCondition, status)
+	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":%q}]}}`, readinessGateCondition, status)
 	if err := candidate.Patch(ctx, p.cluster.client.CoreV1().Pods(p.Namespace), p.Name, types.StrategicMergePatchType, patch, "status"); err != nil {
 		return fmt.Errorf("set the readiness gate of pod %s: %w", p.PodName, err)
 	}
@@ -104,7 +104,7 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 	return p.setReady(ctx, ready)
 }
 
-// AnswerReadiness implements candidate.DataPlane. Checks of the kubelet never get pooled pods, so their pods have a readiness probe.
+// AnswerReadiness implements candidate.DataPlane. The pod always has a readiness probe, because checks that call this never get pooled pods.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
 	p, err := d.pods.Own(name)
 	if err != nil {

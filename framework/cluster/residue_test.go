@@ -45,7 +45,7 @@ func TestNamespacesAreLeftOnlyIfTheirDeletionStalls(t *testing.T) {
 				Name: strconv.Itoa(i), Labels: map[string]string{candidate.RunLabel: "run"}, DeletionTimestamp: new(metav1.Now()),
 			}}, metav1.CreateOptions{})
 		}
-		go func() { // a slow namespace controller, which cannot finish the last one
+		go func() { // a slow namespace controller, which never deletes the last namespace
 			for i := range 60 {
 				time.Sleep(3 * time.Second)
 				namespaces.Delete(t.Context(), strconv.Itoa(i), metav1.DeleteOptions{})

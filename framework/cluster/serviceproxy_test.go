@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// kube-proxy's ConfigMap proves nothing, because it may be left over beside another proxy.
+// kube-proxy must be detected by its pods, not by its ConfigMap, which may be left over in a cluster that uses another proxy.
 func TestKubeProxyIsRecognisedByWhatRuns(t *testing.T) {
 	configured := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-proxy"}, Data: map[string]string{"config.conf": "mode: nftables"},

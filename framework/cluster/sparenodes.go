@@ -41,16 +41,16 @@ type SpareNodes interface {
 // spares is the pool of spare nodes. A lease takes all the nodes that it needs at its start, so two leases cannot deadlock.
 type spares struct {
 	SpareNodes
-	cluster     *Cluster
-	objects     map[string]*corev1.Node // the Node objects at the start of the run
-	collectLock chan struct{}           // a lock that lets one lease at a time collect nodes
-	freeNodes   chan string
-	dirtyNodes  sync.Map // the set of nodes that could not be reset
+	cluster    *Cluster
+	objects    map[string]*corev1.Node // the Node objects at the start of the run
+	lendLock   chan struct{}           // a lock that lets one lease at a time collect nodes
+	freeNodes  chan string
+	dirtyNodes sync.Map // the set of nodes that could not be reset
 }
 
 // newSpares finds the spare nodes. It returns nil if there are none.
 func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
-	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, collectLock: make(chan struct{}, 1)}
+	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, lendLock: make(chan struct{}, 1)}
 	known := nodes.Secondary()
 	for i := range list.Items {
 		n := &list.Items[i]
@@ -82,8 +82,8 @@ func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
 		return nil, nil
 	}
 	select {
-	case s.collectLock <- struct{}{}:
-		defer func() { <-s.collectLock }()
+	case s.lendLock <- struct{}{}:
+		defer func() { <-s.lendLock }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}

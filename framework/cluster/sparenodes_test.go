@@ -162,7 +162,7 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 	}
 }
 
-// There are more leases than nodes, and some need two nodes, which could deadlock.
+// Leases must not deadlock, even if they outnumber the spare nodes and some of them need two nodes.
 func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 	c, _ := clusterWithSpareNodes(t, "one", "two")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -82,8 +82,8 @@ const dnsRestoreTimeout = 2 * time.Minute
 // serviceDeletionTimeout bounds the wait for deleted Services to disappear.
 const serviceDeletionTimeout = time.Minute
 
-// whole leases the cluster exclusively to one check. Unless keepDNS is set, the DNS Service is removed meanwhile,
-// because the check needs its address. Other Services stay, and checks work around their addresses.
+// whole leases the cluster exclusively to one check. Unless keepDNS is set, the DNS Service is deleted during the lease,
+// because the check needs that Service's cluster IP. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
 	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
 	release, err := c.turn.lockExclusive(ctx)
@@ -104,7 +104,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+dnsRestoreTimeout)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {
-			if lease.spoiled.Load() && c.options.Alone { // the check's own cleanup may have failed
+			if lease.spoiled.Load() && c.options.Alone { // the check failed or was disturbed, so it may not have cleaned up
 				return leftoverCleaner{client: c.client}.remove(ctx)
 			}
 			return c.putBack(ctx)
@@ -117,7 +117,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 func (c *Cluster) backUpAndDeleteDNS(ctx context.Context) error {
 	services, configMaps := c.client.CoreV1().Services(metav1.NamespaceSystem), c.client.CoreV1().ConfigMaps(metav1.NamespaceSystem)
 	svc, err := c.findDNS(ctx)
-	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // outside kube-system, an operator manages the Service and would recreate it
+	if svc == nil || svc.Namespace != metav1.NamespaceSystem { // leave a DNS Service in another namespace alone: its operator would recreate it
 		return err
 	}
 	svc.ObjectMeta = metav1.ObjectMeta{Name: svc.Name, Namespace: svc.Namespace, Labels: svc.Labels, Annotations: svc.Annotations, OwnerReferences: svc.OwnerReferences}
@@ -159,7 +159,7 @@ func restoreDNS(ctx context.Context, client apiclient.Interface, minAge time.Dur
 		return fmt.Errorf("ConfigMap %s/%s: %w", metav1.NamespaceSystem, dnsBackupName, err)
 	}
 	for {
-		// An add-on manager may have recreated the Service. A create would then fail on the address, not with AlreadyExists.
+		// Get first: if an add-on manager has recreated the Service, a create fails because the IP is taken, not with AlreadyExists.
 		existing, err := services.Get(ctx, svc.Name, metav1.GetOptions{})
 		if err != nil || existing.DeletionTimestamp != nil {
 			_, err = services.Create(ctx, &svc, metav1.CreateOptions{})
