@@ -14,7 +14,7 @@ import (
 // Key names a fault and the setup in which it is tested, such as "kind" or "quick".
 type Key struct{ Fault, Setup string }
 
-// Entry sets one of two fields. Check is the ID and any Service CIDR of the check that catches the fault. Escape says why no check does.
+// Entry holds either Check, the ID and optional Service CIDR of the check that catches a fault, or Escape, the reason why no check does.
 type Entry struct{ Check, Escape string }
 
 // Table maps each setup, and each fault that the setup should catch, to the check that catches the fault.
