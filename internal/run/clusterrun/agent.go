@@ -36,7 +36,7 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	info, err := engine.Info(ctx) // under emulation, the container engine's architecture differs from this process's
+	info, err := engine.Info(ctx) // ask the engine for its architecture, which differs from this process's under emulation
 	if err != nil {
 		return err
 	}

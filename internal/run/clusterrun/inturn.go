@@ -37,23 +37,23 @@ func runClusters[T any](ctx context.Context, units []schedule.Unit, m schedule.M
 
 // serialPhase detects when a cluster has at most one parallel check left, and then calls onBegin. From then on, the cluster needs only one core.
 type serialPhase struct {
-	pendingParallel map[string]bool // keys of the unfinished checks that run in parallel
-	onBegin         func()
+	pendingParallelChecks map[string]bool // keys of the unfinished checks that run in parallel
+	onBegin               func()
 }
 
 func newSerialPhase(u *schedule.Unit, begin func()) *serialPhase {
 	s := &serialPhase{map[string]bool{}, begin}
 	for _, item := range u.Items {
 		if !item.Serial {
-			s.pendingParallel[item.Key()] = true
+			s.pendingParallelChecks[item.Key()] = true
 		}
 	}
 	return s
 }
 
 func (s *serialPhase) markFinished(key string) {
-	delete(s.pendingParallel, key)
-	if key != "" && len(s.pendingParallel) <= 1 {
+	delete(s.pendingParallelChecks, key)
+	if key != "" && len(s.pendingParallelChecks) <= 1 {
 		s.onBegin()
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// testCluster tests the i-th cluster and returns its report. If err, the creation error, is set or testing fails, all checks are inconclusive.
+// testCluster tests the i-th cluster and returns its report. All checks are inconclusive if testing fails, or if creation failed with err.
 func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) *report.Report {
 	if ctx.Err() != nil {
 		if err != nil && !errors.Is(err, context.Canceled) {
@@ -54,7 +54,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	r.cleanUp(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
-		if ctx.Err() == nil || r.usesExistingCluster || r.Keep { // otherwise the egress filter is deleted with the nodes
+		if ctx.Err() == nil || r.usesExistingCluster || r.Keep { // an interrupted run that deletes the cluster need not remove the egress filter
 			undoing.Go(unfence)
 		}
 		undoing.Wait()
@@ -72,7 +72,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	return result
 }
 
-// exportLogsForError saves the cluster's logs, which deletion would lose, and returns the error cause with the logs' location appended.
+// exportLogsForError saves the cluster's logs, which deletion would lose, and returns the given error with the logs' location appended.
 func (r *Run) exportLogsForError(ctx context.Context, i int, c *kindcluster.Cluster, cause error) error {
 	if err := c.ExportLogs(ctx, r.logsDir(i)); err != nil {
 		return fmt.Errorf("%w; its logs could not be exported: %w", cause, err)

@@ -83,7 +83,7 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	case report.ExitConformant, report.ExitNonConformant, report.ExitUnknown:
 		return result, err
 	}
-	why := withStderr(exitErr, stderr.String())
+	why := errorWithStderr(exitErr, stderr.String())
 	if code != report.ExitUsage && ctx.Err() == nil {
 		r.recordHarnessError(fmt.Errorf("judging %s: %w", r.cidrs[i], why))
 	}
@@ -101,8 +101,8 @@ func (r *Run) clusterOutput(i int) aboveProgressWriter {
 	return out
 }
 
-// withStderr adds the error output of a child process to the error with which it exited or failed to start.
-func withStderr(exitErr error, stderr string) error {
+// errorWithStderr adds the error output of a child process to the error with which it exited or failed to start.
+func errorWithStderr(exitErr error, stderr string) error {
 	stderr = strings.TrimPrefix(strings.TrimSpace(stderr), "conformance: ")
 	if stderr == "" {
 		return exitErr

@@ -40,7 +40,7 @@ type progress struct {
 	clustersBegun, clustersEnded int                        // numbers of clusters whose tests have begun and ended
 	testingSince                 time.Time                  // start of the current period in which some cluster is under test; zero if none is
 	runningByCluster             map[int]*durations.Running // running checks, keyed by cluster index
-	section                      string                     // heading of the cluster that wrote last
+	section                      string                     // heading of the cluster whose output was printed most recently
 	milestones                   milestones.Log
 	finishedCount                int
 	verdictCounts                map[check.Verdict]int
@@ -170,7 +170,7 @@ func (p *progress) line(width int) string {
 	switch {
 	case p.clustersEnded == len(p.pendingByCluster):
 		line.Suffix = "; cleaning up"
-	case p.clustersBegun == 0 && line.Elapsed > clusterOverhead: // the user's cluster command can take any amount of time
+	case p.clustersBegun == 0 && line.Elapsed > clusterOverhead: // qualify the estimate, because creating the cluster can take any amount of time
 		line.Suffix = " once the cluster is ready"
 	case p.testingSince.IsZero():
 		line.Suffix = "; waiting for the cluster"
@@ -184,7 +184,7 @@ func (p *progress) draw() {
 	switch {
 	case p.outputEndsMidLine:
 	case p.isTerminal:
-		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(terminalWidth(p.out)-1)) // some terminals wrap at the last column
+		fmt.Fprintf(p.out, "\r\x1b[K%s", p.line(terminalWidth(p.out)-1)) // leave the last column empty, because some terminals wrap there
 		p.lineIsDrawn = true
 	default:
 		fmt.Fprintln(p.out, p.line(logLineWidth))
@@ -207,7 +207,7 @@ func (p *progress) erase() {
 	}
 }
 
-func (p *progress) writerAbove(w io.Writer) io.Writer { return aboveProgressWriter{p: p, w: w} }
+func (p *progress) writerAboveProgress(w io.Writer) io.Writer { return aboveProgressWriter{p: p, w: w} }
 
 type aboveProgressWriter struct {
 	p *progress

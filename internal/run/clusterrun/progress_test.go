@@ -20,7 +20,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	const each = 2 * time.Minute
 	p := newProgress(&out, false, []pendingChecks{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
 	cluster := 0
-	child := Relay{Out: &recordFilter{out: p.writerAbove(&out), onRecord: func(r record) { p.record(cluster, r) }}}
+	child := Relay{Out: &recordFilter{out: p.writerAboveProgress(&out), onRecord: func(r record) { p.record(cluster, r) }}}
 	expect := func(want string) {
 		t.Helper()
 		p.draw()
@@ -39,7 +39,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	p.begin(0)
 	now = now.Add(10 * time.Minute) // cluster setup
 	child.Event(check.Event{Check: "a"})
-	now = now.Add(6 * time.Minute) // check a is overdue, so the estimate is scaled by 11/9
+	now = now.Add(6 * time.Minute) // check a is overdue, so the run seems slow and the estimate grows by a factor of 11/9
 	child.Event(check.Event{Check: "b"})
 	finish("b", check.NonConformant)
 	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
@@ -67,9 +67,9 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	p.begin(0)
 	p.record(0, record{Started: strings.Repeat("é", 100)})
 	p.draw()
-	fmt.Fprint(p.writerAbove(&out), "half")
+	fmt.Fprint(p.writerAboveProgress(&out), "half")
 	p.draw()
-	fmt.Fprintln(p.writerAbove(&out), " a line")
+	fmt.Fprintln(p.writerAboveProgress(&out), " a line")
 	parts := strings.Split(out.String(), "\r\x1b[K")
 	if len(parts) != 3 || len([]rune(parts[1])) != 79 || parts[2] != "half a line\n" {
 		t.Errorf("the terminal got %q", parts)

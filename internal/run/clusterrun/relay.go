@@ -18,7 +18,7 @@ type record struct {
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
 	Stopped string `json:"stopped,omitempty"`
-	// Step is the progress of the check whose name is in the field Started.
+	// Step, if set, reports the progress of a running check. The field Started then names that check.
 	Step *check.Step `json:"step,omitempty"`
 	// Check is the check.DisplayName of the check whose start, progress or verdict this record reports.
 	Check   string            `json:"check,omitempty"`

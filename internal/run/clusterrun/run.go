@@ -89,11 +89,11 @@ type Run struct {
 
 	id                  string   // random part of the cluster names
 	cidrs               []string // Service CIDRs, one entry for each cluster
-	discoverCIDR        bool     // discover the Service CIDR of the only cluster
+	discoverCIDR        bool     // the run has one cluster, whose Service CIDR must be discovered
 	tempDir             *scratch.Folder
 	machine             schedule.Machine
 	units               []schedule.Unit
-	skipListFiles       map[int]string // the Judged.Others file of each cluster, by index
+	skipListFiles       map[int]string // for each cluster index, the file that lists the checks to skip (Judged.Others)
 	multiCIDR           bool           // there are several Service CIDRs, so each result is labeled with its cluster's CIDR
 	create              func(ctx context.Context, i int) (*readyCluster, error)
 	usesExistingCluster bool     // the run did not create the clusters, so it deletes none
@@ -109,7 +109,7 @@ type Run struct {
 
 type readyCluster struct {
 	*kindcluster.Cluster
-	creationTime time.Duration // creation time; 0 for an existing cluster
+	creationTime time.Duration // how long creating the cluster took; 0 for an existing cluster
 }
 
 // newRun returns a Run with one cluster for each Service CIDR, and creates a temporary directory for their files.
@@ -139,12 +139,12 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	r.progress = newProgress(r.Out, r.Terminal, r.plannedChecks(), time.Now)
-	r.Out, r.Err = r.progress.writerAbove(r.Out), r.progress.writerAbove(r.Err)
+	r.Out, r.Err = r.progress.writerAboveProgress(r.Out), r.progress.writerAboveProgress(r.Err)
 	var items [][]durations.Item
 	for _, u := range r.units {
 		items = append(items, u.Items)
 	}
-	if !r.discoverCIDR { // otherwise the checks depend on a Service CIDR that is not known yet
+	if !r.discoverCIDR { // milestones need the list of checks, which is unknown until the Service CIDR is known
 		r.progress.milestones = milestones.New(items...)
 	}
 	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)
@@ -225,7 +225,7 @@ func (r *Run) leftoverClusters() *candidate.Residue {
 // loadExpectations sets run.Expectations to the known deviations of the implementation that the reports in parts describe.
 func (r *Run) loadExpectations(run *report.Run, parts []report.Part) (err error) {
 	what := report.Described(parts)
-	if what.Implementation != "" { // otherwise no cluster was reached
+	if what.Implementation != "" { // the name is empty if the run reached no cluster
 		run.Expectations, err = r.Expectations(&what)
 	}
 	return err
