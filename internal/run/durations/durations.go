@@ -25,7 +25,7 @@ func (r Records) Milliseconds(name, cidr string) int64 {
 	return cmp.Or(r[name][cidr], slices.Max(slices.AppendSeq([]int64{0}, maps.Values(r[name]))))
 }
 
-// SlowSuffix is appended to a check's name to form the key of its duration with --slow, if that differs greatly from the usual one.
+// SlowSuffix is appended to a check's name in Records if the check has a separate, very different duration for runs with --slow.
 const SlowSuffix = " --slow"
 
 //go:embed durations.json
@@ -45,7 +45,7 @@ const (
 	defaultTrafficDuration, defaultAPIDuration = 20 * time.Second, time.Second
 )
 
-// Creation returns the expected time to create a kind cluster. It fits measurements on two cores: 26 s for one node, and 89 s for six.
+// Creation returns the expected time to create a kind cluster. The formula fits measurements on two cores: 26 s for one node, and 89 s for six.
 func Creation(nodes int) time.Duration { return time.Duration(13+13*nodes) * time.Second }
 
 // Item is one check on one Service CIDR.
@@ -57,7 +57,7 @@ type Item struct {
 	Time time.Duration
 	// Alone is the expected time from the item's start to its end.
 	Alone time.Duration
-	// First is true if the check should run early. It then tests a key requirement of a spec.Behavior, and needs no large extra API server.
+	// First is true if the check should run early, because it tests a key requirement of a spec.Behavior and needs no large extra API server.
 	First bool
 	// Serial means that no other check runs at the same time.
 	Serial bool
@@ -98,7 +98,7 @@ func Items(s runner.Selection) (items []Item) {
 		if !d.Slow || s.Slow {
 			item.Alone, item.Time = expectedDurations(d, cidr, own, s.Slow, s.Essential)
 			if long, _ := d.Scheduling(); long && recordedDurations()[d.Name] == nil {
-				item.Alone = 3 * time.Minute // a long check without a record: assume the worst, so that it starts early
+				item.Alone = 3 * time.Minute // the check is marked as long but has no recorded duration: assume the worst, so that it starts early
 			}
 		}
 		items = append(items, item)

@@ -17,7 +17,7 @@ const (
 	// firstPassBudget limits the total Cost of the first pass, and maxFirstPassCheckDuration limits the duration of each check in it.
 	firstPassBudget           = 720 * time.Second
 	maxFirstPassCheckDuration = time.Minute
-	// baseScoreBonus is added to the number of faults that a check catches, because it may catch real bugs that no fault imitates.
+	// baseScoreBonus is added to the number of faults that a check catches, so that every check gets some credit for real bugs that no fault imitates.
 	baseScoreBonus = 0.25
 	// firstGeneratedCheckBonus replaces baseScoreBonus for the first check of a generated series, which has hundreds of cases.
 	firstGeneratedCheckBonus = 10
@@ -57,7 +57,7 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// scoreChecks maps each check's name to a score, based on the number of faults that no cheaper check catches on kind or an existing cluster. The scores
+// scoreChecks maps each check's name to a score: the more faults it is the cheapest check to catch, on kind or an existing cluster, the higher. The scores
 // within each spec.Behavior add up to 1, so that a behavior gains no weight from having more faults.
 func scoreChecks(items []Item) map[string]float64 {
 	caught := map[[2]string]float64{}

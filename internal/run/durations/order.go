@@ -15,11 +15,11 @@ import (
 // node or an API server, and an extra API server that stays unused for long has to be started again.
 type Order struct {
 	Workers, SpareNodes int
-	// Seed breaks ties, by shuffling the source files of the checks.
+	// Seed breaks ties: checks of equal priority are grouped by source file, and Seed shuffles the order of the files.
 	Seed int64
 	// ExpectedToFail names the checks with known deviations. If they send traffic, they are slow, because they wait for a timeout.
 	ExpectedToFail []string
-	// FirstPass names the checks that start before all others, the best first.
+	// FirstPass names the checks that start before all others, in order of priority.
 	FirstPass []string
 }
 
@@ -30,7 +30,7 @@ const longCheckDuration = 150 * time.Second
 type queue struct {
 	items      []Item
 	freeAt     []time.Duration // when each server or node becomes free, in ascending order
-	timeLeft   time.Duration   // shortest possible time until its last check ends
+	timeLeft   time.Duration   // shortest possible time until the queue's last check ends
 	urgency    int
 	hasStarted bool
 }
@@ -59,11 +59,11 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		}
 	}
 	for len(queues) > 0 {
-		// A queue whose time left exceeds the threshold critical could finish last. The factor 3 allows for fast machines, where waits do not shrink.
-		now, critical := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
+		// Prefer queues that are long enough to finish last. The factor 3 allows for fast machines, which shorten CPU work but not waits.
+		now, longQueueTime := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
 			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.hasStarted)-boolToInt(a.hasStarted),
-				cmp.Compare(max(b.timeLeft, critical), max(a.timeLeft, critical)), b.urgency-a.urgency)
+				cmp.Compare(max(b.timeLeft, longQueueTime), max(a.timeLeft, longQueueTime)), b.urgency-a.urgency)
 		})
 		item := q.items[0]
 		priorities[item.Key()] = -1 - len(priorities) // negative, so that skipped checks, which have priority 0, come first
@@ -104,7 +104,7 @@ func (o Order) groupIntoQueues(items []Item) (all []*queue) {
 			q.urgency = max(q.urgency, len(o.FirstPass)-rank)
 		}
 	}
-	for _, q := range all { // checks that restart the API server go last, because it is not reused afterwards
+	for _, q := range all { // checks that restart the API server go last, because a restarted server is not reused
 		slices.SortStableFunc(q.items, func(a, b Item) int {
 			return cmp.Or(boolToInt(a.restartsControlPlane())-boolToInt(b.restartsControlPlane()), b.OwnNodes()-a.OwnNodes(), cmp.Compare(b.Alone, a.Alone))
 		})

@@ -13,17 +13,17 @@ type Running struct {
 	Activities map[string]*runner.Activity
 
 	checks map[string]*runningCheck
-	// timeShare is the elapsed time up to updatedAt, with each interval divided by the number of checks that were running in it.
-	timeShare time.Duration
-	updatedAt time.Time
+	// timePerCheck is a running total, current as of updatedAt, of the time charged to each check: with n checks running, 1/n of the elapsed time.
+	timePerCheck time.Duration
+	updatedAt    time.Time
 }
 
 type runningCheck struct {
-	timeShare, expectedTime time.Duration
-	// firstStep and lastStep are the first and latest progress reports of the check's current counter. firstStepAt is when firstStep arrived.
+	timePerCheckAtStart, expectedTime time.Duration
+	// firstStep and lastStep are the first and latest progress reports since the check's step count last restarted. firstStepAt is when firstStep arrived.
 	firstStep, lastStep check.Step
 	firstStepAt         time.Time
-	reportCount         int
+	progressReportCount int
 }
 
 // minReportsForRate is how many progress reports a check must send before its rate is trusted, because single steps vary widely in length.
@@ -31,19 +31,19 @@ const minReportsForRate = 10
 
 // projectedTimeLeft returns how long the check needs to finish its remaining steps at its rate so far, or 0 if that is unknown.
 func (c *runningCheck) projectedTimeLeft(now time.Time) time.Duration {
-	if c.reportCount < minReportsForRate || c.lastStep.Done == c.firstStep.Done {
+	if c.progressReportCount < minReportsForRate || c.lastStep.Done == c.firstStep.Done {
 		return 0
 	}
 	return time.Duration(float64(now.Sub(c.firstStepAt)) * float64(max(0, c.lastStep.Total-c.lastStep.Done)) / float64(c.lastStep.Done-c.firstStep.Done))
 }
 
-// Start records that a check has started. expected is the time that it should add to its cluster's run.
+// Start records that a check has started. The parameter expected is how much longer the check should make its cluster's run.
 func (r *Running) Start(name string, expected time.Duration, now time.Time) {
 	if r.Activities == nil {
 		r.Activities, r.checks = map[string]*runner.Activity{}, map[string]*runningCheck{}
 	}
-	r.updateTimeShare(now)
-	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &runningCheck{timeShare: r.timeShare, expectedTime: expected}
+	r.updateTimePerCheck(now)
+	r.Activities[name], r.checks[name] = &runner.Activity{Started: now}, &runningCheck{timePerCheckAtStart: r.timePerCheck, expectedTime: expected}
 }
 
 // Step records the progress of a running check.
@@ -57,21 +57,21 @@ func (r *Running) Step(name string, s check.Step, now time.Time) {
 		return
 	}
 	if s.Total != c.lastStep.Total || s.Unit != c.lastStep.Unit || s.Done < c.lastStep.Done {
-		c.firstStep, c.firstStepAt, c.reportCount = s, now, 0
+		c.firstStep, c.firstStepAt, c.progressReportCount = s, now, 0
 	}
-	c.lastStep, c.reportCount = s, c.reportCount+1
+	c.lastStep, c.progressReportCount = s, c.progressReportCount+1
 }
 
 // Stop records that a check has ended.
 func (r *Running) Stop(name string, now time.Time) {
-	r.updateTimeShare(now)
+	r.updateTimePerCheck(now)
 	delete(r.Activities, name)
 	delete(r.checks, name)
 }
 
-func (r *Running) updateTimeShare(now time.Time) {
+func (r *Running) updateTimePerCheck(now time.Time) {
 	if len(r.checks) > 0 {
-		r.timeShare += now.Sub(r.updatedAt) / time.Duration(len(r.checks))
+		r.timePerCheck += now.Sub(r.updatedAt) / time.Duration(len(r.checks))
 	}
 	r.updatedAt = now
 }
@@ -85,9 +85,9 @@ func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*
 	const prior = 5 * time.Minute // damps the pace early in the run, when checks are slow because they also start pods
 	var counted, longest time.Duration
 	for _, r := range clusters {
-		r.updateTimeShare(now)
+		r.updateTimePerCheck(now)
 		for name, c := range r.checks {
-			used, own := r.timeShare-c.timeShare, c.projectedTimeLeft(now)
+			used, own := r.timePerCheck-c.timePerCheckAtStart, c.projectedTimeLeft(now)
 			longest = max(longest, own, r.Activities[name].WaitLeft(now))
 			if own > 0 {
 				remaining, spent, counted = remaining-c.expectedTime, max(0, spent-used), counted+own/time.Duration(len(r.checks))

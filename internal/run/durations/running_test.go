@@ -21,7 +21,7 @@ func TestChecksThatStillRunDoNotSlowTheEstimate(t *testing.T) {
 	for i := range 8 {
 		running.Stop(fmt.Sprint(i), start.Add(spent))
 	}
-	// The eight checks took three minutes, but were expected to take one in total.
+	// The eight checks took three minutes, but were expected to take one minute in total.
 	if got := TimeLeft(12*time.Minute, time.Minute, spent, start.Add(spent), &running); got.Round(time.Second) != 16*time.Minute {
 		t.Errorf("got %s, want 16m0s", got)
 	}
