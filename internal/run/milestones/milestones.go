@@ -35,7 +35,7 @@ func ResultOf(v *report.CheckVerdict) Result {
 // Log tracks the progress of each behavior during a run. It is not safe for concurrent use.
 type Log struct {
 	behaviors []*behaviorProgress
-	// pendingFirstPass is the set of keys of the unfinished checks of durations.FirstPass. It is empty if the run has no other checks.
+	// pendingFirstPass is the set of keys of the unfinished checks of durations.FirstPass. It is empty if the first pass is the whole run.
 	pendingFirstPass map[string]bool
 }
 
