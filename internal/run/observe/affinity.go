@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// affinityTrials is how many connections in a row must reach the same pod, out of two, to prove session affinity rather than chance.
+// affinityTrials is how many connections in a row must reach the same one of two pods to prove session affinity rather than chance.
 var affinityTrials = check.TrialsUntil(0.5)
 
 func withClientIPAffinity(timeout time.Duration) check.ServiceOption {
@@ -37,7 +37,7 @@ func observeAffinityScope(ctx context.Context, s *fixture) {
 		ports[i] = check.Port(fmt.Sprint("port-", i), corev1.ProtocolTCP, int32(servicePort+i), check.BackendPort)
 	}
 	pods, svc := s.createAffinityService(ctx, check.WithPorts(ports...))
-	// A second client first connects to every other port. Otherwise round robin alone would send s.client to the same pod on all ports.
+	// A second client first advances the round robin of alternate ports. Otherwise s.client would reach one pod on all ports even without affinity.
 	other := s.ClientPod(ctx, s.Node(0))
 	var before, own []check.Case
 	for i, p := range ports {
@@ -56,9 +56,9 @@ func observeAffinityScope(ctx context.Context, s *fixture) {
 func observeAffinityTimeout(ctx context.Context, s *fixture) {
 	const (
 		timeout  = 3 * time.Second
-		expired  = timeout + time.Second // some proxies count whole seconds
+		expired  = timeout + time.Second // an extra second, because some proxies count whole seconds
 		step     = timeout / 6
-		services = 6 // each Service adds one trial per timeout
+		services = 6 // Services tested in parallel, to get more trials out of each wait for the timeout
 	)
 	pods, _ := s.createAffinityService(ctx)
 	var cases []check.Case

@@ -23,12 +23,12 @@ const fileHeader = `# Written by "conformance init" from what it observed. Revie
 
 `
 
-// File returns the findings as a commented implementation file. featureOf maps a declaration to any feature that the file must claim for it.
+// File returns the findings as a commented implementation file. featureOf maps a declaration to the feature, if any, that must be claimed to use it.
 func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	var b strings.Builder
 	b.WriteString(fileHeader)
 	comment := func(indent, format string, args ...any) {
-		fmt.Fprintf(&b, "%s# %s\n", indent, oneLine(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(&b, "%s# %s\n", indent, toSingleLine(fmt.Sprintf(format, args...)))
 	}
 	switch {
 	case f.omitProxyName:
@@ -61,7 +61,7 @@ func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	}
 	all := slices.Sorted(maps.Keys(spec.Declarables))
 	b.WriteString("\n# Behavior where the specification leaves a choice.\n")
-	b.WriteString(ifElse(slices.ContainsFunc(all, declares), "", "# ") + "declarations:\n") // an empty mapping is invalid
+	b.WriteString(ifElse(slices.ContainsFunc(all, declares), "", "# ") + "declarations:\n") // comment the key out if it has no entries, which would be invalid
 	for _, d := range all {
 		about := spec.About(d)
 		comment("  ", "%s%s: %s.", strings.ToUpper(about[:1]), about[1:], strings.Join(spec.Declarables[d], " or "))
@@ -90,8 +90,8 @@ func ipFamilyNames(serviceCIDR string) string {
 	return strings.Join(names, " and ")
 }
 
-// oneLine replaces line breaks and other unprintable characters with spaces, so that text cannot break out of a YAML comment.
-func oneLine(text string) string {
+// toSingleLine replaces line breaks and other unprintable characters with spaces, so that text cannot break out of a YAML comment.
+func toSingleLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r

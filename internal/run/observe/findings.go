@@ -44,7 +44,7 @@ func Read(r *report.Report) *Findings {
 		f.ServiceCIDRs = r.Selection.ServiceCIDRs
 	}
 	for _, o := range observers {
-		f.readObserver(&o, filterResults(r, func(name string) bool { return name == o.name() }))
+		f.readObserverResults(&o, filterResults(r, func(name string) bool { return name == o.name() }))
 	}
 	if isExplainedByNetwork(f.Declarations[spec.UnusedPort], r.Candidate.Surroundings) {
 		f.Declarations[spec.UnusedPort] = "network"
@@ -92,8 +92,8 @@ func Read(r *report.Report) *Findings {
 	return f
 }
 
-// KeepCertifiable moves profiles from Working to Missing if this cluster cannot run all their checks, as a certificate requires. Parts of the
-// distribution profile always stay. gaps returns the claimed profiles that cannot be tested in full, with the reasons.
+// KeepCertifiable moves profiles from Working to Missing if this cluster cannot run all their checks, which a certificate requires. Parts of the
+// distribution profile always stay. The callback gaps returns the claimed profiles that cannot be tested in full, with the reasons.
 func (f *Findings) KeepCertifiable(gaps func(claim []spec.Profile) map[spec.Profile]string) {
 	for before := 0; before != len(f.Working); f.dropMissingProfiles() { // repeat, because dropping one profile can make another untestable
 		before = len(f.Working)
@@ -140,7 +140,7 @@ func filterResults(r *report.Report, named func(string) bool) []report.CheckVerd
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c report.CheckVerdict) bool { return !named(c.Check) })
 }
 
-func (f *Findings) readObserver(o *observer, results []report.CheckVerdict) {
+func (f *Findings) readObserverResults(o *observer, results []report.CheckVerdict) {
 	for _, d := range o.declarations {
 		for i := range results {
 			for _, e := range results[i].Evidence {

@@ -134,7 +134,7 @@ const ingressIPEvidence, ingressHostnameEvidence = "load balancer IP", "load bal
 func observeLoadBalancers(ctx context.Context, s *fixture) {
 	s.LoadBalancerSettings() // this call ends the check if the run is not allowed to provision load balancers
 	svc := s.createReachableService(ctx, check.OfType(corev1.ServiceTypeLoadBalancer), check.WithPorts(check.Port("port", corev1.ProtocolTCP, int32(s.HostPort()), check.BackendPort))).Service
-	// A controller adds its finalizer at once, even if the address takes minutes.
+	// Detect a load balancer controller by its finalizer, which appears at once even if assigning the address takes minutes.
 	taken := s.pollUntil(ctx, check.ConvergenceBound, func() bool {
 		if now := s.Get(ctx, svc.Name); now.Accepted() {
 			svc = now.Service
