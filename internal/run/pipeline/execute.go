@@ -69,7 +69,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o := runner.Options{
 		Selection: p.Selection, Candidate: describedCandidate{t.Candidate, run.Candidate}, RunID: runner.NewRunID(), Seed: p.Seed, Version: run.SuiteVersion,
 		Parallel: p.workerCount(t.Workers), Outlives: t.Outlives, SecondAttempt: !p.InProcess && len(run.Candidate.Faults) == 0,
-		Replica: t.Replica, Leaked: e.addLeaked,
+		Replica: t.Replica, Leaked: e.recordLeakedResources,
 		Sink: e.recordEvent, Supervisor: t.Supervisor, Unexplained: func(err error) { e.recordComponentFailure("a shared component", err) },
 	}
 	o.Beside, o.ExpectedToFail = t.Shared, run.Expectations.Failing(p.Declarations, &run.Candidate)
@@ -82,7 +82,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
-	if !run.Candidate.Simulated() { // not for the reference implementation: it fails without waiting, and its results must not depend on check order
+	if !run.Candidate.Simulated() { // skipped on the reference implementation, where failures cost no waiting and results must not depend on check order
 		o.Failed = e.failedMustsSoFar
 	}
 	if t.Scheduled {
@@ -91,7 +91,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 			o.First = e.schedule.keysToFinishFirst()
 		}
 		o.Priorities = e.schedule.priorities(&o, t.SpareNodes)
-		if !p.Part && p.Earlier == nil { // otherwise this process sees only some of the results
+		if !p.Part && p.Earlier == nil { // milestones need all results, which a child process or a resumed run does not see
 			e.milestones = milestones.New(e.schedule.items)
 		}
 		e.startEstimating(running)
@@ -107,7 +107,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if t.Annotate != nil {
 		t.Annotate(&run)
 	}
-	// A run that already had all its results when it was stopped is complete.
+	// A stopped run counts as interrupted only if some results are missing or were cut short.
 	incomplete := len(e.results) < p.Checks || slices.ContainsFunc(e.results, func(r check.Result) bool { return r.Interrupted() })
 	run.Interrupted = incomplete && (running.Err() != nil || len(e.failedComponents) > 0)
 	switch {
@@ -211,7 +211,7 @@ func (e *execution) print(text string) {
 	e.progress.Println(text)
 }
 
-func (e *execution) addLeaked(r candidate.Residue) {
+func (e *execution) recordLeakedResources(r candidate.Residue) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.leakedResources = e.leakedResources.And(r)

@@ -25,7 +25,7 @@ func (o *Output) SetAside() error {
 	return folder.Close()
 }
 
-// openReportDir returns nil and no error if the run writes no report files.
+// openReportDir opens the report directory. It returns nil and no error if the run writes no report files.
 func (o *Output) openReportDir() (*report.Folder, error) {
 	if o.ReportDir == "" {
 		return nil, nil

@@ -30,7 +30,7 @@ func (p *Plan) emptySelectionErrors() (problems []error) {
 	return problems
 }
 
-// whyNoCheckRuns returns an error naming the option that excludes all checks of s. It returns nil if any of those checks runs, or if --skip excludes all.
+// whyNoCheckRuns returns an error that names the option that excludes every check of s. It returns nil if a check runs, or if that option is --skip.
 func (p *Plan) whyNoCheckRuns(s runner.Selection, running []check.Declaration) error {
 	if slices.ContainsFunc(running, s.Selects) {
 		return nil

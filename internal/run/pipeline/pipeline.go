@@ -97,14 +97,14 @@ func (e *EnvironmentError) Unwrap() error { return e.Err }
 func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target, error)) (*report.Report, error) {
 	p.warnIfWiderThanBaseline()
 
-	// Provision.
+	// Provision the implementation.
 	target, err := provision(ctx)
 	if err != nil {
 		return p.abortBeforeChecks(ctx, err)
 	}
 	defer target.close("")
 
-	// Probe.
+	// Inspect the implementation.
 	run := p.newRun()
 	if target.Delegate == nil {
 		if err := p.probe(ctx, target, &run); err != nil || ctx.Err() != nil {
@@ -118,7 +118,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 		}
 	}
 
-	// Execute.
+	// Run the checks.
 	folder, err := p.openReportDir()
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (p *Plan) Run(ctx context.Context, provision func(context.Context) (*Target
 		return nil, err
 	}
 
-	// Report. An interrupted run does this before it cleans up, because it may be killed soon.
+	// Write the report. An interrupted run does this before it cleans up, because it may be killed soon.
 	if p.MergeRerun {
 		if merged, err := report.MergeRuns(p.RerunOf, result); err != nil {
 			fmt.Fprintf(p.Out, "warning: cannot merge the earlier run, now in %s/, with this one: %v\n", report.PreviousFolder, err)

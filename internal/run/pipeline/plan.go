@@ -15,14 +15,14 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Plan is a run whose configuration is valid.
+// Plan is a validated run configuration, together with the checks that it selects.
 type Plan struct {
 	Config
 	// Declarations lists all checks, each with the number of times that the run selects it.
 	Declarations check.Plan
 	// Checks is the number of results that the run will have.
 	Checks int
-	// Traffic is true if a check in any shard sends traffic. All shards count, because they must have the same environment.
+	// Traffic is true if a check in any shard, not only this one, sends traffic, because all shards must set up the same environment.
 	Traffic bool
 	// ShardPlan is the digest for report.Shard.Plan. It is set only if the tier divides the checks among the shards itself.
 	ShardPlan string
@@ -39,7 +39,7 @@ type Plan struct {
 	expectationsDigest string
 }
 
-// NewPlan selects the checks and validates the configuration. It starts and writes nothing.
+// NewPlan selects the checks and validates the configuration. It starts nothing and writes no files.
 func NewPlan(c Config) (*Plan, error) {
 	p := &Plan{Config: c, userSkipPatterns: c.Skip}
 	if p.Quick != nil {

@@ -50,7 +50,7 @@ type Target struct {
 	Reported func() error
 	// RemoveRun deletes the objects that the checks of the interrupted run with the given ID left behind.
 	RemoveRun func(id string)
-	// Release is called last.
+	// Release is called last when the target is closed, to free any remaining resources.
 	Release func()
 
 	interruptedRunID string
