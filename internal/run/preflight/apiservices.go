@@ -10,7 +10,7 @@ import (
 )
 
 // checkAPIServices warns about unavailable APIServices. The namespace controller cannot finish deleting a namespace unless it can discover
-// every resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1). Any user can see them in aggregated discovery.
+// every resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1). It reads aggregated discovery, which needs no permissions.
 func checkAPIServices(ctx context.Context, client apiclient.Interface) []Finding {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

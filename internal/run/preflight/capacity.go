@@ -44,7 +44,7 @@ func (h *kindHost) capacity() Capacity {
 	return Capacity{h.CPUs, cmp.Or(h.availableMemory, max(0, h.Memory-systemReserve)), int64(h.sysctl(inotifyInstancesSysctl)), h.CgroupV1, h.Kernel != "" && h.rootFS == nil}
 }
 
-// Cores returns the number of cores to plan for. GOMAXPROCS overrides it.
+// Cores returns the number of cores to plan for. The environment variable GOMAXPROCS overrides the detected number.
 func (c Capacity) Cores() int {
 	if own := runtime.GOMAXPROCS(0); c.cores == 0 || own < c.cores || os.Getenv("GOMAXPROCS") != "" {
 		return own

@@ -29,8 +29,8 @@ import (
 const engineTimeout = 30 * time.Second
 
 // Kind checks whether this machine can run the given kind clusters. Without clusters, as for --reuse, it checks only
-// the engine. trafficCheckCount is the number of checks that will start pods, and workers is the result of QuickWorkers if
-// the run applies it. It reports a Problem only if failure is all but certain, so a run may refuse to start after a Problem.
+// the engine. trafficChecks is the number of checks that will start pods, and workers is the result of QuickWorkers if
+// the run uses that limit. It reports a Problem only if failure is all but certain, so a run may refuse to start after a Problem.
 func Kind(ctx context.Context, clusters []kindcluster.Options, trafficChecks, workers int) []Finding {
 	const name = "container engine"
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
@@ -145,7 +145,7 @@ func (h *kindHost) checkKernel(mode string) Finding {
 		return Finding{name, fmt.Sprintf("Linux %s (support for %s mode not checked: the kernel configuration is not readable)", h.Kernel, mode), "", OK}
 	case !strings.Contains(config, "\n"+option+"="):
 		return Finding{name, fmt.Sprintf("kube-proxy's %s mode requires %s, which Linux %s was built without", mode, option, h.Kernel), fix, Problem}
-	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // a run without session affinity still works
+	case mode == "iptables" && h.trafficCheckCount > 0 && !strings.Contains(config, "\nCONFIG_NETFILTER_XT_MATCH_RECENT="): // only a warning, because checks without session affinity still work
 		return Finding{name, fmt.Sprintf("Linux %s was built without xt_recent (CONFIG_NETFILTER_XT_MATCH_RECENT), so kube-proxy cannot write its iptables rules while any Service has session affinity, and checks will fail", h.Kernel),
 			fix + " (on WSL 2, run `wsl --update`)", Warning}
 	}
@@ -161,7 +161,7 @@ func (h *kindHost) checkIPv6() Finding {
 	if h.engine == containerengine.Podman {
 		network, field = cmp.Or(os.Getenv("KIND_EXPERIMENTAL_PODMAN_NETWORK"), "kind"), "{{.IPv6Enabled}}"
 	}
-	switch enabled, _ := h.runEngineCommand("network", "inspect", "--format", field, network); enabled { // kind creates a missing network
+	switch enabled, _ := h.runEngineCommand("network", "inspect", "--format", field, network); enabled { // an error is fine, because kind creates the network if it is missing
 	case "false":
 		return Finding{name, fmt.Sprintf("the container network %q has IPv6 disabled", network), fmt.Sprintf("run `%s network rm %s` so that kind recreates it%s", h.engine, network, otherwise), Problem}
 	case "true":
@@ -171,7 +171,7 @@ func (h *kindHost) checkIPv6() Finding {
 }
 
 func (h *kindHost) checkInotify(nodes int) Finding {
-	// Allowances for a node that runs the pods of checks. All nodes count against the limits of one user.
+	// The inotify instances and watches to allow for each node that runs test pods. All nodes share the limits of one user.
 	const name, instancesPerNode, watchesPerNode = "inotify", 64, 8192
 	instances, watches := h.sysctl(inotifyInstancesSysctl), h.sysctl("fs.inotify.max_user_watches")
 	if instances == 0 || watches == 0 {

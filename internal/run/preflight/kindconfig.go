@@ -44,7 +44,7 @@ func checkKindConfigs(ctx context.Context, clusters []kindcluster.Options, local
 	return findings
 }
 
-// portInUse briefly binds the port. Only EADDRINUSE means in use: after other errors, the more privileged container engine may still bind the port.
+// portInUse reports whether binding the port fails with EADDRINUSE. Other errors do not count, because the container engine has more privileges.
 func portInUse(ctx context.Context, p kindconfig.HostPort) bool {
 	var (
 		config net.ListenConfig

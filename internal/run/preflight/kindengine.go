@@ -23,7 +23,7 @@ func (h *kindHost) checkRootlessLimits(clusters []kindcluster.Options) (findings
 			findings = append(findings, Finding{name, fmt.Sprintf("%s; with %d, %s", detail, have, effect), fix, Warning})
 		}
 	}
-	keys := 0 // every container has a keyring
+	keys := 0 // kernel keys needed: one keyring for each container
 	for _, c := range clusters {
 		nodes, checks := 1+c.Workers+c.Spares, h.trafficCheckCount
 		if c.APIOnly {
