@@ -11,7 +11,7 @@ import (
 // ServiceCIDR returns the comma-separated Service CIDRs of the one kind cluster that a quick run creates.
 func ServiceCIDR() string { return "10.96.0.0/16,fd00:10:96::/112" }
 
-// Checks returns the names of the checks that --quick runs. It sees only the suites that the program imports.
+// Checks returns the names of the checks that --quick runs. Only the suites that the program imports are included.
 func Checks() (names []string) {
 	for _, d := range check.All() {
 		if isQuickCheck(&d) {
