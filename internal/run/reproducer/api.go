@@ -11,12 +11,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// These are numbers of replays on the reference implementation. learningRuns find the responses that a correct server always gives,
-// verificationRuns test the finished script, and otherCIDRRuns test it with each alternative set of Service CIDRs.
+// These are numbers of replays on the reference implementation. learningRunCount find the responses that a correct server always gives,
+// verificationRunCount test the finished script, and otherCIDRRunCount test it with each alternative set of Service CIDRs.
 const (
-	learningRuns     = 8
-	verificationRuns = 24
-	otherCIDRRuns    = 2
+	learningRunCount     = 8
+	verificationRunCount = 24
+	otherCIDRRunCount    = 2
 )
 
 // planAPIScript adds expectations to the steps of an API check, drops irrelevant steps, and works out which clusters the script can run on.
@@ -25,7 +25,7 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 		return errMalformed
 	}
 	var correct []*runResponses
-	for seed := range uint64(learningRuns) {
+	for seed := range uint64(learningRunCount) {
 		r, err := p.replay(ctx, p.steps, p.cidrs, version, 1+seed)
 		if err != nil {
 			return err
@@ -37,36 +37,36 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 	}
 	passes := func(steps []*step, cidrs []netip.Prefix, runs uint64) bool {
 		for seed := range runs {
-			if r, err := p.replay(ctx, steps, cidrs, version, 1+learningRuns+seed); err != nil || !r.passesScript(steps) {
+			if r, err := p.replay(ctx, steps, cidrs, version, 1+learningRunCount+seed); err != nil || !r.passesScript(steps) {
 				return false
 			}
 		}
 		return true
 	}
 	p.steps = p.relevantSteps()
-	if !passes(p.steps, p.cidrs, verificationRuns) {
+	if !passes(p.steps, p.cidrs, verificationRunCount) {
 		return noScriptErrorf("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
 	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
-		p.requireCluster(transcript.SameRanges)
+		p.raiseClusterRequirement(transcript.SameRanges)
 	}
-	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, otherCIDRRuns) }
+	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, otherCIDRRunCount) }
 	v4, v6 := netip.MustParsePrefix("172.30.0.0/20"), netip.MustParsePrefix("fd00:77::/108")
 	if p.clusterRequirement == transcript.AnyCluster && !(fits([]netip.Prefix{v4}) && fits([]netip.Prefix{v6}) && fits([]netip.Prefix{v4, v6}) && fits([]netip.Prefix{v6, v4})) {
-		p.requireCluster(transcript.SameFamilies)
+		p.raiseClusterRequirement(transcript.SameFamilies)
 	}
 	var moved []netip.Prefix
 	for _, cidr := range p.cidrs {
 		moved = append(moved, map[bool]netip.Prefix{true: v4, false: v6}[cidr.Addr().Is4()])
 	}
 	if p.clusterRequirement == transcript.SameFamilies && !fits(moved) {
-		p.requireCluster(transcript.SameRanges)
+		p.raiseClusterRequirement(transcript.SameRanges)
 	}
 	return p.checkAllowedRequests()
 }
 
-// requireCluster sets the script's requirement on the cluster, unless the current requirement is stricter.
-func (p *plan) requireCluster(needs transcript.Needs) {
+// raiseClusterRequirement sets the script's requirement on the cluster, unless the current requirement is stricter.
+func (p *plan) raiseClusterRequirement(needs transcript.Needs) {
 	order := []transcript.Needs{transcript.AnyCluster, transcript.SameFamilies, transcript.SameRanges, transcript.EmptyRanges}
 	if slices.Index(order, needs) > slices.Index(order, p.clusterRequirement) {
 		p.clusterRequirement = needs
@@ -147,7 +147,7 @@ func (p *plan) relevantSteps() []*step {
 			if kept[s] {
 				continue
 			}
-			about := p.resourcesOf(s)
+			about := p.identifiersUsedBy(s)
 			related := everything || !strings.Contains(s.objectPath, "/services/") || slices.ContainsFunc(about, func(t string) bool { return topics[t] })
 			matters := s.Request.Method != http.MethodGet || s.Seconds > 0 && !isCollection(s.objectPath)
 			if !needed[s] && !s.mayDiverge && len(s.bands) == 0 && !(related && matters) {
@@ -169,8 +169,8 @@ func isCollection(object string) bool {
 	return slices.ContainsFunc([]string{"/services", "/servicecidrs", "/ipaddresses", "/endpointslices"}, func(c string) bool { return strings.HasSuffix(object, c) })
 }
 
-// resourcesOf returns the path and name of the step's object, and the addresses and node ports in its request and response.
-func (p *plan) resourcesOf(s *step) []string {
+// identifiersUsedBy returns the path and name of the step's object, and the addresses and node ports in its request and response.
+func (p *plan) identifiersUsedBy(s *step) []string {
 	addresses, ports := p.literalAddressesAndPorts(s)
 	topics := slices.Concat([]string{s.objectPath, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]}, addresses, ports)
 	for _, v := range p.variablesIn(s) {

@@ -98,7 +98,7 @@ type template string
 
 func (v *variable) placeholder() template { return template(fmt.Sprintf("\x00%d\x00", v.id)) }
 
-// expand renders t. It calls the function literal on the text between placeholders, and the function value on each placeholder's variable.
+// expand renders t. The first callback converts the text between placeholders, and the second converts each placeholder's variable.
 func (p *plan) expand(t template, literal func(string) string, value func(*variable) string) string {
 	var b strings.Builder
 	for i, part := range strings.Split(string(t), "\x00") {
@@ -139,7 +139,7 @@ func (p *plan) addVariable(v variable) *variable {
 // valuePattern matches a value in a request, such as an address, a number or a name. A percent-encoded character is a separate match.
 var valuePattern = regexp.MustCompile(`%[0-9A-F]{2}|[0-9A-Za-z](?:[0-9A-Za-z:._-]*[0-9A-Za-z_-])?`)
 
-// resourceVersionKeyPattern matches the text before a resourceVersion value, which is the only way to distinguish it from other numbers.
+// resourceVersionKeyPattern matches the key in front of a resourceVersion. Only that key distinguishes the value from other numbers.
 var resourceVersionKeyPattern = regexp.MustCompile(`resourceVersion(?:=|"?: ?"?|","value":")$`)
 
 // templateOf turns text into a template, by replacing the recorded value of each known variable with that variable's placeholder.
@@ -207,7 +207,7 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 		case s.Pod != nil:
 			err = p.readPod(s)
 		default:
-			p.readProbes(s)
+			p.chooseProbe(s)
 		}
 		if err != nil {
 			return nil, err

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// userAgent gives a script's writes the same field manager as the check's.
+// userAgent is the User-Agent of a script's requests. It gives their writes the same field manager as the original check's writes.
 const userAgent = "service-conformance/reproducer"
 
 // runResponses holds the response to each step of a plan in one run. A step that could not be sent has no response.

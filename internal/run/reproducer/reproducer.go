@@ -40,7 +40,7 @@ func Script(ctx context.Context, r *report.Report, id spec.ID, policy Policy) ([
 	if err != nil {
 		return nil, err
 	}
-	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted, so return the reason for the simplest check, which the report shows
+	if t := failed[0].Failure.Transcript; t != nil && t.Obstacle != "" { // no check can be scripted; explain why for the simplest check, which is the one the report shows
 		failed, _ = r.SimplestChecks(id)
 	}
 	var first error

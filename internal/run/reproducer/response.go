@@ -69,12 +69,12 @@ func (r *response) flatten(path string, value any) {
 	}
 }
 
-// listKeys maps each list whose order or length the server may choose to the field that identifies its entries.
-var listKeys = map[string]string{"resources": ".name", "items": ".metadata.name", "managedFields": ".manager", "conditions": ".type"}
+// keyFieldByList maps each list whose order or length the server may choose to the field that identifies its entries.
+var keyFieldByList = map[string]string{"resources": ".name", "items": ".metadata.name", "managedFields": ".manager", "conditions": ".type"}
 
-// flattenList adds a list's entries to leafCache, selected by their listKeys field or by index. A list of strings becomes one joined value.
+// flattenList adds a list's entries to leafCache, selected by their keyFieldByList field or by index. A list of strings becomes one joined value.
 func (r *response) flattenList(path string, list []any) {
-	key := listKeys[lastKeyOf(path)]
+	key := keyFieldByList[lastKeyOf(path)]
 	var words []string
 	for _, v := range list {
 		if text, ok := v.(string); ok && kindByField[lastKeyOf(path)] == "" {

@@ -49,9 +49,9 @@ func (p *plan) podStartStep(name string) *step {
 	return nil
 }
 
-// readProbes chooses which of the step's probes the script sends. It prefers one with the same client and destination as the final, failed step,
+// chooseProbe chooses which of the step's probes the script sends. It prefers one with the same client and destination as the final, failed step,
 // then one that expects a response from a pod, then one that is sent from a pod.
-func (p *plan) readProbes(s *step) {
+func (p *plan) chooseProbe(s *step) {
 	final := p.Steps[len(p.Steps)-1].Probes
 	best := -1
 	for i := range s.Probes {
@@ -118,14 +118,14 @@ func (p *plan) planTrafficScript() error {
 	p.dropUnusedPods()
 	otherFamily := map[string]string{"IPv4": "IPv6", "IPv6": "IPv4"}[familyOf(p.cidrs[0].Addr())]
 	if strings.Contains(bodies, otherFamily) || strings.Contains(bodies, "RequireDualStack") {
-		p.requireCluster(transcript.SameFamilies)
+		p.raiseClusterRequirement(transcript.SameFamilies)
 	}
 	for _, s := range p.steps {
 		if slices.ContainsFunc(p.variablesIn(s), func(v *variable) bool { return v.kind == address && v.family() == otherFamily }) {
-			p.requireCluster(transcript.SameFamilies)
+			p.raiseClusterRequirement(transcript.SameFamilies)
 		}
 		if p.dependsOnRanges(s) {
-			p.requireCluster(transcript.SameRanges)
+			p.raiseClusterRequirement(transcript.SameRanges)
 		}
 	}
 	return p.checkAllowedRequests()

@@ -200,7 +200,7 @@ func (w *scriptWriter) variablesToCapture(s *step) []*variable {
 	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.usedVariables[v] })
 }
 
-// valuesThatMustBeFree returns the literal addresses and node ports of the last request that first appear in s. The script verifies that they are
+// valuesThatMustBeFree returns the literal addresses and node ports of the last request that step s is the first to use. The script verifies they are
 // unused, because a correct server would appear to fail if another Service were using one of the values.
 func (p *plan) valuesThatMustBeFree(s *step) []string {
 	named := func(s *step) []string {
