@@ -28,9 +28,9 @@ func Shard(units []Unit, s candidate.Shard) (own []Unit, digest string) {
 	return shards[s.Index-1], fmt.Sprintf("%x", hash.Sum(nil)[:8])
 }
 
-// tolerancePercent is the slowdown, relative to the fastest plan, that is accepted in return for fewer clusters. Recorded durations are less
+// acceptedSlowdownPercent is the slowdown, relative to the fastest plan, that is accepted in return for fewer clusters. Recorded durations are less
 // precise than that, and a cluster for a few leftover checks takes longer than planned, because few of them run concurrently.
-const tolerancePercent = 10
+const acceptedSlowdownPercent = 10
 
 // divideEvenly splits the items of all units, in order, into n parts, so that the slowest part is about as fast as possible. A part is empty only if
 // there are fewer than n items.
@@ -42,7 +42,7 @@ func divideEvenly(units []Unit, n int) [][]Unit {
 	seconds := sort.Search(int(most/time.Second)+1, func(s int) bool { return packWithinLimit(units, n, time.Duration(s)*time.Second) != nil })
 	fastest := time.Duration(seconds) * time.Second
 	best := packWithinLimit(units, n, fastest)
-	for percent := 1; percent <= tolerancePercent; percent++ {
+	for percent := 1; percent <= acceptedSlowdownPercent; percent++ {
 		if plan := packWithinLimit(units, n, fastest+fastest*time.Duration(percent)/100); plan != nil && len(slices.Concat(plan...)) < len(slices.Concat(best...)) {
 			best = plan
 		}

@@ -82,7 +82,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 		units[i] = Unit{Cluster: c, CarriesTraffic: carriesTraffic(clusters, i)}
 		cidrs[i] = units[i].ServiceCIDR()
 	}
-	taken := map[string]bool{} // a check without a Service CIDR runs only once, on the last cluster that suits its class
+	taken := map[string]bool{} // assigned checks that need no specific Service CIDR; each runs only on the last suitable cluster
 	for i := range slices.Backward(units) {
 		u, meant := &units[i], checkClassesFor(clusters, i)
 		s.ServiceCIDRs, s.Elsewhere = cidrs[i:i+1], slices.DeleteFunc(slices.Clone(cidrs), func(c string) bool { return c == cidrs[i] })

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/kindcluster"
 )
 
-// The clusters vary in whether they have nodes for traffic, and in whether they are dual-stack.
+// A later cluster must get the checks that no earlier cluster can run, for lack of traffic nodes or of dual-stack support.
 func TestFurtherClustersDecideWhatNoneBeforeThemCould(t *testing.T) {
 	four, six := netip.MustParsePrefix("10.96.0.0/24"), netip.MustParsePrefix("fd00:10:96::/112")
 	cluster := func(workers int, ranges ...netip.Prefix) kindcluster.Options {
