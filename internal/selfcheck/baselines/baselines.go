@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial measures baselines by running the conformance binary. It never reuses results, because a baseline changes what generated checks do.
+// Trial measures how well baselines work by running the conformance binary. It never reuses results, because a baseline changes what generated checks do.
 type Trial struct {
 	Program string
 	// Dir receives the reports and baselines.
@@ -57,7 +57,7 @@ var errNoFailure = errors.New("no fault failed a MUST")
 // faultyReference is the reference implementation with a comma-separated list of faults. suite selects the checks, and dir holds the reports.
 type faultyReference struct{ dir, suite, faults string }
 
-func referenceWith(f *fault.Fault) faultyReference {
+func referenceWithFault(f *fault.Fault) faultyReference {
 	return faultyReference{f.Name, suiteOf(f), f.Name}
 }
 
@@ -65,7 +65,7 @@ func (s faultyReference) withFault(f *fault.Fault) faultyReference {
 	return faultyReference{s.dir, s.suite, s.faults + "," + f.Name}
 }
 
-// Shuffled returns the faults that break a MUST without --slow, in random order, alternating between traffic faults and the others.
+// Shuffled returns the faults that break a MUST and need no --slow, in random order, alternating between traffic and non-traffic faults.
 func Shuffled(seed uint64) (all []*fault.Fault) {
 	var kinds [2][]*fault.Fault
 	faults := fault.All()
@@ -175,7 +175,7 @@ func (t *Trial) runUntilFailure(ctx context.Context, s faultyReference, name str
 }
 
 func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
-	code, err := t.runUntilFailure(ctx, referenceWith(f), "alone", f, "none")
+	code, err := t.runUntilFailure(ctx, referenceWithFault(f), "alone", f, "none")
 	return code == report.ExitNonConformant, err
 }
 
@@ -219,13 +219,13 @@ func (t *Trial) tryFault(ctx context.Context, f *fault.Fault, onlyPair bool) err
 	if onlyPair && len(t.secondFaultsFor(f, "same")) == 0 {
 		return nil
 	}
-	failed, err := t.recordBaseline(ctx, referenceWith(f), 0)
+	failed, err := t.recordBaseline(ctx, referenceWithFault(f), 0)
 	if err != nil || !failed {
 		return err
 	}
 	defer fmt.Fprintln(t.Out)
 	if !onlyPair {
-		if err = t.rerunWithOtherSeeds(ctx, referenceWith(f), 2); err == nil {
+		if err = t.rerunWithOtherSeeds(ctx, referenceWithFault(f), 2); err == nil {
 			err = t.trySecondFault(ctx, f, "another", &t.otherRequirementCatchRate)
 		}
 	}
@@ -243,9 +243,9 @@ func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 	})
 }
 
-// trySecondFault runs f and a second fault with f's baseline, and adds a success to the tally caught if the run fails, as it should.
+// trySecondFault runs f and a second fault with f's baseline, and counts a success in the given tally if the run fails, as it should.
 func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *tally) error {
-	s := referenceWith(f)
+	s := referenceWithFault(f)
 	for _, g := range t.secondFaultsFor(f, kind) {
 		code, err := t.runUntilFailure(ctx, s.withFault(g), kind, g, t.baselinePath(s))
 		if err != nil {

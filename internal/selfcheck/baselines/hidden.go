@@ -28,7 +28,7 @@ func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) 
 }
 
 func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.Fault, caught *tally) error {
-	s := referenceWith(f)
+	s := referenceWithFault(f)
 	code, err := t.runUntilFailure(ctx, s, "with", f, file)
 	if err != nil || code == report.ExitNonConformant {
 		caught.add(true)

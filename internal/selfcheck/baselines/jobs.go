@@ -26,7 +26,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 		if len(faults) <= faultsPerJobSet+1 {
 			return false, errNoFailure
 		}
-		faults = faults[draw%2:] // vary the start, so that sets alternate between two traffic faults and one
+		faults = faults[draw%2:] // the list alternates traffic and other faults, so this gives sets one or two traffic faults in turn
 		var names []string
 		for _, f := range faults[:faultsPerJobSet] {
 			names = append(names, f.Name)
@@ -90,7 +90,7 @@ func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 	return slices.Compact(ids)
 }
 
-// tryFourthFault adds the first of the given faults that can be combined with s. The tally caught records whether the run fails despite the baseline.
+// tryFourthFault adds the first of the given faults that can be combined with s. The given tally records whether the run fails despite the baseline.
 func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *tally) error {
 	for _, f := range others {
 		code, err := t.runWithFlags(ctx, s.withFault(f), "fourth", []string{"--expectations", t.baselinePath(s), "--fail-fast"})
@@ -101,7 +101,7 @@ func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []
 		}
 		changed := code != report.ExitConformant
 		if !changed {
-			if changed, err = t.fourthChangedAResult(s); err != nil {
+			if changed, err = t.fourthFaultChangedResult(s); err != nil {
 				return err
 			}
 		}
@@ -116,8 +116,8 @@ func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []
 	return nil
 }
 
-// fourthChangedAResult reports whether the fourth fault fails a MUST requirement, check or kind of case that passed without it.
-func (t *Trial) fourthChangedAResult(s faultyReference) (bool, error) {
+// fourthFaultChangedResult reports whether the fourth fault fails a MUST requirement, check or kind of case that passed without it.
+func (t *Trial) fourthFaultChangedResult(s faultyReference) (bool, error) {
 	var reports [3]*report.Report
 	for i, name := range []string{"0", "full", "fourth"} {
 		var err error

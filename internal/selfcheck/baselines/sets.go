@@ -71,7 +71,7 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 	for _, f := range others {
 		if fails, err := t.failsAlone(ctx, f); err != nil {
 			return err
-		} else if !fails { // skip it early, because a run with all six faults takes much longer
+		} else if !fails { // skip a fault that is not even caught alone, because a run with all six faults takes much longer
 			continue
 		}
 		code, err := t.runUntilFailure(ctx, s.withFault(f), "sixth", f, t.baselinePath(s))
@@ -84,7 +84,7 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 		if err != nil {
 			return err
 		}
-		if _, reported := detectNewFailures(before, without, with); !reported && code == report.ExitNonConformant { // --fail-fast stopped too early
+		if _, reported := detectNewFailures(before, without, with); !reported && code == report.ExitNonConformant { // --fail-fast stopped at another failure, so rerun in full
 			if code, err = t.run(ctx, s.withFault(f), "sixth", 1, "--expectations", t.baselinePath(s)); err == nil {
 				with, err = t.openReport(s, "sixth")
 			}
