@@ -44,8 +44,8 @@ type Case struct {
 	Class string `yaml:"class"`
 	// Operation describes what the client does.
 	Operation string `yaml:"operation"`
-	// Kubernetes describes kube-apiserver's response, and Now the reference implementation's if it differs. Before is an optional older description,
-	// shown in place of an empty Now unless the decision is Corrected.
+	// Kubernetes describes kube-apiserver's response. Now describes the reference implementation's current response, if it differs, and Before
+	// its earlier response. If Now is empty and the decision is not Corrected, Before is shown instead.
 	Before     string `yaml:"before"`
 	Now        string `yaml:"now"`
 	Kubernetes string `yaml:"kubernetes"`

@@ -61,10 +61,10 @@ func RandomStory(r *rand.Rand) (s Story) {
 		r := t.request()
 		s.Steps = append(s.Steps, r)
 		if strings.Contains(r.Body, "Foreground") || strings.Contains(r.Body, "Orphan") {
-			break // the garbage collector would act next, and only one of the two servers has one
+			break // end the sequence: the garbage collector would act next, but only one of the two servers runs it
 		}
 		if strings.HasPrefix(r.Request, "DELETE ") && strings.Contains(r.Request, "/servicecidrs") {
-			break // Kubernetes' controller takes ten seconds to finalize a ServiceCIDR
+			break // end the sequence, because Kubernetes takes ten seconds to finalize a deleted ServiceCIDR
 		}
 	}
 	return s
@@ -184,7 +184,7 @@ func (t generator) baseRequest() Request {
 		return Request{Request: "DELETE " + withQuery(k.path, query)}
 	case n < 90:
 		return Request{Request: "GET " + path, Accept: pick(t, "", "", "", tableType, metadataType, protobufType)}
-	case n < 91 && t.oneIn(2) && k.path != cidrsPath: // the ServiceCIDR controller's writes would add events
+	case n < 91 && t.oneIn(2) && k.path != cidrsPath: // watch, except for ServiceCIDRs, whose controller would add events
 		query = url.Values{"watch": {"true"}, "timeoutSeconds": {"1"}, "resourceVersion": {"{since " + name + "}"}}
 		if t.oneIn(3) {
 			query.Set("labelSelector", pick(t, "k=v", "k!=v", "!k"))
@@ -236,7 +236,7 @@ func (t generator) withBody(r Request, object map[string]any) Request {
 	}
 	r.Body, r.Type = string(data), jsonType
 	if t.oneIn(12) {
-		r.Type = yamlType // JSON is a subset of YAML
+		r.Type = yamlType // the body can stay as it is, because JSON is a subset of YAML
 	}
 	return r
 }

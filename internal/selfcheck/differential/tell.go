@@ -96,18 +96,18 @@ var serviceCIDRs = Ranges()
 
 // sequenceRun is the state of one sequence on one server.
 type sequenceRun struct {
-	server                Server
-	slot                  int
-	namespace             string
-	placeholders          *strings.Replacer
-	versions              map[string]string
-	uids                  map[string]string
-	allocatedPlaceholders map[string]string // the placeholder for each address and port that the server allocated
-	startVersion          string            // the namespace's resourceVersion
-	usedKinds             map[string]bool   // the API paths of the resource kinds that the sequence has used
+	server                 Server
+	slot                   int
+	namespace              string
+	placeholders           *strings.Replacer
+	versions               map[string]string
+	uids                   map[string]string
+	allocatedPlaceholders  map[string]string // the placeholder for each address and port that the server allocated
+	initialResourceVersion string            // the namespace's resourceVersion
+	usedKindPaths          map[string]bool   // the API paths of the resource kinds that the sequence has used
 }
 
-func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error) {
+func startSequenceRun(ctx context.Context, server Server, slot int) (*sequenceRun, error) {
 	made, err := server.send(ctx, "POST /api/v1/namespaces", "", "", []byte(`{"metadata":{"generateName":"differential-"}}`))
 	if err != nil {
 		return nil, err
@@ -116,8 +116,8 @@ func startRun(ctx context.Context, server Server, slot int) (*sequenceRun, error
 	if made.code != http.StatusCreated || namespace == "" {
 		return nil, fmt.Errorf("create a namespace: %d %s", made.code, made.text)
 	}
-	t := &sequenceRun{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, allocatedPlaceholders: map[string]string{}, usedKinds: map[string]bool{}}
-	t.startVersion, _ = valueAt(made.object, "metadata.resourceVersion").(string)
+	t := &sequenceRun{server: server, slot: slot, namespace: namespace, versions: map[string]string{}, uids: map[string]string{}, allocatedPlaceholders: map[string]string{}, usedKindPaths: map[string]bool{}}
+	t.initialResourceVersion, _ = valueAt(made.object, "metadata.resourceVersion").(string)
 	texts := []string{"{namespace}", namespace}
 	for i := range addressesPerSlot {
 		texts = append(texts, fmt.Sprintf("{address %d}", i), t.address(i))
@@ -149,11 +149,11 @@ func (t *sequenceRun) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
 	for _, k := range resourceKinds {
-		if (k.isClusterScoped() || k.weight == 0) && !t.usedKinds[k.path] {
+		if (k.isClusterScoped() || k.weight == 0) && !t.usedKindPaths[k.path] {
 			continue
 		}
 		path := strings.ReplaceAll(k.path, "{namespace}", t.namespace)
-		for range 3 { // finalizers may delay some deletions
+		for range 3 { // repeat, because finalizers may delay some deletions
 			list, err := t.server.send(ctx, "GET "+path, "", "", nil)
 			if err != nil {
 				return err
@@ -223,7 +223,7 @@ func (t *sequenceRun) awaitServiceCIDRs(ctx context.Context) error {
 	return err
 }
 
-// cidrFinalizer is the finalizer of every ServiceCIDR. The reference implementation adds it and the conditions at once, and Kubernetes a little later.
+// cidrFinalizer is the finalizer of every ServiceCIDR. The reference implementation adds it and the conditions on creation; Kubernetes does so later.
 const cidrFinalizer = "networking.k8s.io/service-cidr-finalizer"
 
 // deletesServiceAddress reports whether a request deletes the IPAddress of a Service. Kubernetes recreates it only after a delay.
@@ -236,7 +236,7 @@ func (t *sequenceRun) deletesServiceAddress(ctx context.Context, r Request) (boo
 	return valueAt(a.object, "metadata.labels") != nil && strings.Contains(toJSON(valueAt(a.object, "metadata.labels")), "ipallocator.k8s.io"), err
 }
 
-// placeholderPattern matches {version NAME}, {uid NAME} and {since NAME}. For an unknown NAME, send uses a dummy version or UID, or startVersion.
+// placeholderPattern matches {version NAME}, {uid NAME} and {since NAME}. An unknown NAME gets a dummy version or UID, or initialResourceVersion.
 var placeholderPattern = regexp.MustCompile(`\{(version|uid|since) ([\w.:-]+)\}`)
 
 // send fills in a request's placeholders, sends it, and returns the normalized response.
@@ -251,7 +251,7 @@ func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) 
 			if v := known[m[2]]; v != "" {
 				return v
 			}
-			return map[string]string{"version": "999999999", "uid": "22222222-2222-2222-2222-222222222222", "since": t.startVersion}[m[1]]
+			return map[string]string{"version": "999999999", "uid": "22222222-2222-2222-2222-222222222222", "since": t.initialResourceVersion}[m[1]]
 		})
 	}
 	a, err := t.server.send(ctx, fill(r.Request), r.Type, r.Accept, []byte(fill(r.Body)))
@@ -263,7 +263,7 @@ func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) 
 	}
 	method, path, _ := strings.Cut(r.Request, " ")
 	for _, k := range resourceKinds {
-		t.usedKinds[k.path] = t.usedKinds[k.path] || strings.HasPrefix(path, k.path)
+		t.usedKindPaths[k.path] = t.usedKindPaths[k.path] || strings.HasPrefix(path, k.path)
 	}
 	written := method != http.MethodGet && strings.HasPrefix(path, cidrsPath)
 	if name, ok := valueAt(a.object, "metadata.name").(string); ok && a.code < http.StatusBadRequest {
@@ -282,7 +282,7 @@ func (t *sequenceRun) send(ctx context.Context, r Request) (apiResponse, error) 
 	if a.code < http.StatusBadRequest { // the text of an error is not compared
 		chosen := t.allocatedPlaceholders
 		if strings.Contains(path, "dryRun=All") {
-			t.allocatedPlaceholders = maps.Clone(chosen) // an address from a dry run may really be allocated later
+			t.allocatedPlaceholders = maps.Clone(chosen) // use a copy, so that a dry run's address gets no lasting placeholder; it may be allocated later
 		}
 		a.object = t.normalize(a.object)
 		t.allocatedPlaceholders = chosen
@@ -314,13 +314,13 @@ func (t *sequenceRun) normalize(value any) any {
 		if _, is := v["deletionTimestamp"]; is {
 			v["deletionTimestamp"] = "set"
 		}
-		if finalizers, ok := v["finalizers"].([]any); ok && slices.Contains(finalizers, cidrFinalizer) { // the controller may add its finalizer before or after others
+		if finalizers, ok := v["finalizers"].([]any); ok && slices.Contains(finalizers, cidrFinalizer) { // sort, because the controller may add its finalizer before or after others
 			slices.SortFunc(finalizers, func(a, b any) int { return cmp.Compare(a.(string), b.(string)) })
 		}
 		if v["type"] == "Ready" && v["lastTransitionTime"] != nil { // only the controller's condition on a ServiceCIDR has this type
 			v["lastTransitionTime"] = "set"
 		}
-		if _, is := v["columnDefinitions"]; is { // a Table's column descriptions are free text
+		if _, is := v["columnDefinitions"]; is { // drop a Table's column descriptions, which are free text
 			for _, c := range v["columnDefinitions"].([]any) {
 				delete(c.(map[string]any), "description")
 			}
@@ -429,12 +429,12 @@ type exchange struct {
 // runSequence sends each request to both servers and passes the responses to the callback after, which can end the sequence.
 // The callback before, if not nil, runs before each request.
 func (p *Pair) runSequence(ctx context.Context, slot int, s Story, before func(*sequenceRun, Request) error, after func(*exchange) (found []Told, ends bool, err error)) (found []Told, err error) {
-	reference, err := startRun(ctx, p.Reference, slot)
+	reference, err := startSequenceRun(ctx, p.Reference, slot)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = cmp.Or(err, reference.cleanUp(ctx)) }()
-	other, err := startRun(ctx, p.Real, slot)
+	other, err := startSequenceRun(ctx, p.Real, slot)
 	if err != nil {
 		return nil, fmt.Errorf("the real API server did not respond: %w", err)
 	}

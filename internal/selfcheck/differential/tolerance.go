@@ -152,10 +152,10 @@ func mayBeExternalNameNodePort(d *Told) bool {
 		// A patch may omit the type, which then comes from the stored Service.
 		return d.Real != "500" && strings.Contains(d.Request.Body, `"nodePort"`) && (strings.Contains(d.Request.Body, "ExternalName") || strings.HasPrefix(d.Request.Request, "PATCH ") && !strings.Contains(d.Request.Body, `"type"`))
 	}
-	return d.Real == "[]" && allCausesAreNodePorts(d.Reference) // the type may come from the stored Service
+	return d.Real == "[]" && allCausesAreNodePorts(d.Reference) // the body need not mention ExternalName, because the stored Service may have that type
 }
 
-// allCausesAreNodePorts reports whether every field path in causes, a JSON list, is the randomNodePort of a port.
+// allCausesAreNodePorts reports whether every field path in causes, a JSON list, is the nodePort field of a port.
 func allCausesAreNodePorts(causes string) bool {
 	return strings.Trim(nodePortCausePattern.ReplaceAllString(causes, ""), "[],") == ""
 }
