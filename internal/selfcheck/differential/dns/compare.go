@@ -41,7 +41,7 @@ func (Observer) Prepare(context.Context, *pair.Side) error { return nil }
 // ForReference returns the scenario unchanged.
 func (Observer) ForReference(s scenario.Scenario) scenario.Scenario { return s }
 
-// Compare sends the state's queries to both sides. It retries the real side until only tolerated differences are left, or the timeout patience expires.
+// Compare sends the state's queries to both sides. It retries the real side until only tolerated differences are left, for at most the given duration.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, state *scenario.State, patience time.Duration) ([]pair.Difference, error) {
 	want, err := resolveAll(ctx, reference, state.Questions)
 	if err != nil {
