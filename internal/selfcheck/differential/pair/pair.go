@@ -30,7 +30,7 @@ type Observer interface {
 	Prepare(ctx context.Context, side *Side) error
 	// ForReference returns the variant of a scenario that runs on the reference implementation.
 	ForReference(scenario.Scenario) scenario.Scenario
-	// Compare tests a state that was applied to both sides. patience is how long the real side may take to converge.
+	// Compare tests a scenario state that was applied to both sides. The parameter patience is how long the real side may take to converge.
 	Compare(ctx context.Context, reference, other Placed, state *scenario.State, patience time.Duration) ([]Difference, error)
 }
 
@@ -50,7 +50,7 @@ type Placed struct {
 
 // Difference is a test that has different results on the two sides.
 type Difference struct {
-	// State is the index of the state. Test is a scenario.Probe, a scenario.Question, or a description of a write.
+	// State is the index of the scenario's state. Test is a scenario.Probe, a scenario.Question, or a description of a write.
 	State int
 	Test  any
 	// Reference and Real are the results. Kind describes the difference without details that vary between inputs.
@@ -78,7 +78,7 @@ type Pair struct {
 	Tests atomic.Int64
 }
 
-// New prepares two implementations that this program has started.
+// New returns a Pair that compares two implementations, which this program must have started.
 func New(ctx context.Context, observer Observer, reference, other candidate.Candidate, patience time.Duration) (p *Pair, err error) {
 	p = &Pair{observer: observer, convergenceTimeout: patience}
 	if p.reference, err = newSide(ctx, "reference", reference, observer); err == nil {
