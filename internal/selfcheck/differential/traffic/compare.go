@@ -20,10 +20,10 @@ import (
 )
 
 const (
-	// referenceRequests is the sample size on the reference. With eight endpoints, the chance of missing one is below 1e-9.
-	referenceRequests = 200
-	// initialRealRequests is the size of the first sample on the real proxy. A larger sample follows if the first misses an endpoint.
-	initialRealRequests = 10
+	// referenceSampleSize is the sample size on the reference. With eight endpoints, the chance of missing one is below 1e-9.
+	referenceSampleSize = 200
+	// initialRealSampleSize is the size of the first sample on the real proxy. A larger sample follows if the first misses an endpoint.
+	initialRealSampleSize = 10
 	// maxMissProbability bounds the probability of missing an endpoint by chance.
 	maxMissProbability = 1e-9
 )
@@ -31,7 +31,7 @@ const (
 // requestsToReachAll returns how many requests are needed to reach each of n endpoints, except with probability maxMissProbability.
 func requestsToReachAll(n int) int {
 	if n < 2 {
-		return initialRealRequests
+		return initialRealSampleSize
 	}
 	return int(math.Ceil((math.Log(maxMissProbability) - math.Log(float64(n))) / math.Log(1-1/float64(n))))
 }
@@ -94,9 +94,9 @@ func (Observer) ForReference(s scenario.Scenario) scenario.Scenario {
 	return s
 }
 
-// Compare sends the state's probes to both sides. It retries the real side until its results match the reference's, or the timeout patience expires.
+// Compare sends the state's probes to both sides. It retries the real side until its results match the reference's, for at most the given duration.
 func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *scenario.State, patience time.Duration) ([]pair.Difference, error) {
-	want, err := sendProbes(ctx, reference, s.Probes, referenceRequests)
+	want, err := sendProbes(ctx, reference, s.Probes, referenceSampleSize)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func (Observer) Compare(ctx context.Context, reference, other pair.Placed, s *sc
 func retryProbes(ctx context.Context, other pair.Placed, s *scenario.State, want, latest []Seen, pending []int) (still []int, err error) {
 	byRequestCount := map[int][]int{}
 	for _, i := range pending {
-		requests := initialRealRequests
+		requests := initialRealSampleSize
 		if want[i].countBackendResults() == 0 {
 			requests = 2 // fewer, because an unanswered request may wait for a timeout
 		}

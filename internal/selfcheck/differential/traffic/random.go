@@ -187,7 +187,7 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 				p.From = scenario.FromPod
 			}
 		case scenario.ToNodePort, scenario.ToHealth:
-			if v.ExternalLocal && p.To == scenario.ToNodePort { // the Service API reference lets an internal client get either traffic policy
+			if v.ExternalLocal && p.To == scenario.ToNodePort { // send from outside, because the API lets either traffic policy apply to an internal client
 				p.From = scenario.FromOutside
 			}
 			p.At = r.IntN(nodeCount)
@@ -198,7 +198,7 @@ func randomProbes(r *rand.Rand, s *scenario.State) (probes []scenario.Probe) {
 			p.At = r.IntN(len(v.External))
 		case scenario.ToIngress:
 			p.At = r.IntN(len(v.Ingress))
-			if p.From == scenario.FromHost && slices.Contains(v.Sources, scenario.FirstNode) { // which source address a node uses is unspecified
+			if p.From == scenario.FromHost && slices.Contains(v.Sources, scenario.FirstNode) { // send from a pod instead, because the source address that a node uses is unspecified
 				p.From = scenario.FromPod
 			}
 		}
@@ -214,7 +214,7 @@ func changeState(r *rand.Rand, s *scenario.State, nextSliceID *int) {
 			i := r.IntN(len(s.Services))
 			old := s.Services[i]
 			s.Services[i] = randomService(r, old.ID)
-			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // families are immutable, and slices refer to the port names
+			s.Services[i].Families, s.Services[i].Ports = old.Families, old.Ports // keep these: IP families are immutable, and EndpointSlices refer to the port names
 		case 1:
 			v := &s.Services[r.IntN(len(s.Services))]
 			v.InternalLocal = !v.InternalLocal

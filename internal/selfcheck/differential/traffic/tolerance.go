@@ -13,7 +13,7 @@ type Tolerance struct {
 	Name string
 	// Why describes what each side does, and Source points to the real implementation's code.
 	Why, Source string
-	// appliesTo reports whether the tolerance applies to a probe's results in a state.
+	// appliesTo reports whether the tolerance covers the results of probe p in the scenario state s.
 	appliesTo func(s *scenario.State, p *scenario.Probe, want, seen Seen) bool
 }
 
@@ -53,7 +53,7 @@ var Tolerances = []Tolerance{
 		Why:    "The kube-proxy health check counts endpoints whose port names match no Service port. The reference does not, because no traffic can reach them.",
 		Source: "pkg/proxy/endpoint.go (v1.37.1), getLocalReadyEndpointIPs",
 		appliesTo: func(s *scenario.State, p *scenario.Probe, _, seen Seen) bool {
-			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // the extra endpoints make the health check succeed
+			if p.To != scenario.ToHealth || !strings.HasPrefix(seen.String(), "HTTP 200") { // only a successful health check can be explained by the extra endpoints
 				return false
 			}
 			v := s.Service(p.Service)
