@@ -138,7 +138,7 @@ func (t *Test) run(ctx context.Context, seed uint64, plan Plan, bug *fault.Fault
 			add("--focus", string(id))
 		}
 	}
-	if bug != nil && t.Variants { // only the exit code is compared
+	if bug != nil && t.Variants { // only the exit code is compared, so the first failure is enough
 		arguments = append(arguments, "--fail-fast")
 	}
 	add("--suite", t.Suites...)
