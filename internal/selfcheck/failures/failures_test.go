@@ -29,7 +29,7 @@ import (
 	_ "github.com/service-conformance/conformance/suites/proxy"
 )
 
-var showFaults = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
+var showFaultsFlag = flag.String("show", "", "print the output for these comma-separated faults, and compare nothing")
 
 // The output of a failed run must fit on one screen.
 const (
@@ -108,7 +108,7 @@ func TestFailures(t *testing.T) {
 	effort.Sweep(t)
 	var trials []*faultRun
 	for _, f := range fault.All() {
-		if *showFaults == "" && slices.Contains(sampleFaults, f.Name) || slices.Contains(strings.Split(*showFaults, ","), f.Name) {
+		if *showFaultsFlag == "" && slices.Contains(sampleFaults, f.Name) || slices.Contains(strings.Split(*showFaultsFlag, ","), f.Name) {
 			trials = append(trials, &faultRun{Fault: f})
 		}
 	}
@@ -116,7 +116,7 @@ func TestFailures(t *testing.T) {
 		t.Fatal("no such fault; `conformance selftest --list` lists them")
 	}
 	runFaults(t, trials)
-	if *showFaults != "" {
+	if *showFaultsFlag != "" {
 		for _, x := range trials {
 			_, all := x.output()
 			fmt.Printf("%s%s: %s (%d lines)\n%s", sectionPrefix, x.Name, x.Description, strings.Count(all, "\n"), all)
