@@ -21,7 +21,7 @@ type Ablation struct {
 	// NotApplicable and NotJudged count the checks that did not apply, or were not tested, in that run.
 	NotApplicable int `json:"notApplicable"`
 	NotJudged     int `json:"notJudged"`
-	// The next fields describe a second run, which claims the missing feature. Features of the environment cannot be claimed, and get none. Own
+	// The next fields describe a second run, which claims the missing feature. Environment features cannot be claimed, so they have no second run. Own
 	// counts the feature's checks that failed, were inconclusive or were blocked, and must be positive. UsedBy and Others list the unblocked checks
 	// of other features that failed or were inconclusive. Those in UsedBy use the feature. Others must be empty.
 	Own     int      `json:"own"`
@@ -37,7 +37,7 @@ func (s *session) testWithoutFeature(ctx context.Context, without string) {
 	if absent.Claimable(feature) {
 		a.recordClaimedRun(s.run(job{Without: []string{without}}).report(), feature)
 	}
-	a.findProblem(absent.Claimable(feature))
+	a.recordProblem(absent.Claimable(feature))
 	s.recordResult(ctx, a.summaryLine(), func(c *Card) { c.Ablations = append(c.Ablations, a) })
 }
 
@@ -69,8 +69,8 @@ func (a *Ablation) recordClaimedRun(r *report.Report, feature string) {
 	}
 }
 
-// findProblem sets Problem if the missing feature went unnoticed although it was claimed, or if it affected unrelated checks.
-func (a *Ablation) findProblem(claimed bool) {
+// recordProblem sets Problem if the missing feature went unnoticed although it was claimed, or if it affected unrelated checks.
+func (a *Ablation) recordProblem(claimed bool) {
 	switch {
 	case len(a.Unclaimed) > 0:
 		a.Problem = "declared unsupported, but these failed or were inconclusive: " + strings.Join(a.Unclaimed, "; ")

@@ -48,7 +48,7 @@ func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string
 	return open
 }
 
-// minExactBehaviorPercent is the percentage of faults that must fail only the behaviors they break (law 4). Some bugs do affect a second behavior.
+// minExactBehaviorPercent is the percentage of faults that must fail only the behaviors they break (law 4). It is below 100 because some bugs affect two.
 const minExactBehaviorPercent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.

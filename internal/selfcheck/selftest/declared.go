@@ -38,7 +38,7 @@ func (c overriddenDeclarations) Describe() candidate.Description {
 	return what
 }
 
-// tryDeclaration sets d to each of its other values, and records which faults the checks that read d then no longer catch.
+// tryDeclaration sets the declaration d to each non-default value, and records which faults the checks then no longer catch.
 func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultlessRun().Readers[d], i.Key()) })
 	all := filter(fault.All(), func(f *fault.Fault) bool {
@@ -56,7 +56,7 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 		if bad := describeNotPassed(s.run(base).report(), false); len(bad) > 0 {
 			v.Problem = "the reference fails without a fault: " + joinFirstFew(bad)
 		}
-		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if the reference's default behavior also passes, keep it, because more faults can break it
+		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // prefer the reference's default behavior if it passes with this value, because more faults affect it
 			base = own
 		}
 		forEachConcurrently(faults, func(f *fault.Fault) {

@@ -26,7 +26,7 @@ type job struct {
 	Declared  map[spec.Declarable]string `json:"declared,omitempty"`
 	// Setup, if set, is the cluster that the reference imitates.
 	Setup *Setup `json:"setup,omitempty"`
-	// Slow includes slow checks.
+	// Slow, if true, also runs the slow checks.
 	Slow bool `json:"slow,omitempty"`
 	// Only lists the checks to run, in order. nil means all.
 	Only []string `json:"only"`
@@ -40,7 +40,7 @@ type job struct {
 
 // stopCondition describes the failed check result that counts as catching a fault.
 type stopCondition struct {
-	// If Violates is set, the result must fail one of those requirements. With FailsRun, it must make the run exit 1.
+	// If Violates is set, the result must fail one of those requirements. If FailsRun is true, the result must make the run exit 1.
 	Violates []spec.ID
 	FailsRun bool
 }

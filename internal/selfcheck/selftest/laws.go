@@ -123,7 +123,7 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 		t := Trial{Law: 3, Faults: []string{f.Name, second.Name}}
 		pair := job{Faults: t.Faults, Lacks: s.Lacks, Baseline: &baseline, Until: &stopCondition{FailsRun: true}}
 		if id, both := s.findCatchingCheck(pair, second, checks, s.catchingCheckID(second), true); id == "" {
-			// The control run needs the baseline too, because a check continues past an expected failure.
+			// Rerun with the first fault alone. Use the same baseline, because a check continues past an expected failure and so tests more cases.
 			control := job{Faults: j.Faults, Lacks: s.Lacks, Baseline: &baseline, Only: failedChecks(both.Results)}
 			t.Problem = describeHiddenFailures(s.run(control).Results, both.Results)
 			if t.Problem == "" {
@@ -134,8 +134,8 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeWrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. It ignores failures that r lists under a
-// behavior although their requirement belongs to another, because r does so only if the failure needs that behavior to occur.
+// describeWrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. A failure that r lists under a behavior
+// other than its requirement's is not wrong, because r does so only if the failure occurs just when that other behavior is used.
 func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {

@@ -32,16 +32,16 @@ type Options struct {
 	// Faults are injected one at a time, into the reference and into each of Setups.
 	Faults []*fault.Fault
 	Setups []Setup
-	// Search looks for each fault's cheapest check again, ignoring catches.tsv. Complete tries all checks even on faults known to escape.
+	// Search ignores catches.tsv, and looks again for the cheapest check that catches each fault. Complete tries all checks even on known escapes.
 	Search, Complete bool
 	// CanFail names the checks that must fail with at least one fault. Hints maps such a name to the fault to try first.
 	CanFail []string
 	Hints   map[string]string
-	// Audited lists faults to run with the checks that they are recorded as not affecting, in order to verify that record.
+	// Audited lists faults for which to verify the record of affected checks, by running all supposedly unaffected checks with the fault.
 	Audited []*fault.Fault
 	// Recheck retries the faults that catches.tsv lists as escaping. Search implies it.
 	Recheck bool
-	// Lenient faults break no MUST, and test law 2. Strict faults break one, and test laws 3 and 4. Seed chooses the pairs for law 3.
+	// Lenient faults break no MUST and test law 2 of the package comment. Strict faults break a MUST and test laws 3 and 4. Seed picks law 3's pairs.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
 	// Without lists the features to disable in the reference, one at a time.
@@ -90,7 +90,7 @@ func startSession(ctx context.Context, o Options) (_ context.Context, _ *session
 func Run(ctx context.Context, o Options) (*Card, error) {
 	ctx, s, stop := startSession(ctx, o)
 	s.CanFail = s.card.reuseCanFailResults(&o.Earlier, o.CanFail)
-	if len(o.Faults)+len(o.Without)+len(o.Declarations) == 0 && len(o.CanFail) > 0 { // nothing needs the other checks
+	if len(o.Faults)+len(o.Without)+len(o.Declarations) == 0 && len(o.CanFail) > 0 { // only CanFail is tested, so drop the other checks
 		s.checks = filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
 	}
 	if bad := describeNotPassed(s.faultlessRun().report(), false); len(bad) > 0 {

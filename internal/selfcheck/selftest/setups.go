@@ -24,7 +24,7 @@ type Setup struct {
 	Name, Title string
 	// ServiceCIDR is the Service CIDR of the setup's only cluster, or empty for the default set of kind clusters.
 	ServiceCIDR string
-	// Without lists the capabilities of the reference that the cluster lacks.
+	// Without lists the capabilities that the reference implementation has but the setup's cluster lacks.
 	Without []spec.Capability
 	// Existing is true if the run did not create the cluster. Certificate is true for a certification run on a disposable cluster.
 	Existing, Certificate bool
@@ -64,10 +64,10 @@ func (s *Setup) selection() runner.Selection {
 	return selection
 }
 
-// run returns the report metadata of a run in this setup, including the known deviations of Kubernetes.
-func (s *Setup) run(what candidate.Description) (report.Run, error) {
+// runMetadata returns the report metadata of a run in this setup, including the known deviations of Kubernetes.
+func (s *Setup) runMetadata(what candidate.Description) (report.Run, error) {
 	expectations, err := report.RunExpectations(&what)
-	if !s.Existing { // as on kind, where the API servers that checks start have no nodes
+	if !s.Existing { // as on kind, checks share the ranges of the main cluster, because their extra API servers have no nodes
 		what.Shared = &candidate.SharedRanges{ServiceCIDRs: quick.ServiceCIDR(), NodePorts: spec.DefaultNodePorts.String()}
 	}
 	selection := s.selection()

@@ -88,7 +88,7 @@ func prepareJob(j *job) (*runningJob, error) {
 	}
 	w.Run.Candidate = c.Describe()
 	if j.Setup != nil {
-		w.Run, err = j.Setup.run(w.Run.Candidate)
+		w.Run, err = j.Setup.runMetadata(w.Run.Candidate)
 	} else if j.Baseline != nil {
 		w.Run.Expectations = *j.Baseline
 	}
