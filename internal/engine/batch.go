@@ -112,7 +112,7 @@ func (st *Stage) runWithPortRetries(ctx context.Context, scenarios []scenario.Sc
 func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (batch []*batchMember) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
-		if st.aroundWrites != nil {
+		if st.wrapBatchWrites != nil {
 			s.States = s.States[len(s.States)-1:]
 		}
 		batch = append(batch, st.newMember(s, false))
@@ -135,7 +135,7 @@ func (st *Stage) awaitTrials(ctx context.Context, what string, trials []trial) [
 		return !t.isControl && failed.requirementRepeatedBy(t.probe, id) != ""
 	}
 	if !slices.ContainsFunc(trials, func(t trial) bool {
-		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.knownToBreak(id) || repeats(&t, id) })
+		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.isKnownToBreak(id) || repeats(&t, id) })
 	}) {
 		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
 	}
@@ -171,8 +171,8 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			}
 		}
 		switch {
-		case st.aroundWrites != nil && !batch[0].isControl:
-			st.aroundWrites(write)
+		case st.wrapBatchWrites != nil && !batch[0].isControl:
+			st.wrapBatchWrites(write)
 		case st.env.Node != nil && !active[0].isControl:
 			check.Must(st.env.Node.Apply(ctx, active[0].Scenario, index, write))
 		default:

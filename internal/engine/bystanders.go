@@ -24,9 +24,9 @@ const maxLostRequests = 1
 
 // bystander is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
 type bystander struct {
-	what  string
-	probe candidate.Probe
-	pod   candidate.PodName // the pod that must answer
+	description string
+	probe       candidate.Probe
+	pod         candidate.PodName // the pod that must answer
 }
 
 // bystanders probes the bystanders of a check while scenarios run. The methods of a nil value do nothing.
@@ -34,12 +34,11 @@ type bystanders struct {
 	net *check.Network
 	// These hold the bystanders that are probed until the check ends, and those that are probed until the current batch ends.
 	probedUntilCheckEnds, probedUntilBatchEnds []bystander
-	// probesSourcePortReuse enables probeFromSameSourcePort.
-	probesSourcePortReuse bool
-	sentCount             int
-	lossMessages          []string
-	suspectServices       []string
-	lossCases             []verdict.Case // one for each lost request
+	testsSourcePortReuse                       bool
+	sentCount                                  int
+	lossMessages                               []string
+	suspectServices                            []string
+	lossCases                                  []verdict.Case // one for each lost request
 }
 
 // filterAnswered probes each candidate once, and returns the candidates that the expected pod answered.
@@ -120,7 +119,7 @@ func (b *bystanders) probeAll(ctx context.Context, after string, changed func() 
 // probeFromSameSourcePort connects to a backend directly, from the source port that has just reached that backend through a Service.
 func (b *bystanders) probeFromSameSourcePort(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
-	if b == nil || !b.probesSourcePortReuse || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
+	if b == nil || !b.testsSourcePortReuse || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
 		return
 	}
 	to := netip.AddrPortFrom(pod.Addresses[slices.IndexFunc(pod.Addresses, func(a netip.Addr) bool { return a.Is4() == t.To.Addr().Is4() })], uint16(o.PodPort))
@@ -140,9 +139,9 @@ func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all
 		var again []bystander
 		for i, outcomes := range b.send(ctx, all) {
 			if by, o := all[i], &outcomes[0]; !by.answeredByExpectedPod(o) {
-				b.lossMessages = append(b.lossMessages, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.what, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
+				b.lossMessages = append(b.lossMessages, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.description, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
 				b.lossCases = append(b.lossCases, verdict.Case{
-					Step: after, Subject: fmt.Sprintf("%s, from the %s to %s", by.what, by.probe.From, by.probe.To),
+					Step: after, Subject: fmt.Sprintf("%s, from the %s to %s", by.description, by.probe.From, by.probe.To),
 					Expected: verdict.Observation{Text: "answered by " + by.pod.Name + ", as before"}, Observed: verdict.Observation{Text: strings.TrimSpace(fmt.Sprint(o.Result, " ", o.Pod.Name))},
 				})
 				again = append(again, by)
@@ -181,10 +180,10 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 // startBystanders starts watching unrelated traffic: to a pod and, if WatchAllBystanders was called, to a host-network process.
 func (st *Stage) startBystanders(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	if st.aroundWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
+	if st.wrapBatchWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
 	}
-	st.bystanders = &bystanders{net: st.net, probesSourcePortReuse: st.watchesAllBystanders}
+	st.bystanders = &bystanders{net: st.net, testsSourcePortReuse: st.watchesAllBystanders}
 	st.bystanders.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
 	if !st.watchesAllBystanders || st.hasRestriction(candidate.NoHostNetwork) {
 		return

@@ -72,7 +72,7 @@ func TestWhenExpressesEveryTriggerOfShrinking(t *testing.T) {
 	covered, seen := map[string]bool{}, map[bug.Facts]string{}
 	for _, trigger := range triggers {
 		edits := strings.Fields(trigger)
-		with, without := factsAfter(t, edits), factsAfter(t, edits[:len(edits)-1])
+		with, without := factsAfterEdits(t, edits), factsAfterEdits(t, edits[:len(edits)-1])
 		if with == without || seen[with] != "" {
 			t.Errorf("%s has the same settings as %s", trigger, cmp.Or(seen[with], "without its last edit"))
 		}
@@ -124,8 +124,8 @@ func scenarioAfterEdits(t *testing.T, edits []string) *scenario.Scenario {
 	return &s
 }
 
-// factsAfter applies the edits to plainState, simulates writing that scenario to an API server, and returns the facts of the last probe.
-func factsAfter(t *testing.T, edits []string) bug.Facts {
+// factsAfterEdits applies the edits to plainState, simulates writing that scenario to an API server, and returns the facts of the last probe.
+func factsAfterEdits(t *testing.T, edits []string) bug.Facts {
 	s, cluster := scenarioAfterEdits(t, edits), recap.NewCluster()
 	both := func(n int) []netip.Addr {
 		return []netip.Addr{netip.MustParseAddr(fmt.Sprint("10.0.0.", n)), netip.MustParseAddr(fmt.Sprint("fd00::", n))}

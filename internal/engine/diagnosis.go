@@ -48,7 +48,7 @@ func (c *cause) explains(f *finding, inHistory bool) bool {
 		return lastProbe(f.scenario).Family == 6
 	}
 	sameStep := inHistory && first.placement == f.placement && len(first.scenario.States) == len(f.scenario.States)
-	losesSessionsAnyway := c.dependsOnPin && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
+	losesSessionsAnyway := c.dependsOnPinnedBackend && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
 	return bug.Same(first.requirement, f.requirement, first.phaseIndex() < f.phaseIndex() || sameStep || losesSessionsAnyway)
 }
 
@@ -87,7 +87,7 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 
 // absorbs reports whether the later cause should be merged into c, because it breaks the same requirement as c or is a side effect of c.
 func (c *cause) absorbs(later *cause) bool {
-	sideEffect := !c.knownDeviation && (c.requirement == later.repeatOf || later.reduction == naming.PassesAlone)
+	sideEffect := !c.knownDeviation && (c.requirement == later.earlierFailedRequirement || later.reduction == naming.PassesAlone)
 	// Do not merge under a requirement that has a known deviation, because the report compares the deviation's symptom with each case.
 	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
@@ -118,7 +118,7 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	d, canSync := &diagnosis{Stage: st}, st.plainServicesWork(ctx, all)
 	st.isDiagnosing, st.testsSessionTimeouts = true, false
 	for i := range all {
-		if f := &all[i]; f.isControl && canSync { // only dual-stack Services fail, so shrinking uses the primary family
+		if f := &all[i]; f.isControl && canSync { // a control failed although the primary family works, so only dual-stack is broken; shrink with the primary family
 			st.controlFamilies = "4"
 			if f.requirement == spec.ProxyClusterIPReachable {
 				f.requirement = spec.ProxyDualStackAddresses
@@ -163,9 +163,9 @@ func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.repeatOf == "" { // the probe may have had a shortened wait, so report the failure only under the requirement that already failed
+	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.earlierFailedRequirement == "" { // the probe may have had a shortened wait, so report the failure only under the requirement that already failed
 		f = originalFinding
-		f.repeatOf = id
+		f.earlierFailedRequirement = id
 		f.addNote("the scenario was not reduced, because this requirement has already failed")
 	}
 	f, hasRequirement := d.assignRequirement(f)

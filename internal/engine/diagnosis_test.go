@@ -22,14 +22,14 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 		"a SHOULD on a plain Service":      {[]finding{{requirement: should, isControl: true}, {requirement: affinity}}, []spec.ID{should, affinity}},
 		"a broken dual-stack Service":      {[]finding{{requirement: spec.ProxyDualStackAddresses, isControl: true}, {requirement: affinity}}, []spec.ID{spec.ProxyDualStackAddresses, affinity}},
 		"a side effect":                    {[]finding{{requirement: affinity}, {requirement: reachable, reduction: naming.PassesAlone}, {requirement: reachable}}, []spec.ID{affinity}},
-		"a SHOULD with the same trigger":   {[]finding{{requirement: affinity}, {requirement: should, repeatOf: affinity}}, []spec.ID{affinity}},
+		"a SHOULD with the same trigger":   {[]finding{{requirement: affinity}, {requirement: should, earlierFailedRequirement: affinity}}, []spec.ID{affinity}},
 		"a MUST that passes when repeated": {[]finding{{requirement: should}, {requirement: reachable, reduction: naming.PassesAlone}}, []spec.ID{should, reachable}},
 	} {
 		for i := range c.probes {
 			c.probes[i].scenario, c.probes[i].reportedCase.Facts = coverage.PlainIn("4", false), bug.Facts{Observed: bug.Status(i)}
 		}
 		causes := mergeCauses(groupByCause(c.probes, false, func(f finding) (finding, bool) {
-			f.reportedCase.Facts.From = "pod" // shrinking changes the facts
+			f.reportedCase.Facts.From = "pod" // imitate shrinking, which may change the facts of a finding
 			return f, true
 		}))
 		if !slices.EqualFunc(causes, c.want, func(c *cause, id spec.ID) bool { return c.requirement == id }) {

@@ -32,12 +32,12 @@ func NewTimingStage(net *check.Network) *Stage {
 func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	if st.usesSingleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.isControl }) {
-		st.awaitProxySync(ctx, st.controlFamilies) // wait for the proxies first: polling this many probes is costly, and a session begun before an update may keep its old timeout
+		st.awaitProxySync(ctx, st.controlFamilies) // sync first: polling this many probes is costly, and a session begun before an update may keep its old timeout
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.awaitProxySync(ctx, st.controlFamilies) // sync again: the first sync shows only that the change has begun, and probes cannot detect a re-created Service
+			st.awaitProxySync(ctx, st.controlFamilies) // sync twice: the first sync shows only that the change has begun, and no probe can tell when a Service was re-created
 		}
 		if !st.testsSessionTimeouts {
-			st.connectFirst(ctx, trials)
+			st.makeFirstConnections(ctx, trials)
 		}
 	}
 	start := st.net.Now()
@@ -68,7 +68,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	}
 	w.Run(all)
 	failed, held, expired := false, map[time.Duration]int{}, map[time.Duration]int{}
-	var doubtful []int // trials to repeat, in case affinity does not work at all on that path, or the path has stopped answering
+	var doubtful []int // indexes of trials to repeat, to rule out that their path has no affinity at all or has stopped answering
 	var again []trial
 	for k, s := range all {
 		i := watched[k]
@@ -160,7 +160,7 @@ func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []
 		if found[0].requirementLevel() < stuck.requirementLevel() { // replacing a failed MUST with a SHOULD would let the run pass
 			break
 		}
-		if skippedProbes := d.tally.skippedProbes; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skippedProbes > skippedProbes { // the proxy may pin clients to a backend on every Service
+		if skippedProbes := d.tally.skippedProbes; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skippedProbes > skippedProbes { // keep the finding if a plain Service fails too: the proxy may pin clients on every Service
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {

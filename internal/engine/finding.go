@@ -23,18 +23,16 @@ type finding struct {
 	message     string
 	isControl   bool
 	// reportedCase is the probe's result. placement holds the object names, addresses and ports that the scenario ran with.
-	reportedCase verdict.Case
-	placement    *scenario.Placement
-	// passingVariants are the smaller variants of the scenario that passed.
+	reportedCase    verdict.Case
+	placement       *scenario.Placement
 	passingVariants []scenario.Scenario
 	notes           []string
-	// unanswered is set if no backend answered.
-	unanswered bool
-	// dependsOnPin is set if the failure depends on which backend session affinity happened to choose.
-	dependsOnPin bool
-	reduction    naming.Reduction
-	// repeatOf is the requirement of the earlier failure that this finding repeats, or "" if the failure is new.
-	repeatOf spec.ID
+	unanswered      bool
+	// dependsOnPinnedBackend is set if the failure depends on which backend session affinity happened to choose.
+	dependsOnPinnedBackend bool
+	reduction              naming.Reduction
+	// earlierFailedRequirement is the requirement of the earlier failure that this finding repeats, or "" if the failure is new.
+	earlierFailedRequirement spec.ID
 }
 
 func (f *finding) addNote(text string) {
@@ -59,7 +57,7 @@ func (st *Stage) requirementChooser() *naming.Check {
 // assignRequirement returns f with the requirement to report f under, or false if no requirement covers the failed probe.
 func (d *diagnosis) assignRequirement(f finding) (finding, bool) {
 	id := d.requirementChooser().Name(naming.Failure{
-		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.isControl, Repeats: f.repeatOf,
+		Scenario: f.scenario, Broken: f.requirement, Reduction: f.reduction, Unanswered: f.unanswered, Control: f.isControl, Repeats: f.earlierFailedRequirement,
 	})
 	f.requirement = cmp.Or(id, f.requirement)
 	return f, id != ""
@@ -81,13 +79,13 @@ func (f *finding) requirementLevel() int { return bug.Level(f.requirement) }
 // diagnosisOrder returns a sort key. Findings with a lower key are diagnosed first, because they are more likely to show the root cause.
 func (st *Stage) diagnosisOrder(f *finding) int {
 	switch probe := lastProbe(f.scenario); {
-	case f.isControl && probe.Family == 6: // a dual-stack failure proves nothing about the primary family
+	case f.isControl && probe.Family == 6: // diagnose last: a failure in the secondary IP family says nothing about the primary one
 		return 4
 	case f.isControl:
 		return -2
-	case st.runsHistories && f.requirement == st.subjectRequirement: // the history was written for this requirement
+	case st.runsHistories && f.requirement == st.subjectRequirement: // diagnose early: the history was written to test this requirement
 		return -1
-	case f.requirement == spec.ProxyAffinityBackendAdded: // sessions may be lost without any change
+	case f.requirement == spec.ProxyAffinityBackendAdded: // diagnose late: the proxy may be losing sessions even when no backend is added
 		return 3
 	case probe.To == scenario.ToExternal:
 		return 2
@@ -106,7 +104,7 @@ func featuresOf(s scenario.Scenario) (features []string) {
 			switch p.To {
 			case scenario.ToHealth:
 				features = append(features, spec.FeatureHealthCheckNodePort)
-			case scenario.ToNodePort: // also for a LoadBalancer Service
+			case scenario.ToNodePort: // a LoadBalancer Service's node port needs this feature too
 				features = append(features, spec.FeatureNodePort)
 			default:
 			}

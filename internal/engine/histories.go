@@ -32,7 +32,7 @@ func (tb *testbed) AddNode(ctx context.Context) {
 	shared := tb.net.Nodes()
 	other := max(1, slices.IndexFunc(shared, func(n candidate.Node) bool { return n.Zone != shared[0].Zone }))
 	tb.env.Nodes = [scenario.Nodes]candidate.Node{shared[0], shared[other], tb.net.AddNode(ctx, candidate.ProxyConfiguration{})}
-	tb.lacksZones = tb.lacksZones || shared[other].Zone == shared[0].Zone
+	tb.omitsTopologyHints = tb.omitsTopologyHints || shared[other].Zone == shared[0].Zone
 	check.Must(tb.env.ControlNode(ctx, tb.net.OwnNodes(), tb.net.Has(spec.PodObjects)))
 }
 
@@ -67,7 +67,7 @@ func (tb *testbed) useSingleAddressPool() {
 	}
 }
 
-// RunHistories is RunScenarios for scenarios whose Services are all under test.
+// RunHistories is like RunScenarios, but every Service of each scenario is under test.
 func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.prepareHistories(ctx, len(all))

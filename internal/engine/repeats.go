@@ -16,7 +16,7 @@ import (
 // failedMustIDs lists the MUST requirements that other checks have failed. A repeated failure needs no long wait and no shrinking.
 type failedMustIDs []spec.ID
 
-// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil with provisioned load balancers, whose failures may be new ones.
+// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil if real load balancers are provisioned, as their failures may be new.
 func (st *Stage) alreadyFailedMusts() failedMustIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
@@ -56,14 +56,14 @@ func (d *diagnosis) shareTrigger(f *finding) {
 	}
 }
 
-// triggersApply reports whether the scenario alone determines the result, so that triggers from other checks apply.
-func (m *stageMode) triggersApply() bool { return !m.runsHistories && m.aroundWrites == nil }
+// triggersApply reports whether the scenario alone determines the result, so that the settings that provoked other checks' failures can be compared.
+func (m *stageMode) triggersApply() bool { return !m.runsHistories && m.wrapBatchWrites == nil }
 
 // rerunWithoutTriggers reruns f without each known trigger (the settings that provoked an earlier failure). If it then passes, f is marked
 // as a repeat of that failure. If it still fails, it has another cause, and the finding of the rerun is returned.
 func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding {
 	ginkgo.GinkgoHelper()
-	if !d.triggersApply() || f.dependsOnPin { // a single pass would prove nothing
+	if !d.triggersApply() || f.dependsOnPinnedBackend { // if the failure depends on the pinned backend, a rerun could pass by chance
 		return f
 	}
 	failed := d.alreadyFailedMusts()
@@ -73,7 +73,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue
 		}
-		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.worthTrying)
+		variants := scenario.WithoutTrigger(f.scenario, t.Traits, d.isWorthTrying)
 		if len(variants) == 0 || len(variants) > d.maxBatchSize() {
 			continue
 		}
@@ -81,7 +81,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 		rest := d.runWithPortRetries(ctx, variants, true)
 		if len(rest) == 0 && d.tally.skippedProbes == skippedProbes {
 			check.Record("same cause", "a probe that fails %s passes without the trigger of %s", f.requirement, t.Requirement)
-			f.repeatOf = t.Requirement
+			f.earlierFailedRequirement = t.Requirement
 			f.addNote("the scenario was not reduced, because it passes without the settings that another failure of this requirement needs")
 			return f
 		}

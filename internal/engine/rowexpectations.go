@@ -21,9 +21,8 @@ import (
 
 // rowRun runs a Row whose steps list their expected results.
 type rowRun struct {
-	net *check.Network
-	env scenario.Environment
-	// backendNumbers lists the backend pods that the row uses.
+	net            *check.Network
+	env            scenario.Environment
 	backendNumbers []int
 }
 
@@ -51,12 +50,12 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 		var cases []check.Case
 		for _, p := range plan.Probes[index] {
 			sent, exists := placement.Probe(p.Probe)
-			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // net.Expect skips node ports if the implementation does not claim that feature
+			if !exists && (p.To != scenario.ToNodePort || !sent.To.Addr().IsValid()) { // a missing node port is no error: net.Expect skips it if the implementation does not claim node ports
 				check.Abort("Service %s has no %s in the family %s", plan.Names[p.Service], p.To, run.env.Family(p.Family))
 			}
 			if p.Unused.Number == steps.FirstNodePort {
 				p.Unused.Number = int(placement.Stored()[p.Service].Spec.Ports[0].NodePort)
-				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // leave the port 0 if the Service has no node port, as when that feature is not claimed
+				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // reset the port, so that it stays 0 if the Service has no node port (that feature may be unclaimed)
 			}
 			sent.To, sent.Protocol = netip.AddrPortFrom(sent.To.Addr(), cmp.Or(uint16(p.Unused.Number), sent.To.Port())), cmp.Or(p.Unused.Protocol, sent.Protocol)
 			cases = append(cases, check.Case{
@@ -131,7 +130,7 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
-	unselected := "app" // the default app label, which a proxy might wrongly match with a Service's name
+	unselected := "app" // the app label of pods that no selector matches; a faulty proxy might match it with a Service's name
 	if slices.ContainsFunc(run.backendNumbers, func(n int) bool { return labels[n] != nil }) {
 		unselected = "backend"
 	}
@@ -233,10 +232,10 @@ func (run *rowRun) expectedResult(p *steps.Probe, from candidate.Client) check.W
 		steps.KindDeclared: func(...candidate.Pod) check.Want { return run.net.NoEndpoints(run.net.Declared(p.Declaration)) },
 		steps.KindHealth:   func(...candidate.Pod) check.Want { return check.HTTPStatus(p.Status) },
 	}[p.Kind](pods...)
-	if !want.Silent && len(pods) > 0 && len(pods) < len(run.backendNumbers) { // send enough requests to detect a wrong backend
+	if !want.Silent && len(pods) > 0 && len(pods) < len(run.backendNumbers) { // only some backends may respond, so send enough requests to detect a wrong one
 		want.Shots = max(want.Shots, kit.OnlyBy(len(run.backendNumbers)).Shots)
 	}
-	if p.Unused != (steps.Unused{}) { // send only one request, because it may last until its timeout
+	if p.Unused != (steps.Unused{}) { // send only one request to an unused port, because each may last until its timeout
 		want.Shots = 1
 	}
 	switch family := run.env.Family(p.Family); {

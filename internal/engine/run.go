@@ -66,7 +66,7 @@ func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 			if group.Dimension() == nil && st.supports(spec.ProxyAffinityTimeout) {
 				s = coverage.WithTimeout(s, i)
 			}
-			if st.aroundWrites == nil {
+			if st.wrapBatchWrites == nil {
 				s = life.Extend(s, i, group.Epilogue(i, &rows[i])...)
 			}
 			scenarios = append(scenarios, s)
@@ -144,20 +144,20 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 	}
 	check.NeedClaimed(missing...)
 	check.NeedUnrestricted(st.restriction)
-	if !st.net.Has(spec.ThreeNodes) && !onlyExternalClients(scenarios) {
+	if !st.net.Has(spec.ThreeNodes) && !hasOnlyExternalClients(scenarios) {
 		check.LeaveUnjudged("a cluster with three schedulable nodes", "the scenarios need three nodes")
 	}
 	if len(st.env.Externals) == 0 || !st.net.Has(spec.RoutedClient) {
 		check.LeaveUnjudged(check.ByOutside, "the scenarios need an external client with routes through the nodes")
 	}
-	if st.lacksZones {
+	if st.omitsTopologyHints {
 		check.LeaveUnjudged(check.ByZones, "the scenarios need nodes with the label %s", corev1.LabelTopologyZone)
 	}
 	check.LeaveUnjudged(check.ByImplementation, "no probe has a documented outcome with the features and behavior that the implementation declares")
 }
 
-// onlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
-func onlyExternalClients(scenarios []scenario.Scenario) bool {
+// hasOnlyExternalClients reports whether there are scenarios, and none has a probe from inside the cluster.
+func hasOnlyExternalClients(scenarios []scenario.Scenario) bool {
 	probesInside := func(state scenario.State) bool {
 		return slices.ContainsFunc(state.Probes, func(p scenario.Probe) bool { return !p.From.External() })
 	}
@@ -169,7 +169,7 @@ func (sc *scope) Planner(rule *coverage.Rule) *coverage.Planner {
 	return &coverage.Planner{Lifecycle: sc.Lifecycle(), Rule: rule, Supported: sc.SupportsAll}
 }
 
-// RunPlan runs the scenarios planned for the requirement rule. It creates their Services together, so that they share each wait.
+// RunPlan runs the scenarios planned for the given requirement. It creates their Services together, so that they share each wait.
 func (st *Stage) RunPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.usesSingleBatch = true

@@ -14,7 +14,8 @@ import (
 // scope determines which requirements and probes a check can test, given the testbed and the features that the implementation claims.
 type scope struct {
 	*testbed
-	// subjectRequirement is the requirement under test. If set, scenarios may rely on an unclaimed core profile, whose failures then count against it.
+	// subjectRequirement is the requirement under test. If it is set, scenarios may use the core profile even if the implementation does not claim
+	// that profile. A failure of a core requirement is then reported under subjectRequirement.
 	subjectRequirement   spec.ID
 	supportByRequirement map[spec.ID]bool
 	restriction          candidate.Restriction // the last cluster restriction that caused a case to be skipped
@@ -40,12 +41,12 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 			switch spec.Default().Get(id).Feature {
 			case spec.FeatureExternalIPs, spec.FeatureLoadBalancer:
 				ok = ok && len(sc.env.Externals) > 0
-			case spec.FeatureSourceRanges: // the ranges list the address of the external client
+			case spec.FeatureSourceRanges: // the source ranges are built from the external client's address, so that client must exist
 				ok = ok && sc.net.Has(spec.ExternalClient)
 			case spec.FeatureDualStack:
 				ok = ok && sc.net.CIDROf(sc.net.OtherFamily()).IsValid()
 			case spec.FeatureTrafficDistribution:
-				ok = ok && (!sc.lacksZones || id == spec.ProxyTrafficDistributionLocalFirst)
+				ok = ok && (!sc.omitsTopologyHints || id == spec.ProxyTrafficDistributionLocalFirst)
 			}
 			sc.supportByRequirement[id] = ok && (sc.net.Has(spec.TwoNodes) || !slices.Contains(twoNodeRequirements, id))
 		}

@@ -18,9 +18,8 @@ import (
 
 // sessionPin records the backend that session affinity has pinned a client to.
 type sessionPin struct {
-	backend int
-	// state is the index of the scenario state in which the backend answered.
-	state int
+	backend    int
+	stateIndex int // the scenario state in which the backend answered
 }
 
 // startsSession reports whether a trial is the first traffic to a new Service, whose clients cannot have a session yet.
@@ -28,9 +27,9 @@ func (t *trial) startsSession() bool {
 	return !slices.ContainsFunc(t.States[:t.stateIndex], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
 }
 
-// connectFirst makes the first connection of each client to a new Service. It uses one address and port for each client, because
+// makeFirstConnections makes the first connection of each client to a new Service. It uses one address and port for each client, because
 // concurrent connections may each begin a session. Host-network clients are skipped, because an implementation need not serve them.
-func (tb *testbed) connectFirst(ctx context.Context, trials []trial) {
+func (tb *testbed) makeFirstConnections(ctx context.Context, trials []trial) {
 	ginkgo.GinkgoHelper()
 	var first []*trial
 	var probes []candidate.Probe
@@ -57,7 +56,7 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 	ginkgo.GinkgoHelper()
 	var moved []int
 	var again []trial
-	sessionPins := map[*trial]sessionPin{} // two trials may share a path
+	sessionPins := map[*trial]sessionPin{} // stored only after the loop, because two trials may share a path and both must see the old pin
 	for i := range trials {
 		t, o := &trials[i], &seen[i]
 		if !t.expected.Session.Lasts || hasFailed(*o) || len(o.Outcomes) == 0 {
@@ -65,19 +64,19 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 		}
 		was, pinned := t.sessionPins[t.probe.Path()]
 		is, session := st.backendOf(&o.Outcomes[0]), t.expected.Session
-		continued := pinned && was.state == t.stateIndex-1
+		continued := pinned && was.stateIndex == t.stateIndex-1
 		if continued {
-			t.brokenByMove = t.expected.Moved(was.backend, is)
-		} else if pinned && was.state == t.stateIndex {
-			t.brokenByMove = t.expected.MovedAfterFirst(was.backend, is)
+			t.requirementBrokenByMove = t.expected.Moved(was.backend, is)
+		} else if pinned && was.stateIndex == t.stateIndex {
+			t.requirementBrokenByMove = t.expected.MovedAfterFirst(was.backend, is)
 		}
 		switch {
-		case t.brokenByMove != "":
-			st.describeMove(t, was, is, o)
+		case t.requirementBrokenByMove != "":
+			st.recordBackendChange(t, was, is, o)
 			moved, again = append(moved, i), append(again, *t)
 			last := &again[len(again)-1]
-			last.Shots, last.brokenByMove = check.TrialsUntil(0.5), ""
-		// Record the pin only if no change that could end the session is still in flight. With usesSingleBatch, the proxies have already synced.
+			last.Shots, last.requirementBrokenByMove = check.TrialsUntil(0.5), ""
+		// Record the backend only if no pending change could still end the session. With usesSingleBatch, the proxies have already synced.
 		case st.usesSingleBatch, t.startsSession(), continued && session.Kept.Has(was.backend) && session.Returning == 0:
 			sessionPins[t] = sessionPin{is, t.stateIndex}
 		}
@@ -88,18 +87,18 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 	if len(again) == 0 {
 		return
 	}
-	for k, o := range observe(again) { // resend, in case affinity does not work at all on that path
+	for k, o := range observe(again) { // resend; if the probe now fails outright, report that failure instead of the change of backend
 		if hasFailed(o) {
-			seen[moved[k]], trials[moved[k]].brokenByMove = o, ""
+			seen[moved[k]], trials[moved[k]].requirementBrokenByMove = o, ""
 		}
 	}
 }
 
-// describeMove rewrites o to report that the client moved from its pinned backend to another.
-func (tb *testbed) describeMove(t *trial, was sessionPin, is int, o *check.Observation) {
+// recordBackendChange rewrites o to report that the client moved from its pinned backend to another.
+func (tb *testbed) recordBackendChange(t *trial, was sessionPin, is int, o *check.Observation) {
 	from, to := tb.env.Backends[was.backend].Name, tb.env.Backends[is].Name
 	observed, since := bug.WrongEndpoint, "before the change"
-	if was.state == t.stateIndex {
+	if was.stateIndex == t.stateIndex {
 		observed, since = bug.AffinityLost, "on its first connection"
 	}
 	c := &o.Case
@@ -111,6 +110,6 @@ func (tb *testbed) describeMove(t *trial, was sessionPin, is int, o *check.Obser
 // dependsOnSession reports whether a failed trial might have passed if its client had been given another backend.
 func (tb *testbed) dependsOnSession(t *trial, o *check.Observation) bool {
 	was, pinned := t.sessionPins[t.probe.Path()]
-	return t.brokenByMove != "" || pinned && was.state < t.stateIndex && !t.expected.Backends.Has(was.backend) &&
+	return t.requirementBrokenByMove != "" || pinned && was.stateIndex < t.stateIndex && !t.expected.Backends.Has(was.backend) &&
 		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return tb.backendOf(&o) != was.backend })
 }

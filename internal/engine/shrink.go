@@ -24,11 +24,11 @@ const (
 	shrinkTimePerCheck   = 6 * time.Minute
 )
 
-// maxShrunkPerRun limits how many scenarios all checks together shrink once the run has failed.
-const maxShrunkPerRun = 3
+// maxShrunkScenariosPerRun limits how many scenarios all checks together shrink once the run has failed.
+const maxShrunkScenariosPerRun = 3
 
 func shrinkBudgetSpent() bool {
-	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkPerRun
+	return len(check.AlreadyFailed()) > 0 && len(check.SharedTriggers()) >= maxShrunkScenariosPerRun
 }
 
 // shrinkDeadline returns the deadline for shrinking one finding. With a virtual clock, it returns the deadline for the whole check,
@@ -40,23 +40,23 @@ func (d *diagnosis) shrinkDeadline() time.Time {
 	return d.deadline
 }
 
-// passesToRuleOut is how often a shrunk scenario must pass on its own before its settings are ruled out as the cause.
+// passesToRuleOutSettings is how often a shrunk scenario must pass on its own before its settings are ruled out as the cause.
 // Some bugs depend on the order of generated names, and show only every other time.
-const passesToRuleOut = 6
+const passesToRuleOutSettings = 6
 
 // shrink reduces the scenario of f as long as it still fails. The attempts send no control probes, so only failures of the same
 // level (MUST or SHOULD) are accepted. A failure of a higher level must be confirmed by a full run with control probes.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	f = d.rerunWithoutTriggers(ctx, f)
-	if f.repeatOf != "" {
+	if f.earlierFailedRequirement != "" {
 		return f
 	}
 	minimal, found := true, f
 	copies := 1 // how many copies of each scenario run side by side
 	if d.provokesRaces {
 		copies = coverage.GroupSize
-	} else if f.dependsOnPin {
+	} else if f.dependsOnPinnedBackend {
 		copies = d.maxBatchSize()
 	}
 	var higher *finding
@@ -67,10 +67,10 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 			return nil
 		}
 		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
-			for range 2 { // controllers may need a second sync
+			for range 2 { // try twice, because the EndpointSlice controllers may not have acted before the first sync
 				minimal = minimal && d.awaitProxySync(ctx, d.controlFamilies)
-				if found.dependsOnPin {
-					d.connectFirst(ctx, trials)
+				if found.dependsOnPinnedBackend {
+					d.makeFirstConnections(ctx, trials)
 				}
 				observations = d.net.Glance(ctx, what, casesOf(trials)...)
 				if !slices.ContainsFunc(observations, hasFailed) {
@@ -86,9 +86,9 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 			var result *finding
 			if m.failedInLastState() {
 				switch g := &m.findings[0]; {
-				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // a different failure
-				case g.isKnownDeviation() && g.unanswered != f.unanswered: // a different failure, and a known deviation, which would hide the original one
-				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // a different failure, or a proxy that is still catching up
+				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // ignore: the original failure was about deletion or recreation, and this one is not
+				case g.isKnownDeviation() && g.unanswered != f.unanswered: // ignore: this different failure is a known deviation, and would hide the original failure
+				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // ignore: this is a different failure, or the proxy is still catching up
 				case g.requirementLevel() == f.requirementLevel():
 					result = g
 				case g.requirementLevel() > f.requirementLevel():
@@ -105,8 +105,8 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		return results
 	}
-	admit := func(current, smaller scenario.Scenario) bool { // with session affinity, the endpoints of every state matter, so never unset an endpoint condition
-		return d.worthTrying(current, smaller) && (!found.dependsOnPin || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
+	admit := func(current, smaller scenario.Scenario) bool { // if the failure depends on the pinned backend, every state's endpoints matter, so never unset a condition
+		return d.isWorthTrying(current, smaller) && (!found.dependsOnPinnedBackend || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
 	_, f = scenario.Shrink(f.scenario, f, max(1, d.maxBatchSize()/copies), admit, try)
 	f.passingVariants = passingVariants
@@ -116,13 +116,13 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 			return d.shrink(ctx, confirmed[0], deadline.Add(d.now().Sub(started)))
 		}
 	}
-	// The remaining settings explain the failure only if the scenario also fails on its own.
+	// The settings left after shrinking explain the failure only if the scenario also fails when no other scenario runs beside it.
 	deadline, minimal = d.now().Add(shrinkTimePerFinding), minimal && !d.needsRealIdleTime(f.scenario)
 	for passes := 1; minimal && higher == nil && d.awaitProxySync(ctx, d.controlFamilies); passes++ { // the sync lets the proxies process the last deletions
 		if alone := try([]scenario.Scenario{f.scenario}); len(alone) == 0 || alone[0] != nil {
 			break
 		}
-		if passes == passesToRuleOut {
+		if passes == passesToRuleOutSettings {
 			f.reduction, f.passingVariants = naming.PassesAlone, nil
 			f.addNote("the scenario passes on its own, so the cause is timing, or another Service that was created or deleted")
 			return f
@@ -166,9 +166,9 @@ func (m *batchMember) failedInLastState() bool {
 	return len(m.findings) > 0 && len(m.findings[0].scenario.States) == len(m.States)
 }
 
-// worthTrying reports whether shrinking should try the smaller scenario. Removing a field can create a special case, such as an
+// isWorthTrying reports whether shrinking should try the smaller scenario. Removing a field can create a special case, such as an
 // unset condition or a port name that no longer matches, which could fail for a different reason.
-func (d *diagnosis) worthTrying(current, smaller scenario.Scenario) bool {
+func (d *diagnosis) isWorthTrying(current, smaller scenario.Scenario) bool {
 	expect := func(s scenario.Scenario) (oracle.Outcome, bool) {
 		last := len(s.States) - 1
 		return d.cluster.Expect(s, last, s.States[last].Probes[0])

@@ -29,8 +29,8 @@ type stageMode struct {
 	plainRequirement, updatedRequirement spec.ID
 	// controlFamilies ("4" or "46") are the IP families of the control Services that detect a proxy sync. A proxy may sync each family separately.
 	controlFamilies string
-	// aroundWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
-	aroundWrites func(write func())
+	// wrapBatchWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
+	wrapBatchWrites func(write func())
 	// watchesAllBystanders makes the stage also watch the kinds of unrelated traffic that are too costly to watch in every check.
 	watchesAllBystanders bool
 	// runsHistories means that every Service of a scenario is under test, not only Service 0. provokesRaces is set by RunRaces.
@@ -50,7 +50,7 @@ func NewStage(net *check.Network) *Stage {
 	if !net.ToleratesLongestNames() {
 		tb.env.MaxServiceName = hazard.MaxServiceName
 	}
-	tb.lacksZones = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(tb.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
+	tb.omitsTopologyHints = !net.Has(spec.ThreeNodes) || slices.ContainsFunc(tb.env.Nodes[:], func(n candidate.Node) bool { return n.Zone == "" })
 	return &Stage{scope: scope{testbed: tb, supportByRequirement: map[spec.ID]bool{}}, stageMode: stageMode{plainRequirement: spec.ProxySelectorlessSlicesUsed, controlFamilies: "4"}, now: time.Now}
 }
 
@@ -70,12 +70,12 @@ func (st *Stage) splitIntoBatches(scenarios []scenario.Scenario) [][]scenario.Sc
 	return slices.AppendSeq([][]scenario.Scenario{append(inner, outer[:first]...)}, slices.Chunk(outer[first:], st.env.Capacity()))
 }
 
-// WriteWhileStopped makes the stage write each batch while the proxy of a node is stopped, and start the proxy afterward.
+// WriteWhileStopped makes the stage stop the given node's proxy, write each batch of objects, and then start the proxy again.
 func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 	st.env.Nodes = [scenario.Nodes]candidate.Node{node, st.net.Nodes()[0], st.net.Nodes()[1]}
-	st.lacksZones = true // kube-proxy can miss its zone at startup; a separate check tests that
+	st.omitsTopologyHints = true // kube-proxy can miss its zone at startup; a separate check tests that
 	st.plainRequirement = spec.ProxyGapFollowed
-	st.aroundWrites = func(write func()) {
+	st.wrapBatchWrites = func(write func()) {
 		check.Must(st.net.OwnNodes().StopProxy(ctx, node.Name))
 		write()
 		check.Must(st.net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))

@@ -49,7 +49,7 @@ func scenarioWithService(v scenario.Service) scenario.Scenario {
 	return s
 }
 
-// shuffledScenariosBody returns a check body that runs three scenarios in a seeded order. A fake clock limits shrinking to about that many rounds.
+// shuffledScenariosBody returns a check body that runs three scenarios in a seeded order. A fake clock ends shrinking after about the given rounds.
 func shuffledScenariosBody(rounds int) func(context.Context, *Stage) {
 	return func(ctx context.Context, st *Stage) {
 		all := []scenario.Scenario{

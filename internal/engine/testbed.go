@@ -25,7 +25,7 @@ type testbed struct {
 	env                scenario.Environment
 	cluster            oracle.Cluster
 	convergenceTimeout time.Duration // how long a change may take
-	lacksZones         bool          // if set, scenarios use no topology hints
+	omitsTopologyHints bool          // if set, scenarios use no topology hints
 	usedSlotCount      int           // the number of scenarios placed so far; each gets a slot for its names and addresses
 	pickFreeNodePort   func(context.Context) int32
 	// sourcePorts holds the consecutive source ports assigned to probes with SamePort, keyed by client and destination.
@@ -123,7 +123,7 @@ func (tb *testbed) sourcePort(p *candidate.Probe) int {
 
 // nodePortPicker returns a function that picks a different free port of the dynamic band on each call.
 func nodePortPicker(net *check.Network) func(context.Context) int32 {
-	// Avoid the static band, because other checks request ports from it and expect them to be free.
+	// Pick only from the dynamic band, because other checks request ports from the static band and expect them to be free.
 	taken := map[int32]bool{}
 	return func(ctx context.Context) int32 {
 		first, last := net.NodePorts()

@@ -26,16 +26,14 @@ const requestsPerBriefProbe = 2
 // trial is one probe of one scenario state, with its expected outcome.
 type trial struct {
 	*batchMember
-	probe scenario.Probe
-	// stateIndex is the index of the probe's state.
+	probe      scenario.Probe
 	stateIndex int
 	expected   *oracle.Outcome
-	// brokenByMove is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
-	brokenByMove spec.ID
+	// requirementBrokenByMove is the requirement that is broken if the client has wrongly left its pinned backend, and otherwise "".
+	requirementBrokenByMove spec.ID
 	// findViolation returns the requirement that the outcomes break, or "". Pass complete=true if the outcomes cover all requests of the probe.
 	findViolation func(outcomes []candidate.Outcome, complete bool) spec.ID
-	// requirements are the requirements that findViolation can return.
-	requirements []spec.ID
+	requirements  []spec.ID
 	// session is set if the trial's affinity timeout is tested too.
 	session *sessions.Session
 	check.Case
@@ -43,7 +41,7 @@ type trial struct {
 
 // brokenRequirement returns the requirement that the outcomes of a failed trial break.
 func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
-	if id := cmp.Or(t.brokenByMove, t.findViolation(outcomes, false), t.findViolation(outcomes, true)); id != "" || t.session == nil {
+	if id := cmp.Or(t.requirementBrokenByMove, t.findViolation(outcomes, false), t.findViolation(outcomes, true)); id != "" || t.session == nil {
 		return id
 	}
 	if t.session.Timeout == time.Duration(corev1.DefaultClientIPServiceAffinitySeconds)*time.Second {
@@ -52,7 +50,7 @@ func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	return spec.ProxyAffinityTimeout
 }
 
-func (t *trial) knownToBreak(id spec.ID) bool {
+func (t *trial) isKnownToBreak(id spec.ID) bool {
 	return !t.isControl && (check.KnownToBreak(id) || check.KnownToBreak(naming.OutsideCore(t.probe, id)))
 }
 
@@ -88,7 +86,7 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 				}
 				continue
 			}
-			t := trial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.violationFunc(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
+			t := trial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.newViolationFinder(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
@@ -105,7 +103,8 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 			} else if change != "" && !st.runsHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// Silent triggers a control probe to a pod, which a load balancer's client may not reach. That client's success before the deletion suffices.
+			// Silent adds a control probe that goes straight to a pod, which a load balancer's client may be unable to reach. So it is not set for such a
+			// client once the Service is deleted: that client's success before the deletion serves as the control.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)
@@ -132,8 +131,8 @@ func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observ
 		requirement := st.requirementChooser().Observe(observed)
 		f := finding{
 			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, isControl: t.isControl, reportedCase: t.addScenarioDetails(o.Case, index, requirement), placement: t.placement,
-			dependsOnPin: st.dependsOnSession(t, &o),
-			unanswered:   !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
+			dependsOnPinnedBackend: st.dependsOnSession(t, &o),
+			unanswered:             !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
 		if observed.StatusOverwritten {
 			f.addNote("something replaced status.loadBalancer.ingress, although nothing implements the Service's loadBalancerClass")
@@ -164,7 +163,7 @@ func (tb *testbed) backendOf(o *candidate.Outcome) int {
 	return backend
 }
 
-func (tb *testbed) violationFunc(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
+func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Probe, family corev1.IPFamily) func([]candidate.Outcome, bool) spec.ID {
 	ginkgo.GinkgoHelper()
 	kept := func(o *candidate.Outcome) bool {
 		return !slices.Contains(kit.NodeAddresses(tb.net), o.Source.Addr().Unmap())

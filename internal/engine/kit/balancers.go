@@ -17,9 +17,9 @@ const (
 	// BalancersBound is how long a load balancer may take to be provisioned, updated or deleted. Clouds take minutes, and
 	// no document gives a limit.
 	BalancersBound = 3 * time.Minute
-	// BalancersTimeout limits a check that waits for load balancers.
+	// BalancersTimeout is the time limit of a check that waits for load balancers.
 	BalancersTimeout = 15 * time.Minute
-	// ServiceController declares that the cloud provider's service controller provisions the load balancers.
+	// ServiceController is the value that an implementation declares if the cloud provider's service controller provisions its load balancers.
 	ServiceController = "service-controller"
 	// ShotsForEachNode is how many probes per node are sent, so that a load balancer uses every node, in round-robin order or not.
 	ShotsForEachNode = 4

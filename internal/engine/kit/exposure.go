@@ -75,7 +75,7 @@ func Announce(ctx context.Context, net *check.Network, svc *corev1.Service, addr
 	AnnounceAs(ctx, net, svc, "", addresses...)
 }
 
-// AnnounceAs is Announce with an ipMode. An empty mode is left to the server's default.
+// AnnounceAs is like Announce, but also sets ipMode. An empty mode is left to the server's default.
 func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mode corev1.LoadBalancerIPMode, addresses ...netip.Addr) {
 	ginkgo.GinkgoHelper()
 	var points []string

@@ -39,7 +39,7 @@ func InOtherZone(net *check.Network) int {
 	return other
 }
 
-// DrainTaint marks a node that the cluster autoscaler is about to delete (KEP-3836).
+// DrainTaint is a patch that taints a node as the cluster autoscaler does before deleting it (KEP-3836).
 const DrainTaint = `{"spec":{"taints":[{"key":"ToBeDeletedByClusterAutoscaler","value":"1","effect":"NoSchedule"}]}}`
 
 // OnLoopback returns 127.0.0.1 with this port, where a proxy serves clients on its own node.

@@ -53,7 +53,7 @@ func Listening(ctx context.Context, net *check.Network, app string, numbers []in
 	return ListeningOn(ctx, net, candidate.Pod{Labels: map[string]string{"app": app}}, numbers, nodes...)
 }
 
-// ListeningOn is Listening for pods that are copied from a template pod. The pods are named after the template's app label.
+// ListeningOn is like Listening, but copies the pods from a template pod. The pods are named after the template's app label.
 func ListeningOn(ctx context.Context, net *check.Network, like candidate.Pod, numbers []int, nodes ...string) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	ports := TCPAndUDP(numbers...)

@@ -5,7 +5,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// NotBy is check.NotBy with a single probe, because each unanswered probe may last until its timeout.
+// NotBy is like check.NotBy, but sends a single probe, because each unanswered probe may last until its timeout.
 func NotBy(pods ...candidate.Pod) check.Want {
 	want := check.NotBy(pods...)
 	want.Shots = 1

@@ -32,7 +32,7 @@ const (
 	// minCIDRShare is the smallest share of all allocations that a ServiceCIDR in use is assumed to get. kube-apiserver iterates over
 	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
 	minCIDRShare = 1. / 16
-	// maxAmbiguityProbability bounds the probability that random allocations also fit another offset: about 2/16 + 2/46.
+	// maxAmbiguityProbability bounds the chance (about 2/16 + 2/46) that a random allocation order also fits a wrong band offset.
 	maxAmbiguityProbability = 0.2
 
 	smallCIDRSizeText = "of at most a /20"
@@ -62,8 +62,8 @@ func FillAddedCIDRs(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-// allocateFromAddedCIDRs creates Services until the added CIDRs stop getting allocations, ignoring CIDRs whose lower band has been sampled
-// enough. The smallest CIDR is then full, and the server has had many chances to allocate one of its addresses twice.
+// allocateFromAddedCIDRs creates Services until a long run of them gets no address from an added CIDR that still needs sampling.
+// The smallest CIDR is then full, and the server has had many chances to allocate one of its addresses twice.
 func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills []*Filled) {
 	ginkgo.GinkgoHelper()
 	elsewhere, needed := 0, 0
@@ -88,7 +88,7 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 	}
 	check.Record("other allocations", "%d from the cluster's own Service CIDR", elsewhere)
 	for _, f := range fills {
-		f.abortIfShared(ctx, cp)
+		f.abortIfCIDRIsShared(ctx, cp)
 		check.RecordAddresses("added ServiceCIDR "+f.cidr.String(), fmt.Sprintf("%d allocations, with %d addresses of the upper band reserved", len(f.sequentialAddrs), len(f.reservedAddrs)), f.cidr, f.sequentialAddrs, 0)
 	}
 }
@@ -97,17 +97,17 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 	ginkgo.GinkgoHelper()
 	for _, f := range fills {
-		check.Deciding(f.expectUsable, spec.AllocDynamicNotNetworkOrBroadcast)
-		check.Deciding(f.expectDistinct, spec.AllocUnique, spec.AllocDynamicFree)
+		check.Deciding(f.expectUsableAddresses, spec.AllocDynamicNotNetworkOrBroadcast)
+		check.Deciding(f.expectDistinctAddresses, spec.AllocUnique, spec.AllocDynamicFree)
 	}
 	for _, f := range fills {
-		f.abortIfReserved()
+		f.abortIfReservationIgnored()
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
-		// The smallest CIDR is asserted first. If no boundary splits its allocations into high and then low, blame the order, not the offset.
+		// The smallest CIDR comes first. If no boundary splits its allocations into high, then low, the band order is wrong, not the offset.
 		if divided, _ := f.splitsHighThenLow(); f.bands.Offset == minBandSize && !divided {
-			check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
+			check.Deciding(f.expectUpperBandFirst, spec.AllocUpperBandFirst)
 		}
-		check.Deciding(f.expectUpperFirst, about...)
+		check.Deciding(f.expectUpperBandFirst, about...)
 	}
 	for _, f := range fills {
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)

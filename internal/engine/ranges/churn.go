@@ -48,7 +48,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 		check.NeedSlow("it needs %d Services; checks with exclusive use of the range verify its bands with fewer", n)
 	}
 	partial := n == maxSampleSize
-	if n > quickSampleSize && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // FillAddedCIDRs finds the edge of the bands exactly
+	if n > quickSampleSize && (check.SmokeAsked() || cp.Has(spec.ManageServiceCIDRs) && !check.SlowAsked()) { // a small sample is enough here; FillAddedCIDRs is what finds the exact boundary of the bands
 		n, partial = quickSampleSize, true
 	}
 	held := holdUpperAddresses(ctx, cp, min(maxHeldAddresses, b.Offset, free.Upper/8))
@@ -89,15 +89,15 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 	allocateAfterLowerAddress(ctx, cp)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
-		// Skip the spread test if other Services may fill whole quarters of the band, or if the CIDR exceeds a /16 (a separate requirement).
+		// Test the spread only if more than half of the upper band is free, and the CIDR is at most a /16. Another requirement covers larger CIDRs.
 		if LastRequestable(b).IsValid() && free.Upper > int(b.DynamicCount().Int64())/2 {
-			expectSpread(cidr, addrs)
+			expectSpreadOverBand(cidr, addrs)
 		}
-		expectUnordered(addrs[:check.OrderedBy()])
+		expectUnorderedAddresses(addrs[:check.OrderedBy()])
 	}, spec.AllocDynamicRandom)
 }
 
-// SampleNodePorts is SampleClusterIPs for the node port range.
+// SampleNodePorts is like SampleClusterIPs, but tests the node port range.
 func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 	first, last := cp.NodePorts()
 	lower := check.NodePortBand(first, last)
@@ -160,11 +160,11 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 	return held
 }
 
-// sampleByCreateAndDelete samples n cluster IPs. Dry runs would not do: kube-apiserver gives a dry run the network address
+// sampleByCreateAndDelete samples n cluster IPs. It cannot use dry runs, because kube-apiserver always gives a dry run the network address
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func sampleByCreateAndDelete(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
-	if usesBitmapAndIPAddress(cp) { // a concurrent create could pick an address that a delete has only half released; alloc-history-explained tests that
+	if usesBitmapAndIPAddress(cp) { // use one client: a concurrent create could pick a half-released address (alloc-history-explained tests that race)
 		clients = 1
 	}
 	return createAndDelete(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },

@@ -82,8 +82,8 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 		f.sequentialAddrs = append(f.sequentialAddrs, ClusterIP(a))
 		check.Progress(len(f.sequentialAddrs), most-1-len(f.alreadyInUse)-len(f.concurrentAddrs), "last addresses")
 	}
-	f.abortIfShared(ctx, cp)
-	f.abortIfReserved()
+	f.abortIfCIDRIsShared(ctx, cp)
+	f.abortIfReservationIgnored()
 	words := fmt.Sprintf("%d in total; the last %d, in order: %v", len(f.concurrentAddrs)+len(f.sequentialAddrs), min(len(f.sequentialAddrs), 2*sequentialTailSize), f.sequentialAddrs[max(0, len(f.sequentialAddrs)-2*sequentialTailSize):])
 	if f.finalRejection.Code != 0 {
 		words += "; then " + f.finalRejection.String()
@@ -92,8 +92,8 @@ func Fill(ctx context.Context, cp *check.ControlPlane) *Filled {
 	return f
 }
 
-// abortIfShared ends the check as unknown if an unrelated Service took an address during the fill, which invalidates the counts.
-func (f *Filled) abortIfShared(ctx context.Context, cp *check.ControlPlane) {
+// abortIfCIDRIsShared ends the check as unknown if an unrelated Service took an address during the fill, which invalidates the counts.
+func (f *Filled) abortIfCIDRIsShared(ctx context.Context, cp *check.ControlPlane) {
 	ginkgo.GinkgoHelper()
 	own := map[netip.Addr]bool{}
 	for _, addr := range f.All() {

@@ -60,7 +60,7 @@ func (n Numbers) Filling() check.Option {
 	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.sizeRequirements(), n.OfLast, n.OfBands))))
 	Filled := combineOptions(bandedFillOptions, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
 	switch {
-	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // the band sizes of this CIDR follow from the offset formula and its cap
+	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // this slow check only adds evidence: its band sizes follow from the offset formula and its cap
 		return combineOptions(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
 			spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused,
 		}, n.OfSize, n.OfLast)...))
@@ -84,7 +84,7 @@ func FillingOthers(documented func(cidr string) bool) check.Option {
 }
 
 func (n Numbers) sizeRequirements() []spec.ID {
-	if len(n.OfSize) == 0 { // without a documented size, the count shows only that no address is skipped
+	if len(n.OfSize) == 0 { // if no size is documented, the count proves only that the server skipped no address
 		return []spec.ID{spec.AllocDynamicSkipsStatic}
 	}
 	return n.OfSize
@@ -94,19 +94,19 @@ func (n Numbers) sizeRequirements() []spec.ID {
 func (f *Filled) ExpectNumbers(n Numbers) {
 	ginkgo.GinkgoHelper()
 	if n.Lower == 0 {
-		f.expectValid()
+		f.expectValidAddresses()
 		check.Deciding(func() { f.ExpectComplete(); f.expectSize(n) }, n.OfSize...)
 		return
 	}
 	f.expectBandOrder(n.OfBands...)
 	check.Deciding(func() { f.expectCompleteIn(check.Upper); f.expectSize(n) }, n.sizeRequirements()...)
 	if len(n.OfLast) > 0 {
-		check.Deciding(func() { f.expectLast(n) }, n.OfLast...)
+		check.Deciding(func() { f.expectLastAddress(n) }, n.OfLast...)
 	}
 	check.Deciding(func() { f.expectBands(n) }, n.OfBands...)
 }
 
-// ExpectFormula is ExpectNumbers for a CIDR without documented numbers. It compares the fill with the offset formula.
+// ExpectFormula is like ExpectNumbers, but for a CIDR without documented numbers. It compares the fill with the offset formula.
 func (f *Filled) ExpectFormula() {
 	ginkgo.GinkgoHelper()
 	f.expectBandOrder()
@@ -118,7 +118,7 @@ func (f *Filled) expectSize(n Numbers) {
 	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reservedAddrs), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
 }
 
-func (f *Filled) expectLast(n Numbers) {
+func (f *Filled) expectLastAddress(n Numbers) {
 	ginkgo.GinkgoHelper()
 	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.alreadyInUse)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
 }

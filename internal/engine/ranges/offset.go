@@ -23,8 +23,8 @@ type bandSample struct {
 	rangeName string
 	size      float64   // the number of usable values
 	offset    float64   // the band offset according to the formula
-	allocated []float64 // the dynamic allocations, starting with those of a single client
-	taken     []float64 // the values that other Services had at the start or the end of the sample
+	allocated []float64 // the dynamically allocated positions; the first ones were requested by a single client, in order
+	taken     []float64 // the positions that unrelated Services held at the start or the end of the sample
 }
 
 func newAddressSample(cidr netip.Prefix, allocated, taken []netip.Addr) *bandSample {
@@ -117,7 +117,7 @@ func (s *bandSample) recordBounds() string {
 // lists the requirements on the minimum band size.
 func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec.ID) []spec.ID {
 	switch lowest := s.maxOffset(); {
-	case slices.Max(s.allocated) < s.offset, s.repeatsLowest():
+	case slices.Max(s.allocated) < s.offset, s.repeatsLowestValue():
 		return []spec.ID{order}
 	case lowest >= minBandSize && lowest < s.offset:
 		return []spec.ID{order, size}
@@ -125,9 +125,9 @@ func (s *bandSample) staticBandRequirements(order, size spec.ID, minimum ...spec
 	return append([]spec.ID{order, size}, minimum...)
 }
 
-// repeatsLowest reports whether the sample contains just one value of the static band, and contains it too often for chance.
-// The server is then reusing that value, rather than starting its dynamic band there.
-func (s *bandSample) repeatsLowest() bool {
+// repeatsLowestValue reports whether the sample contains just one value of the static band, and contains it too often for chance.
+// That means that the server keeps reusing this value, not that its dynamic band starts there.
+func (s *bandSample) repeatsLowestValue() bool {
 	lowest := s.maxOffset()
 	fromLowest := func(positions []float64) []float64 {
 		return slices.DeleteFunc(slices.Clone(positions), func(p float64) bool { return p < lowest || p >= s.offset })

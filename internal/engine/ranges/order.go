@@ -22,8 +22,8 @@ func (f *Filled) expectInRange() {
 	}
 }
 
-// expectUsable asserts that no allocated address is the network address, or the broadcast address of an IPv4 range.
-func (f *Filled) expectUsable() {
+// expectUsableAddresses asserts that no allocated address is the network address, or the broadcast address of an IPv4 range.
+func (f *Filled) expectUsableAddresses() {
 	ginkgo.GinkgoHelper()
 	for _, addr := range f.All() {
 		Expect(addr, check.As("a dynamically allocated cluster IP").After(AfterFill)).To(check.BeInRange(f.cidr))
@@ -38,7 +38,7 @@ func (f *Filled) ExpectFree() {
 	}
 }
 
-func (f *Filled) expectDistinct() {
+func (f *Filled) expectDistinctAddresses() {
 	ginkgo.GinkgoHelper()
 	seen := map[netip.Addr]bool{}
 	for _, addr := range f.All() {
@@ -47,7 +47,7 @@ func (f *Filled) expectDistinct() {
 	}
 }
 
-func (f *Filled) expectUpperFirst() {
+func (f *Filled) expectUpperBandFirst() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
 	addrs := f.All()[:min(upper, len(f.All()))]
@@ -79,8 +79,8 @@ func (f *Filled) wrongOffsetSubject() *check.Subject {
 	return check.As("the lower band of a /%d (%s)", f.cidr.Bits(), f.cidr).After(dynamicCreatesFormat, len(all)).Expected("%d addresses", f.bands.Offset).Observed("%d", size)
 }
 
-// expectLowerNext asserts that all addresses allocated after the upper band are in the lower band.
-func (f *Filled) expectLowerNext() {
+// expectLowerBandNext asserts that all addresses allocated after the upper band are in the lower band.
+func (f *Filled) expectLowerBandNext() {
 	ginkgo.GinkgoHelper()
 	upper := f.FreeIn(check.Upper)
 	addrs := f.All()[min(upper, len(f.All())):]
@@ -103,7 +103,7 @@ func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	for i := len(all) - 2; i >= 0; i-- {
 		firstLower[i] = min(firstLower[i], firstLower[i+1])
 	}
-	lastReceived, lastSent := 0, 0 // the latest response and request among the higher addresses, as indexes into all
+	lastReceived, lastSent := 0, 0 // among the higher addresses, the position in allocation order of the last response and of the last request
 	for size := 1; size < len(all); size++ {
 		i := order[size-1]
 		lastReceived, lastSent = max(lastReceived, i), max(lastSent, i-f.overtakenCounts[i])
@@ -141,31 +141,31 @@ func (f *Filled) ExpectComplete() {
 // requirements that state where the bands lie and how large they are.
 func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	ginkgo.GinkgoHelper()
-	f.expectValid()
+	f.expectValidAddresses()
 	divided, overlapping := f.splitsHighThenLow()
 	if overlapping {
 		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
 	}
 	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the order is right, so only the boundary can be wrong
-		check.Deciding(func() { f.expectUpperFirst(); f.expectLowerNext() }, boundsIDs...)
+		check.Deciding(func() { f.expectUpperBandFirst(); f.expectLowerBandNext() }, boundsIDs...)
 		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // both order requirements hold, because the boundary assertions above passed
 	} else {
-		check.Deciding(f.expectUpperFirst, spec.AllocUpperBandFirst)
-		check.Deciding(f.expectLowerNext, spec.AllocLowerBandAfterUpper)
-		if len(f.All()) >= f.FreeIn(check.Upper) { // a fill that ended earlier has not seen where the bands meet
+		check.Deciding(f.expectUpperBandFirst, spec.AllocUpperBandFirst)
+		check.Deciding(f.expectLowerBandNext, spec.AllocLowerBandAfterUpper)
+		if len(f.All()) >= f.FreeIn(check.Upper) { // a fill that stopped within the upper band says nothing about the boundary between the bands
 			check.Shown(boundsIDs...)
 		}
 	}
 	check.Deciding(func() { f.expectCompleteIn(check.Lower) }, spec.AllocLowerBandAfterUpper)
 }
 
-// expectValid asserts that every allocated address is a usable address of the CIDR, was free, and went to only one Service.
-func (f *Filled) expectValid() {
+// expectValidAddresses asserts that every allocated address is a usable address of the CIDR, was free, and went to only one Service.
+func (f *Filled) expectValidAddresses() {
 	ginkgo.GinkgoHelper()
 	check.Deciding(f.expectInRange, spec.AllocDynamicInRange)
-	check.Deciding(f.expectUsable, spec.AllocDynamicNotNetworkOrBroadcast)
+	check.Deciding(f.expectUsableAddresses, spec.AllocDynamicNotNetworkOrBroadcast)
 	check.Deciding(f.ExpectFree, spec.AllocDynamicFree)
-	check.Deciding(f.expectDistinct, spec.AllocUnique)
+	check.Deciding(f.expectDistinctAddresses, spec.AllocUnique)
 }
 
 // ExpectExhausted asserts that a create was rejected once the CIDR was full, and that a headless Service is still accepted.

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// A server that reuses the last released value first never leaves the upper band in a sample of dynamic allocations. So these
-// functions release a lower-band value just before a dynamic allocation. Other checks test that the requests are accepted.
+// A server that always reuses the last released IP or port never leaves the upper band in a sample of dynamic allocations. To expose such a server,
+// these functions release a lower-band value just before a dynamic allocation. They ignore rejected requests, which other checks cover.
 
 func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
 	cidr, ip := Primary(cp), cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0]
@@ -20,7 +20,7 @@ func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
 	}
 	cp.Delete(ctx, lower.Service.Name)
 	if next := cp.Create(ctx, check.Service(cp.Name("next"), check.Unserved())); ClusterIP(next) == ip {
-		reportRecycled(cp, next, RoomIn(ctx, cp, cidr), spec.AllocUpperBandFirst)
+		reportLowerBandReuse(cp, next, RoomIn(ctx, cp, cidr), spec.AllocUpperBandFirst)
 	}
 }
 
@@ -35,13 +35,13 @@ func allocateAfterLowerPort(ctx context.Context, cp *check.ControlPlane, room fu
 	}
 	cp.Delete(ctx, lower.Service.Name)
 	if next := cp.Create(ctx, check.Service(cp.Name("next"), check.Unserved(), WithNodePorts(1))); next.Accepted() && slices.Contains(NodePorts(next.Service), port) {
-		reportRecycled(cp, next, room(), spec.AllocNodePortUpperBandFirst)
+		reportLowerBandReuse(cp, next, room(), spec.AllocNodePortUpperBandFirst)
 	}
 }
 
-// reportRecycled reports that the server reused a just-released lower-band value. The check continues. The band invariant would miss
-// this, because it counts every sampled value as still in use, and a later failure of the check can suppress its finding.
-func reportRecycled(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
+// reportLowerBandReuse reports that the server reused a lower-band value that had just been released, and lets the check continue. The general band
+// invariant would miss this: it counts every sampled value as still in use, and a later failure of the check can suppress its finding.
+func reportLowerBandReuse(cp *check.ControlPlane, next check.Response, free Room, order spec.ID) {
 	free.Need()
 	for _, v := range cp.Trial(func() {
 		cp.Violated(next, check.Violation{

@@ -141,9 +141,9 @@ func deleteShard(ctx context.Context, cp *check.ControlPlane, client int, delete
 	}
 }
 
-// abortIfReserved ends the check as unknown if a Service got an address that an IPAddress object reserves. Another
-// requirement covers that, and it invalidates the counts.
-func (f *Filled) abortIfReserved() {
+// abortIfReservationIgnored ends the check as unknown if a Service got an address that an IPAddress object reserves. Another
+// requirement covers that bug, which would make this check's counts wrong.
+func (f *Filled) abortIfReservationIgnored() {
 	ginkgo.GinkgoHelper()
 	if i := slices.IndexFunc(f.All(), func(addr netip.Addr) bool { return f.reservedAddrs[addr] }); i >= 0 {
 		check.Abort("%s was allocated although an IPAddress object reserves it (%s), so counts for a partly reserved Service CIDR would be unreliable", f.All()[i], spec.AllocIPAddressReserves)

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Room is the number of free addresses or node ports in each band.
+// Room holds the number of free addresses or node ports in each band of a range.
 type Room struct {
 	rangeName          string
 	freeInLower, Upper int

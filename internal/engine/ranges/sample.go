@@ -36,7 +36,7 @@ func sampleAddresses(ctx context.Context, cp *check.ControlPlane, n int) (addrs 
 // no fixed order. An address outside the band fails the first list of requirements, and a non-random sample fails the second list.
 func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, spread ...spec.ID) {
 	b := check.BandsOf(cp.CIDR())
-	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // a uniform sample of this size reaches every quarter
+	missed := math.Log(check.FalseAlarm/4) / math.Log(3./4) // the sample size at which a uniform allocator almost certainly reaches every quarter of the band
 	n := max(int(math.Ceil(missed)), check.OrderedBy())
 	if b.DynamicCount().Cmp(big.NewInt(int64(3*n))) < 0 {
 		check.NeedOtherServiceCIDR("of at least a /24", "Service CIDR %s is too small to sample", cp.CIDR())
@@ -61,14 +61,14 @@ func ExpectRandom(ctx context.Context, cp *check.ControlPlane, band []spec.ID, s
 	}, band...)
 	check.Deciding(func() {
 		if len(addrs) >= n {
-			expectUnordered(addrs)
-			expectSpread(cp.CIDR(), addrs)
+			expectUnorderedAddresses(addrs)
+			expectSpreadOverBand(cp.CIDR(), addrs)
 			check.Shown(spec.AllocDynamicRandom)
 		}
 	}, spread...)
 }
 
-func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
+func expectSpreadOverBand(cidr netip.Prefix, addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	b := check.BandsOf(cidr)
 	quarter := new(big.Int).Div(b.DynamicCount(), big.NewInt(4))
@@ -80,7 +80,7 @@ func expectSpread(cidr netip.Prefix, addrs []netip.Addr) {
 	}
 }
 
-func expectUnordered(addrs []netip.Addr) {
+func expectUnorderedAddresses(addrs []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	descending := func(a, b netip.Addr) int { return b.Compare(a) }
 	Expect(slices.IsSortedFunc(addrs, netip.Addr.Compare), InOrder("cluster IPs", "ascending", addrs)).To(BeFalse(), "%d addresses were dynamically allocated in ascending order: %v", len(addrs), addrs)
@@ -123,7 +123,7 @@ func distinctAddresses(addrs []netip.Addr) (different []netip.Addr) {
 	return different
 }
 
-// ExpectCappedNodePortBand allocates node ports until it gets one that the lower band would cover if it had no maximum.
+// ExpectCappedNodePortBand tests that the lower band has a maximum size. It allocates node ports until it gets one that an uncapped band would include.
 func ExpectCappedNodePortBand(ctx context.Context, cp *check.ControlPlane) {
 	first, last := cp.NodePorts()
 	size, lower := last-first+1, check.NodePortBand(first, last)
@@ -134,5 +134,5 @@ func ExpectCappedNodePortBand(ctx context.Context, cp *check.ControlPlane) {
 	bounds := newPortSample(fmt.Sprintf("node port range %d-%d", first, last), first, last, ports, nil)
 	check.InPart(bounds.recordBounds(), spec.AllocNodePortBandOffset)
 	bounds.expectReachesStaticBand()
-	check.Asserted() // the band invariant has already checked that no port is too low
+	check.Asserted() // mark the check as having asserted: the general band invariant has already tested that no port is too low
 }

@@ -54,5 +54,5 @@ const IPAddresses = "/apis/networking.k8s.io/v1/ipaddresses"
 // seconds (deletionGracePeriod in servicecidrs_controller.go, v1.37.1).
 const CIDRDeletion = 30 * time.Second
 
-// ReuseLag is how long dynamic allocation may overlook a release. kube-apiserver looks for free addresses in an informer.
+// ReuseLag is how long dynamic allocation may overlook a released address, because kube-apiserver looks for free addresses in an informer cache.
 const ReuseLag = 5 * time.Second

@@ -16,8 +16,8 @@ import (
 // upperReleaseCount is how many upper-band addresses are released: several, because a server may delay reuse of the latest ones.
 const upperReleaseCount = 8
 
-// largestFillInBandOrder returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. A
-// wrong offset in another ServiceCIDR must not hide a wrong order.
+// largestFillInBandOrder returns the largest added ServiceCIDR whose upper band was allocated first and is full, or nil. It skips the
+// other ServiceCIDRs, so that a wrong offset in one of them does not prevent the test of the band order.
 func largestFillInBandOrder(fills []*Filled) *Filled {
 	for _, f := range slices.Backward(fills) {
 		if len(f.sequentialAddrs) > unreservedCount && !slices.ContainsFunc(f.sequentialAddrs[:upperReleaseCount], f.bands.InStatic) {
@@ -27,8 +27,9 @@ func largestFillInBandOrder(fills []*Filled) *Filled {
 	return nil
 }
 
-// lowerAddressAfterRelease frees addresses in the full upper band of an added ServiceCIDR. If the server still allocates from the lower band
-// after ReuseLag, although a freed address can be requested explicitly, it returns the last lower-band address. Otherwise it returns the zero Addr.
+// lowerAddressAfterRelease frees addresses in the full upper band of an added ServiceCIDR, and watches whether the server returns to that band. If
+// the server keeps using the lower band after ReuseLag, although a freed address can be requested explicitly, it returns the last address
+// that the server allocated. Otherwise it returns the zero Addr.
 func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.ControlPlane) (lower netip.Addr) {
 	ginkgo.GinkgoHelper()
 	owners := cp.AddressOwners(ctx, f.cidr)
@@ -37,9 +38,9 @@ func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.Control
 			cp.Delete(ctx, path.Base(owners[addr]))
 		}
 	}
-	// The lower band may be full too. Free some lower-band addresses, and allocate from it once more before the upper band gets room.
+	// The lower band may be full too, so free some of its addresses. Then have the server allocate one of them, just before the upper band gets room.
 	release(f.sequentialAddrs[max(unreservedCount, len(f.sequentialAddrs)-upperReleaseCount):])
-	f.allocateOnce(ctx, cp)
+	f.allocateOneAddress(ctx, cp)
 	release(f.sequentialAddrs[:upperReleaseCount])
 	lag := ReuseLag
 	if cp.Simulated() {
@@ -49,7 +50,7 @@ func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.Control
 		if time.Now().After(deadline) {
 			late++
 		}
-		lower = f.allocateOnce(ctx, cp)
+		lower = f.allocateOneAddress(ctx, cp)
 		if !lower.IsValid() || !f.bands.InStatic(lower) {
 			return netip.Addr{}
 		}
@@ -60,8 +61,8 @@ func (f *Filled) lowerAddressAfterRelease(ctx context.Context, cp *check.Control
 	return lower
 }
 
-// allocateOnce creates and deletes Services until one gets an address of the added ServiceCIDR. It returns that address, or the zero Addr.
-func (f *Filled) allocateOnce(ctx context.Context, cp *check.ControlPlane) netip.Addr {
+// allocateOneAddress creates and deletes Services until one gets an address of the added ServiceCIDR. It returns that address, or the zero Addr.
+func (f *Filled) allocateOneAddress(ctx context.Context, cp *check.ControlPlane) netip.Addr {
 	ginkgo.GinkgoHelper()
 	for range check.TrialsUntil(minCIDRShare) {
 		a := cp.Create(ctx, check.Service(cp.Name("again"), check.Unserved()))

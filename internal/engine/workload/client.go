@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/history"
 )
 
-// client sends one request at a time.
+// client is one API client of a workload. It sends one request at a time.
 type client struct {
 	*Run
 	id, server    int
@@ -93,7 +93,7 @@ func (c *client) sendRandomRequest(ctx context.Context) {
 	roll, live := c.random.IntN(100), c.changeableServices()
 	some := func() *ownedService { return live[c.random.IntN(len(live))] }
 	creates := 55 // the switch below may create a Service if roll is under this threshold
-	if c.startedCount.Load()/phaseLength%2 == 0 {
+	if c.startedRequestCount.Load()/phaseLength%2 == 0 {
 		creates = 94
 	}
 	switch now := c.now(); {
@@ -102,14 +102,14 @@ func (c *client) sendRandomRequest(ctx context.Context) {
 		// and exits after a minute if concurrent creates disturb that. If it sees a Service before its IPAddress, re-creating the
 		// IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries to write the
 		// node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
-		c.startedCount.Add(-1)
+		c.startedRequestCount.Add(-1)
 		c.readRecentService(ctx)
 	case roll < 2:
 		c.list(ctx)
 	case roll < 20:
 		c.readRecentService(ctx)
 	case roll < 22 && c.id == 0 && c.togglesCIDR:
-		c.toggleCIDR(ctx)
+		c.toggleAddedCIDR(ctx)
 	case roll < 30 && c.servers[0].Claims(spec.FeatureDryRun):
 		c.dryRun(ctx, live)
 	case len(live) == 0 || roll < creates && len(live) < c.maxServices:
@@ -169,17 +169,17 @@ func newService(name, specification string) string {
 
 func specPatch(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
-// writeEffects returns the effects of a create or update to state f, and applies them to the client's view of the Service.
-func (c *client) writeEffects(o *history.Operation, a check.Response, own *ownedService, f *state, requestedValue string) []history.Effect {
+// effectsOfWrite returns the effects of a create or update to state f, and applies them to the client's view of the Service.
+func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *ownedService, f *state, requestedValue string) []history.Effect {
 	gains := f.poolsGained(own.heldValues)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
-		return nil // a server that has just restarted may not have loaded its ranges yet
+		return nil // the rejection proves nothing: a restarted server may not have loaded its ranges yet
 	case !a.Accepted() && requestedValue != "":
 		if c.isRequestable(requestedValue) {
 			return []history.Effect{history.Refuse(requestedValue, own.name)}
 		}
-		return nil // the added ServiceCIDR may not have existed
+		return nil // the rejection proves nothing: the added ServiceCIDR may not have existed at the time
 	case !a.Accepted():
 		for _, p := range gains {
 			if p.upperBand != nil {
@@ -194,7 +194,7 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 	}
 	before, heldValues := c.registerValue(own), c.valuesHeldBy(a.Service)
 	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, c.registerValueFor(heldValues))}
-	if !f.matchesHoldings(heldValues, requestedValue) {
+	if !f.matchesHeldValues(heldValues, requestedValue) {
 		effects = []history.Effect{impossibleEffect(serviceRegister(own.name))}
 	}
 	for _, r := range own.heldValues {
@@ -218,8 +218,8 @@ func (c *client) writeEffects(o *history.Operation, a check.Response, own *owned
 	return effects
 }
 
-// matchesHoldings reports whether heldValues contains exactly one value from each pool of f, including requestedValue if that is set.
-func (f *state) matchesHoldings(heldValues []string, requestedValue string) bool {
+// matchesHeldValues reports whether heldValues contains exactly one value from each pool of f, including requestedValue if that is set.
+func (f *state) matchesHeldValues(heldValues []string, requestedValue string) bool {
 	if len(heldValues) != len(f.pools) || requestedValue != "" && !slices.Contains(heldValues, requestedValue) {
 		return false
 	}
@@ -241,7 +241,7 @@ func (c *client) create(ctx context.Context, f *state, requestedValue string) {
 		c.services = append(c.services, own)
 		return
 	}
-	c.addOperation(o, c.writeEffects(o, a, own, f, requestedValue)...)
+	c.addOperation(o, c.effectsOfWrite(o, a, own, f, requestedValue)...)
 	if own.isGone {
 		return
 	}
@@ -259,7 +259,7 @@ func (c *client) updateService(ctx context.Context, own *ownedService, f *state,
 		own.lostRequest = &lostRequest{o, f, requestedValue}
 		return
 	}
-	c.addOperation(o, c.writeEffects(o, a, own, f, requestedValue)...)
+	c.addOperation(o, c.effectsOfWrite(o, a, own, f, requestedValue)...)
 }
 
 func (c *client) delete(ctx context.Context, own *ownedService) {
@@ -362,7 +362,7 @@ func (c *client) dryRun(ctx context.Context, live []*ownedService) {
 	}
 }
 
-func (c *client) toggleCIDR(ctx context.Context) {
+func (c *client) toggleAddedCIDR(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if c.addedCIDRName != "" {
 		c.removeCIDR(ctx)

@@ -26,7 +26,7 @@ type ipAddressEvent struct {
 	ip   *networkingv1.IPAddress
 }
 
-// watchIPAddresses records the events of all IPAddress objects, if the server has that API.
+// only the first server is ever restarted, so watch through the last one
 func (s *Run) watchIPAddresses(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	last := s.servers[len(s.servers)-1] // this server is never restarted
@@ -61,7 +61,7 @@ func (s *Run) watchIPAddresses(ctx context.Context) {
 	}()
 }
 
-// recordIPAddressEvents adds the watch events of the IPAddress object for ip to the report's evidence.
+// recordIPAddressEvents adds the watch events of the given IP's IPAddress object to the evidence in the report.
 func (s *Run) recordIPAddressEvents(ip string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -49,7 +49,7 @@ func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *
 	return s
 }
 
-// Run is the history of a workload. Only the client that created a Service changes it, but all clients read it. A
+// Run holds the recorded history of a workload. Only the client that created a Service changes it, but all clients read it. A
 // rejected request never holds a value, even briefly, so every conflict is with an accepted request.
 type Run struct {
 	*Workload
@@ -59,14 +59,14 @@ type Run struct {
 	duration        time.Duration
 	sentCount       int
 
-	startedCount    atomic.Int64 // requests started
-	unansweredCount atomic.Int64 // requests without a response
-	rangeFullCount  atomic.Int64 // requests rejected because the range was full
-	lowerBandCount  atomic.Int64 // dynamic allocations from the lower band
-	mu              sync.Mutex
-	history         history.History
-	serviceNames    []string   // the names of all Services created so far
-	outages         []timeSpan // when the first server was down
+	startedRequestCount atomic.Int64 // requests started
+	unansweredCount     atomic.Int64 // requests without a response
+	rangeFullCount      atomic.Int64 // requests rejected because the range was full
+	lowerBandCount      atomic.Int64 // dynamic allocations from the lower band
+	mu                  sync.Mutex
+	history             history.History
+	serviceNames        []string   // the names of all Services created so far
+	outages             []timeSpan // when the first server was down
 	// minAgeForUpdate is how old a Service must be before an update gives it an address. kube-apiserver may take the
 	// address away from a Service that was created in the same second, which AllocUpgradeSecondaryUnique covers.
 	minAgeForUpdate    time.Duration
@@ -81,7 +81,7 @@ type timeSpan struct{ from, to time.Duration }
 func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, servers ...*check.ControlPlane) *Run {
 	ginkgo.GinkgoHelper()
 	cp := servers[0]
-	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // Claims records the use of a feature; call it now, so that the report does not depend on the seed
+	for _, f := range []string{spec.FeatureDryRun, spec.FeatureExternalName} { // cp.Claims also records that the check uses a feature; call it up front, so that the report does not depend on the seed
 		cp.Claims(f)
 	}
 	s := &Run{Workload: what(cp), servers: servers}
@@ -99,7 +99,7 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 	return s
 }
 
-// isRequestable reports whether register is an address or node port that clients request. The added ServiceCIDR is excluded.
+// isRequestable reports whether the given address or node port is one that clients request. Addresses of the added ServiceCIDR do not count.
 func (s *Run) isRequestable(register string) bool {
 	return slices.ContainsFunc(s.pools, func(p *valuePool) bool { return slices.Contains(p.requestable, register) })
 }
@@ -136,7 +136,7 @@ func (s *Run) execute(ctx context.Context, halfwayAction func()) {
 		}
 		defer turn() // unblock the goroutine that waits for the halfway point, even if a client fails
 		for ctx.Err() == nil && s.now()-begun-s.downTime() < maxDuration {
-			n := s.startedCount.Add(1)
+			n := s.startedRequestCount.Add(1)
 			if n >= maxOperations/2 || s.now()-begun > maxDuration/2 {
 				turn()
 			}
@@ -205,9 +205,9 @@ func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	}
 }
 
-func serviceRegister(name string) string { return servicePrefix + name }
+func serviceRegister(name string) string { return serviceRegisterPrefix + name }
 
-const servicePrefix = "Service "
+const serviceRegisterPrefix = "Service "
 
 // holderSeparator joins the Services that hold one value at the same time, or the values that one Service holds.
 const holderSeparator = " and "
@@ -220,7 +220,7 @@ func impossibleEffect(register string) history.Effect {
 // registerValueFor returns the value of the register of a Service that holds these addresses or node ports.
 func (s *Run) registerValueFor(heldValues []string) string {
 	if len(heldValues) == 0 {
-		return s.emptyDescription
+		return s.noValuesDescription
 	}
 	return strings.Join(heldValues, holderSeparator)
 }

@@ -15,23 +15,24 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Validate fails requirement id unless the history is linearizable. A wrong read during an update that releases a value fails another requirement.
+// Validate fails the given requirement unless the history is linearizable. One kind of violation is reported under AllocUpdateFreesWhenStored
+// instead: a wrong read of an IP or node port while an update is releasing it.
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, ip := range s.recreatedAddresses(ctx) {
-		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // ignore this address; another requirement tests that it stays free
+		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // exempt this address from the linearizability test; another requirement tests that it stays free
 	}
 	check.Record("responses", "%s", s.summarizeResponses())
 	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.duration.Seconds(), float64(s.sentCount)/s.duration.Seconds())
 	began := time.Now()
 	s.validateBands()
-	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // if this fails, checking the unfiltered history would only repeat the failure
+	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // the second test, on the whole history, runs only if the first passes, or it would repeat the failure
 		s.expectLinearizable(&s.history, spec.AllocUpdateFreesWhenStored)
 	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
 }
 
-// validateBands asserts that the upper band was used first. It runs before the linearizability tests, which kube-apiserver is known to fail.
+// validateBands asserts that the upper band was used first. It runs before the linearizability tests, because kube-apiserver is known to fail those.
 func (s *Run) validateBands() {
 	ginkgo.GinkgoHelper()
 	o, free := s.history.EarlyFallback(searchTimeLimit)
@@ -39,7 +40,7 @@ func (s *Run) validateBands() {
 		return
 	}
 	id := spec.AllocUpperBandFirst
-	if strings.HasPrefix(o.Fallback, portPrefix) {
+	if strings.HasPrefix(o.Fallback, portRegisterPrefix) {
 		id = spec.AllocNodePortUpperBandFirst
 	}
 	observed := fmt.Sprintf("%s, although %d values of the upper band were free throughout, such as %s", o.Fallback, len(free), free[0])
@@ -86,7 +87,7 @@ func (s *Run) withoutReadsDuringRelease() *history.History {
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]
 		for _, e := range o.Effects {
-			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, servicePrefix) {
+			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, serviceRegisterPrefix) {
 				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], timeSpan{o.Begin, o.End})
 			}
 		}
@@ -126,8 +127,8 @@ func describeOperation(o *history.Operation, register string) string {
 	return fmt.Sprintf("client %d, %s %s: %s%s\n   %s", o.Client+1, formatOffset(o.Begin), end, o.Answer, describeListedHolder(o, register), o.Command)
 }
 
-// describeHolders applies if a list response showed one value in several Services. It describes the writes that allocated or
-// released that value, which u does not include.
+// describeHolders describes the writes that allocated or released a value that one list response showed in several Services.
+// The report needs them because u does not include those writes.
 func (s *Run) describeHolders(u *history.Unexplained) string {
 	var holders []string
 	for _, e := range u.Last.Effects {
@@ -168,7 +169,7 @@ func (s *Run) summarizeResponses() string {
 			switch {
 			case e.Others:
 				conflicts++
-			case e.From == history.Free && e.To != history.Free && !strings.HasPrefix(e.Register, servicePrefix):
+			case e.From == history.Free && e.To != history.Free && !strings.HasPrefix(e.Register, serviceRegisterPrefix):
 				given++
 			}
 		}

@@ -20,9 +20,9 @@ import (
 type Workload struct {
 	states []*state
 	pools  []*valuePool
-	// valuesHeldBy returns the addresses or node ports of a Service. emptyDescription describes a Service that has none.
-	valuesHeldBy     func(*corev1.Service) []string
-	emptyDescription string
+	// valuesHeldBy returns the addresses or node ports of a Service. noValuesDescription describes a Service that has none.
+	valuesHeldBy        func(*corev1.Service) []string
+	noValuesDescription string
 	// maxServices limits the number of Services per client. It is high enough for the clients together to exhaust the range.
 	maxServices int
 	// togglesCIDR is whether a client repeatedly creates and deletes an added ServiceCIDR.
@@ -40,7 +40,7 @@ type valuePool struct {
 
 // state is one configuration of a Service, such as single-stack or ExternalName.
 type state struct {
-	pools       []*valuePool // a Service in this state holds one value from each pool
+	pools       []*valuePool // the pool from which a Service without a cluster IP or node port may request one
 	requestable *valuePool   // the pool from which a Service that holds no values yet may request one
 	nextStates  []*state     // the states that the Service can change to
 	// weight is the relative share of creates that use this state.
@@ -90,8 +90,8 @@ func addressesOf(first, last netip.Addr) (all []string) {
 	return all
 }
 
-// rangePool returns the pool of a Service CIDR that is small enough to track every address.
-func rangePool(cidr netip.Prefix, added ...netip.Prefix) *valuePool {
+// exhaustiblePool returns the pool of a Service CIDR that is small enough to track every address.
+func exhaustiblePool(cidr netip.Prefix, added ...netip.Prefix) *valuePool {
 	bands := check.BandsOf(cidr)
 	ranges := append([]netip.Prefix{cidr}, added...)
 	p := &valuePool{requestable: addressesOf(bands.First, bands.Last), upperBand: []string{}}
@@ -154,12 +154,12 @@ func externalNameState() *state {
 // ClusterIPs returns a workload whose Services change between the types ClusterIP and ExternalName.
 func ClusterIPs(cp *check.ControlPlane) *Workload {
 	added := netip.MustParsePrefix(addedCIDR)
-	addresses := rangePool(cp.CIDR(), added)
+	addresses := exhaustiblePool(cp.CIDR(), added)
 	address := &state{
 		weight: 11, pools: []*valuePool{addresses}, requestable: addresses,
 		specJSON: func(_ []string, requestedValue string) string { return clusterIPSpec(requestedValue, "") },
 	}
-	p := &Workload{states: []*state{address}, pools: []*valuePool{addresses}, valuesHeldBy: addressesHeld, emptyDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
+	p := &Workload{states: []*state{address}, pools: []*valuePool{addresses}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalNameState()
 		alias.nextStates, address.nextStates = []*state{address}, []*state{alias}
@@ -171,7 +171,7 @@ func ClusterIPs(cp *check.ControlPlane) *Workload {
 // DualStack returns a workload whose Services change between single-stack and dual-stack. The primary Service CIDR is small.
 // A requested address is always the first to be allocated, so a rejected request never briefly holds an address that other clients request.
 func DualStack(cp *check.ControlPlane) *Workload {
-	small, large := rangePool(cp.CIDRs()[0]), largePool(cp.CIDRs()[1])
+	small, large := exhaustiblePool(cp.CIDRs()[0]), largePool(cp.CIDRs()[1])
 	families := func(policy corev1.IPFamilyPolicy, families ...corev1.IPFamily) string {
 		var quoted []string
 		for _, f := range families {
@@ -202,7 +202,7 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
 	oneFirst, oneSecond := single(first, small), single(second, large)
 	firstOfTwo, secondOfTwo := dual(small, []*valuePool{small, large}, first, second), dual(nil, []*valuePool{large, small}, second, first)
-	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*valuePool{small, large}, valuesHeldBy: addressesHeld, emptyDescription: "type ExternalName", maxServices: 16}
+	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*valuePool{small, large}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 16}
 	oneFirst.nextStates, firstOfTwo.nextStates = []*state{firstOfTwo}, []*state{oneFirst}
 	oneSecond.nextStates, secondOfTwo.nextStates = []*state{secondOfTwo}, []*state{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
@@ -216,23 +216,23 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	return p
 }
 
-// portPrefix starts the register name of a node port.
-const portPrefix = "node port "
+// portRegisterPrefix starts the register name of a node port.
+const portRegisterPrefix = "node port "
 
 // NodePorts returns a workload whose Services gain, change and lose a node port.
 func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
-	ports := &valuePool{contains: func(register string) bool { return strings.HasPrefix(register, portPrefix) }, upperBand: []string{}}
+	ports := &valuePool{contains: func(register string) bool { return strings.HasPrefix(register, portRegisterPrefix) }, upperBand: []string{}}
 	for port := first; port <= last; port++ {
-		ports.requestable = append(ports.requestable, fmt.Sprint(portPrefix, port))
+		ports.requestable = append(ports.requestable, fmt.Sprint(portRegisterPrefix, port))
 		if port >= first+check.NodePortBand(first, last) {
-			ports.upperBand = append(ports.upperBand, fmt.Sprint(portPrefix, port))
+			ports.upperBand = append(ports.upperBand, fmt.Sprint(portRegisterPrefix, port))
 		}
 	}
 	open := &state{weight: 11, pools: []*valuePool{ports}, requestable: ports, specJSON: func(_ []string, requestedValue string) string {
 		named := ""
 		if requestedValue != "" {
-			named = `,"nodePort":` + strings.TrimPrefix(requestedValue, portPrefix)
+			named = `,"nodePort":` + strings.TrimPrefix(requestedValue, portRegisterPrefix)
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
@@ -240,10 +240,10 @@ func NodePorts(cp *check.ControlPlane) *Workload {
 		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
 	}}
 	open.nextStates, inside.nextStates = []*state{inside, open}, []*state{open}
-	return &Workload{states: []*state{open, inside}, pools: []*valuePool{ports}, emptyDescription: "no node port", maxServices: 20, valuesHeldBy: func(svc *corev1.Service) (held []string) {
+	return &Workload{states: []*state{open, inside}, pools: []*valuePool{ports}, noValuesDescription: "no node port", maxServices: 20, valuesHeldBy: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
-				held = append(held, fmt.Sprint(portPrefix, p.NodePort))
+				held = append(held, fmt.Sprint(portRegisterPrefix, p.NodePort))
 			}
 		}
 		return held

@@ -46,8 +46,8 @@ type pool struct {
 	lower, upper                                 []writes.Value
 	upperFirstID, lowerAfterUpperID, exhaustedID spec.ID
 	holders                                      map[writes.Value]string
-	// heldAtStart holds the values that unrelated Services had when the check started.
-	heldAtStart map[writes.Value]bool
+	// valuesHeldAtStart holds the values that unrelated Services had when the check started.
+	valuesHeldAtStart map[writes.Value]bool
 }
 
 func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
@@ -69,9 +69,9 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 		}
 		offset = b.Offset
 	}
-	p.heldAtStart = valuesInUse(ctx, cp)
+	p.valuesHeldAtStart = valuesInUse(ctx, cp)
 	free := func(values []writes.Value) []writes.Value {
-		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.heldAtStart[v] })
+		return slices.DeleteFunc(slices.Clone(values), func(v writes.Value) bool { return p.valuesHeldAtStart[v] })
 	}
 	p.lower, p.upper = free(all[:offset]), free(all[offset:])
 	if min(len(p.lower), len(p.upper)) <= nearlyFullFreeCount {
@@ -106,7 +106,7 @@ func (p *pool) release(ctx context.Context, values []writes.Value) {
 	}
 }
 
-// expectAllocations allocates dynamically with every kind of request and verb. It expects values from the given band, or rejections if that is nil.
+// expectAllocations makes the server allocate with every kind of request and verb. It expects values from the given band, or rejections if band is nil.
 func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
 	check.Deciding(func() {
 		if band != nil {
@@ -191,16 +191,16 @@ func (p *pool) allocatesWrongly(ctx context.Context, requestCase plan.Case, id s
 	for _, value := range values {
 		v.Observed, v.Kind = value.String(), bug.WrongValue
 		switch {
-		case p.holders[value] != "" || p.heldAtStart[value]:
+		case p.holders[value] != "" || p.valuesHeldAtStart[value]:
 			v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id)
 			v.Observed += ", which another Service holds"
 			if value.Port != 0 {
 				v.Breaks = ids(spec.APINodePortInUse, spec.APINodePortAssigned)
 			}
-			if p.heldAtStart[value] {
+			if p.valuesHeldAtStart[value] {
 				v.Formerly = ids(spec.AllocDynamicInRange)
 			}
-		case slices.Contains(band, value), id != p.upperFirstID && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // the value had leaked, and has been repaired
+		case slices.Contains(band, value), id != p.upperFirstID && (slices.Contains(p.upper, value) || slices.Contains(p.lower, value)): // accept it: the value is in the expected band, or had leaked and has been repaired since
 			continue
 		case !slices.Contains(p.lower, value):
 			v.Breaks = ids(spec.AllocDynamicInRange, spec.AllocDynamicNotNetworkOrBroadcast, spec.AllocDynamicFree)

@@ -18,20 +18,22 @@ import (
 func ids(list ...spec.ID) []spec.ID { return list }
 
 type obstacle struct {
-	what   string
-	id     spec.ID
-	byVerb map[plan.Verb]spec.ID
+	description       string
+	id                spec.ID
+	requirementByVerb map[plan.Verb]spec.ID
 }
 
 var obstacles = map[plan.Obstacle]obstacle{
-	plan.InvalidField: {what: "an invalid label and sessionAffinity", id: spec.APIPatchValidation, byVerb: map[plan.Verb]spec.ID{plan.Update: spec.APILabelSyntax, plan.Replace: spec.APILabelSyntax}},
-	plan.PortInUse:    {what: "a node port that another Service holds", id: spec.APINodePortInUse},
-	plan.StaleVersion: {what: "a stale resourceVersion", id: spec.APIStalePatch, byVerb: map[plan.Verb]spec.ID{plan.Update: spec.APIStaleUpdate, plan.Delete: spec.APIDeletePreconditions}},
-	plan.WrongUID:     {what: "another UID", id: spec.APIUidImmutable},
-	plan.OtherManager: {what: "a field that another manager owns", id: spec.APIApplyConflict},
+	plan.InvalidField: {description: "an invalid label and sessionAffinity", id: spec.APIPatchValidation, requirementByVerb: map[plan.Verb]spec.ID{plan.Update: spec.APILabelSyntax, plan.Replace: spec.APILabelSyntax}},
+	plan.PortInUse:    {description: "a node port that another Service holds", id: spec.APINodePortInUse},
+	plan.StaleVersion: {description: "a stale resourceVersion", id: spec.APIStalePatch, requirementByVerb: map[plan.Verb]spec.ID{plan.Update: spec.APIStaleUpdate, plan.Delete: spec.APIDeletePreconditions}},
+	plan.WrongUID:     {description: "another UID", id: spec.APIUidImmutable},
+	plan.OtherManager: {description: "a field that another manager owns", id: spec.APIApplyConflict},
 }
 
-func (o obstacle) brokenRequirements(v plan.Verb) []spec.ID { return ids(cmp.Or(o.byVerb[v], o.id)) }
+func (o obstacle) brokenRequirements(v plan.Verb) []spec.ID {
+	return ids(cmp.Or(o.requirementByVerb[v], o.id))
+}
 
 func requirementsForAcceptance(c plan.Case) []spec.ID {
 	if c.Obstacle == plan.DryRun {
@@ -94,7 +96,7 @@ func (t *trial) requirementsForRejection(c plan.Case, request plan.Request, old 
 		return rule
 	}
 	switch {
-	case citesField(a, "spec.externalIPs"): // the change sets external IPs only to test another rule
+	case citesField(a, "spec.externalIPs"): // the server rejected the external IPs, which the change sets only as a means to test another rule
 		return ids(spec.APIExternalIPsValues)
 	case len(a.Fields()) == 0 && !isAllocationError(a): // the server did not understand the verb or patch type
 		return w.Verb
@@ -129,8 +131,8 @@ func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.
 	return ids(spec.APINodePortInUse, spec.APINodePortOwner)
 }
 
-// requirementsForDuplicate is like requirementsForConflict, but appends the requirements of the likely cause. The former stay first, so that
-// the report lists the failure under the behavior "conflicts".
+// requirementsForDuplicate returns the result of requirementsForConflict, followed by the requirements of the likely cause of the duplicate.
+// The conflict requirements come first, so that the report lists the failure under the behavior "conflicts".
 func (t *trial) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
 	breaks := requirementsForConflict(v, competitor)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
@@ -170,8 +172,8 @@ func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
-// requirementsForLeak returns the requirements that are broken if a value is refused although no Service holds it. A requirement of the
-// behavior "conflicts" comes first if the documentation has one, and the requirement of the changed field follows.
+// requirementsForLeak returns the requirements that are broken if a value is refused although no Service holds it. If one of them belongs to
+// the behavior "conflicts" in the report, it comes first. The requirement of the changed field follows.
 func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {
@@ -182,7 +184,7 @@ func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Servic
 	case c.Verb == plan.DeleteCollection:
 		return append(breaks, requirementsForExistence(c)...)
 	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
-		// Blame the finalizer first: if removing it alone leaked the value, shrinking would have reduced the case to that one change.
+		// Blame the finalizer requirement first. If a single change had leaked the value, shrinking would have reduced the case to that change.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)
 	case c.Change.Includes(plan.RemoveFinalizer) && after == nil:
 		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)

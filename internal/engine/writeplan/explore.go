@@ -14,8 +14,8 @@ import (
 const (
 	// historyStepCount is the length of a random history, which gives each of its Services about ten writes.
 	historyStepCount = 30
-	// maxFailures is how many histories may end in a known deviation or a failed SHOULD. Each such history may leak an IP or port.
-	maxFailures = 50
+	// maxFailedHistories is how many histories may end in a known deviation or a failed SHOULD. Each such history may leak an IP or port.
+	maxFailedHistories = 50
 )
 
 // Exploring returns the arguments of check.It for a check that sends random histories for the duration of --explore.
@@ -46,7 +46,7 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 		}
 		avoided.add(failed)
 		failures++
-		return failures < maxFailures
+		return failures < maxFailedHistories
 	})
 	check.Record("histories", "%d, with %d steps and %d requests by rivals; %d showed a known deviation or broke a SHOULD", histories, steps, r.competingRequestCount, failures)
 	for _, key := range slices.Sorted(maps.Keys(avoided)) {
@@ -60,7 +60,7 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 // those changes, so that one bug neither ends every history nor leaks a whole range.
 type triggersByViolation map[string][]*plan.Change
 
-// add records the violations of a failed history. For each violation, it keeps only the changes that the last step also includes.
+// add records the violations of a failed history. For each violation, it narrows the suspected changes to those that the history's last step includes.
 func (all triggersByViolation) add(failed *trial) {
 	var parts []*plan.Change
 	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {

@@ -16,10 +16,10 @@ import (
 // history is a sequence of writes to a few Services that compete for cluster IPs and node ports.
 type history struct {
 	steps []plan.Step
-	// drawNextStep, if set, draws further steps during the first run. It returns false once the history is long enough.
+	// drawNextStep, if set, picks a further random step during the first run. It returns false once the history is long enough.
 	drawNextStep func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
-	// probeAtEnd tests which Service holds each value only after the last step, which shortens the failure report.
-	probeAtEnd bool
+	// probesOnlyAtEnd postpones the test of who holds each IP and port until after the last step, which shortens the failure report.
+	probesOnlyAtEnd bool
 }
 
 // run sends the steps until one fails. It keeps only the steps that it has sent, so that a rerun sends the same requests.
@@ -38,7 +38,7 @@ func (h *history) run(ctx context.Context, t *trial) {
 		if !ok {
 			break
 		}
-		if state.send(ctx, step, !h.probeAtEnd || i == len(planned)-1) {
+		if state.send(ctx, step, !h.probesOnlyAtEnd || i == len(planned)-1) {
 			h.steps = append(h.steps, step)
 		}
 	}
@@ -48,17 +48,17 @@ func (h *history) run(ctx context.Context, t *trial) {
 func (h *history) isComposed() bool { return true }
 
 func (h *history) simplerVariants() (variants []experiment) {
-	if !h.probeAtEnd {
-		variants = append(variants, &history{steps: h.steps, probeAtEnd: true})
+	if !h.probesOnlyAtEnd {
+		variants = append(variants, &history{steps: h.steps, probesOnlyAtEnd: true})
 	}
 	for service := range plan.HistoryServices {
 		rest := slices.DeleteFunc(slices.Clone(h.steps), func(s plan.Step) bool { return s.Service == service })
 		if service != h.steps[len(h.steps)-1].Service && len(rest) < len(h.steps) {
-			variants = append(variants, &history{steps: rest, probeAtEnd: h.probeAtEnd})
+			variants = append(variants, &history{steps: rest, probesOnlyAtEnd: h.probesOnlyAtEnd})
 		}
 	}
 	for _, steps := range slices.Concat(shrink.Shorter(h.steps), shrink.Simpler(h.steps, plan.Step.Simpler)) {
-		variants = append(variants, &history{steps: steps, probeAtEnd: h.probeAtEnd})
+		variants = append(variants, &history{steps: steps, probesOnlyAtEnd: h.probesOnlyAtEnd})
 	}
 	return variants
 }
@@ -81,7 +81,7 @@ func (s *historyState) refreshCreatedServices() {
 	}
 }
 
-func (s *historyState) heldByOthers(service int) (values []writes.Value) {
+func (s *historyState) valuesOfOtherServices(service int) (values []writes.Value) {
 	for i, svc := range s.services {
 		if i != service {
 			values = append(values, writes.Held(svc)...)
@@ -127,7 +127,7 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 
 // write sends the request of a step, and returns the step's Service as stored afterward.
 func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
-	others := s.heldByOthers(step.Service)
+	others := s.valuesOfOtherServices(step.Service)
 	if s.env.Stored == nil {
 		if !s.supports(step.Case) || firstCommonValue(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
 			return nil, false
@@ -168,16 +168,16 @@ func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Val
 	if s.contestedValue == nil {
 		return true
 	}
-	// A server may skip the allocation for a Service that it is about to remove. And if one of two new cluster IPs is in use,
-	// kube-apiserver leaks the other, which separate checks test.
+	// Skip two conflicts whose result is uncertain. If the write removes the finalizer, the server may delete the Service without allocating.
+	// If the write needs two new cluster IPs and one is in use, kube-apiserver leaks the second IP; separate checks test that.
 	twoAddresses := s.contestedValue.IP.IsValid() && stored.Spec.Type == corev1.ServiceTypeExternalName && w.Requested.Spec.IPFamilyPolicy != nil
 	valid := c.Obstacle == plan.None && !c.Change.Includes(plan.RemoveFinalizer) && !twoAddresses
 	c.Obstacle = plan.ValueInUse
 	return valid
 }
 
-// preferValues makes the step request the last of the preferred values, if there are any: for one cluster IP of each family, and for the
-// first new node port. A request for the plan.Taken port gets others[taken].
+// preferValues makes the step request the last of the preferred values, if there are any. That applies to one cluster IP of each family, and to
+// the first new node port. If the step asks for a node port that is in use (plan.Taken), it gets the port of others[taken].
 func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
 	s.env.IP = func(purpose string, family corev1.IPFamily) string {

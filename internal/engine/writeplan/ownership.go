@@ -29,7 +29,7 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 			released = append(released, v)
 		}
 	}
-	granted := t.requestTogether(ctx, released)
+	granted := t.requestValuesTogether(ctx, released)
 	for _, v := range released {
 		if !slices.Contains(granted, v) {
 			t.expectFree(ctx, v, before, after)
@@ -37,9 +37,9 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 	}
 }
 
-// requestTogether saves requests by having one new Service request several released values, and returns the values granted. A rejection
-// is not a violation, because it does not show which value is taken. With isThorough, a trial asks for each value separately.
-func (t *trial) requestTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
+// requestValuesTogether has one new Service request several released values, which saves API calls, and returns the values granted. A rejection
+// is not a violation, because it does not show which value is taken. If t.isThorough is set, it sends nothing: each value is requested separately.
+func (t *trial) requestValuesTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
 	if t.isThorough {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Se
 				subject += ", by a Service of the same name in another namespace"
 			}
 			t.cp.Violated(a, check.Violation{Breaks: t.requirementsForDuplicate(v, owner, a.Service), Formerly: t.cases[0].Change.Needs, Subject: subject, Expected: "the request to be rejected"})
-			return // deleting the competing Service has released the value
+			return // stop here: deleting the competing Service has released the value, so further requests prove nothing
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *c
 			t.abandonSharedPort()
 		}
 		leak := check.Violation{Breaks: t.requirementsForLeak(v, before, after), Subject: subject, Within: releaseLag}
-		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier releases of the suite reported the requirement of the changed field
+		if leak.Breaks[0] == spec.AllocNodePortUpdateReleases { // earlier suite releases reported this leak under the changed field's requirement
 			leak.Formerly = leak.Breaks[1:]
 		}
 		t.recordRejection(a, leak)

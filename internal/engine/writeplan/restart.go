@@ -17,7 +17,7 @@ func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	for _, k := range plan.Kinds {
 		t := &trial{runner: r, restarted: true, keysNeedingRepeat: map[string]bool{}}
 		t.begin(ctx, plan.Case{Kind: k, Change: plan.AddLabel})
-		r.valuesToAvoid = nil // the ranges are small, so a spare value must be known to be free
+		r.valuesToAvoid = nil // force a fresh listing of the values in use, because the ranges are too small to guess a free one
 		if r.supports(t.cases[0]) && t.createOwner(ctx) {
 			owners = append(owners, t)
 		}

@@ -1,5 +1,5 @@
-// Package writeplan sends the cases and random histories of package plan, and shrinks their failures. Start at Of. Package check verifies
-// each response. This package also tests that no other Service gets a cluster IP or node port that is held, and a released one is free again.
+// Package writeplan sends the cases and random histories of package plan, and shrinks their failures. Start at the function Of. Package check
+// verifies each response. This package also tests that a cluster IP or node port is refused while a Service holds it, and granted after its release.
 package writeplan
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// Timeout is the limit of a check that sends hundreds of cases to a slow server.
+// Timeout is the time limit of a check that sends hundreds of cases to a slow server.
 const Timeout = 10 * time.Minute
 
 // Of returns the check.It arguments for a check that runs the cases. The check applies if the features of the first case are claimed.
@@ -112,7 +112,7 @@ type runner struct {
 	reportedKeys          map[string]bool    // the Violation.Key of each violation reported so far
 	subsetsRun            map[[3]string]bool // the cases that runSubsets has run, keyed by kind, change and verb
 	competingRequestCount int                // the number of requests sent for a value that another Service holds or has released
-	otherNamespace        string             // the namespace for competing Services that have the same name as the owner
+	otherNamespace        string             // the namespace for competing Services that have the same name as the Service under test
 }
 
 func newRunner(cp *check.ControlPlane) *runner {

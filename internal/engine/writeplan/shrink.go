@@ -69,16 +69,16 @@ func (r *runner) runSubsets(ctx context.Context, c plan.Case) {
 	}
 }
 
-// Shrinking one failure ends after maxVariants experiments or, on a real server, after maxShrinkTime.
+// Shrinking one failure ends after maxShrinkVariants experiments or, on a real server, after maxShrinkTime.
 const (
-	maxVariants   = 200
-	maxShrinkTime = 90 * time.Second
+	maxShrinkVariants = 200
+	maxShrinkTime     = 90 * time.Second
 )
 
 // shrink reports the new violations of a trial, each with the simplest experiment that shows it. It returns the simplest trial that
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
-	left, deadline := maxVariants, time.Now().Add(maxShrinkTime)
+	left, deadline := maxShrinkVariants, time.Now().Add(maxShrinkTime)
 	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runTrial(ctx, t.experiment, false).newViolations) == 0 {
 		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}
@@ -98,19 +98,19 @@ func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) 
 			}
 			if failed := r.shrinkWhile(ctx, r.runTrial(ctx, variant, false), mayTry); failed != nil {
 				simplest = failed
-				t.dropExplainedBy(failed)
+				t.dropViolationsExplainedBy(failed)
 			}
 		}
 		r.confirmAndReport(ctx, t)
 	}
-	t.dropReported()
+	t.dropReportedViolations()
 	if simplest == nil && len(t.repeatedViolations) > 0 {
 		return t
 	}
 	return simplest
 }
 
-func (t *trial) dropReported() {
+func (t *trial) dropReportedViolations() {
 	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
 		if t.reportedKeys[v.Key()] {
 			t.repeatedViolations = append(t.repeatedViolations, v)
@@ -119,20 +119,20 @@ func (t *trial) dropReported() {
 	})
 }
 
-// dropExplainedBy drops the violations of t that the simpler trial also showed, even under another requirement. A violated SHOULD
+// dropViolationsExplainedBy drops the violations of t that the simpler trial also showed, even under another requirement. A violated SHOULD
 // in the simpler trial never causes a violated MUST to be dropped.
-func (t *trial) dropExplainedBy(simpler *trial) {
-	t.dropReported()
+func (t *trial) dropViolationsExplainedBy(simpler *trial) {
+	t.dropReportedViolations()
 	before := len(t.newViolations)
 	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
 		return t.experiment.isComposed() && slices.ContainsFunc(simpler.repeatedViolations, func(w check.Violation) bool {
-			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && highestLevel(w) >= highestLevel(v)
+			return recap.FieldName(v.Field) == recap.FieldName(w.Field) && v.Kind == w.Kind && highestRequirementLevel(w) >= highestRequirementLevel(v)
 		})
 	})
 	t.hasExplainedViolation = t.hasExplainedViolation || len(t.newViolations) < before
 }
 
-func highestLevel(v check.Violation) (highest int) {
+func highestRequirementLevel(v check.Violation) (highest int) {
 	for _, id := range v.Breaks {
 		highest = max(highest, bug.Level(id))
 	}
@@ -146,7 +146,7 @@ const requiredRejections = 6
 // confirmAndReport reports the violations of a trial: a rejection only if it repeats, and any other violation at once.
 func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 	runs := requiredRejections
-	if t.cases[0].Static { // static values are scarce, and no other check competes for them
+	if t.cases[0].Static { // rerun less often: lower-band values are scarce, and no other check can be holding them
 		runs = 2
 	}
 	for run, pending := 1, t.newViolations; ; run++ {

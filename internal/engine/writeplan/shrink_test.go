@@ -21,9 +21,9 @@ import (
 func TestEachLeakFailsItsOwnRequirement(t *testing.T) {
 	const byUpdate, byLastUpdate = spec.AllocNodePortUpdateReleases, spec.AllocFinalizerKeeps
 	replacePort := plan.Changes[slices.IndexFunc(plan.Changes, func(c *plan.Change) bool { return c.Name == "replace a port" })]
-	// Shrinking first drops the finalizer, and then finds the leak of the type change, which has the same symptom.
+	// This case leaks in two ways with the same symptom. Shrinking first drops the finalizer removal, and then finds the leak of the type change.
 	composed := plan.Case{Kind: plan.Terminating, Change: plan.Compose(plan.RemoveFinalizer, replacePort, plan.ToClusterIP), Verb: plan.MergePatch}
-	// A refused value is requested again before it counts as leaked, and the whole case is repeated.
+	// These cases test that a leak is confirmed: the refused value is requested again, and then the whole case is repeated.
 	port := plan.Case{Kind: plan.NodePort, Change: plan.ChangeNodePort, Verb: plan.Update}
 	static := plan.Case{Kind: plan.NodePort, Change: plan.ChangeNodePort, Verb: plan.Update, Static: true}
 	address := plan.Case{Kind: plan.ClusterIP, Change: plan.ToExternalName, Verb: plan.Update}
@@ -81,7 +81,7 @@ func TestAShouldDoesNotExplainAMust(t *testing.T) {
 	must := check.Violation{Breaks: ids(spec.APINodePortKept, spec.APITypeChange), Field: "spec.ports[1].nodePort"}
 	explains := func(simpler, composed check.Violation) bool {
 		failed := &trial{runner: newRunner(nil), experiment: &history{}, newViolations: []check.Violation{composed}}
-		failed.dropExplainedBy(&trial{repeatedViolations: []check.Violation{simpler}})
+		failed.dropViolationsExplainedBy(&trial{repeatedViolations: []check.Violation{simpler}})
 		return len(failed.newViolations) == 0
 	}
 	if explains(should, must) || !explains(must, should) {

@@ -14,14 +14,14 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper bands, since a leaky server
-// would soon exhaust this worker's share of a lower band.
+// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper bands, because a server that leaks
+// them would soon exhaust the small part of a lower band that this worker process may use.
 type spareValueSource struct {
 	cp *check.ControlPlane
 	// valuesToAvoid holds the values that were in use at the last listing of Services, and the values drawn since then.
 	valuesToAvoid map[writes.Value]bool
-	// sharedPort is the node port for cases where TCP and UDP share one. It is reserved because kube-apiserver releases such a port twice
-	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go), which would affect a Service that got it in between.
+	// sharedPort is the node port for the cases in which TCP and UDP share one. It is reserved, because kube-apiserver releases such a port twice
+	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go), and would take it from a Service that got it in between.
 	sharedPort int32
 	// skipRefusedPorts is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
 	skipRefusedPorts bool

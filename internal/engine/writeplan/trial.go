@@ -32,7 +32,7 @@ type trial struct {
 
 	env             *plan.Env
 	manifest        *corev1.Service
-	createdServices []*corev1.Service // to be deleted after the trial
+	createdServices []*corev1.Service // the Services to delete after the trial
 	// requestedValues are the values that writes have asked for, but that must be free afterward.
 	requestedValues []writes.Value
 	// contestedValue is the value of another Service that a case with plan.ValueInUse requests.
@@ -59,7 +59,7 @@ func (r *runner) runTrial(ctx context.Context, e experiment, isThorough bool) *t
 		e.run(ctx, t)
 		t.cleanUp(ctx)
 	})
-	t.dropReported()
+	t.dropReportedViolations()
 	return t
 }
 
@@ -185,7 +185,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	a := t.send(ctx, "", request)
 	if !c.Persists() {
 		t.requestedValues = append(t.requestedValues, t.spareValuesOf(c, manifest)...)
-	} else if c.Change.Includes(plan.RemoveFinalizer) { // the response may have new values, which are free if the Service is gone
+	} else if c.Change.Includes(plan.RemoveFinalizer) { // the response may show newly allocated values, which must be free once the Service is gone
 		t.requestedValues = append(t.requestedValues, writes.Held(a.Service)...)
 	}
 	obstacle, mustReject := obstacles[c.Obstacle]
@@ -201,15 +201,15 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	case c.Change.Invalid && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
 		return c.Obstacle == plan.DryRun || t.recreateOwner(ctx)
-	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayFailInternally(c):
+	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayGetInternalError(c):
 		v := check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
 		t.keysNeedingRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.what, Expected: "the request to be rejected"})
+		t.cp.Violated(a, check.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description, Expected: "the request to be rejected"})
 		return t.recreateOwner(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
-	case c.Obstacle == plan.DryRun && isAllocationError(a): // kube-apiserver only simulates allocation in a dry run, which separate checks test
+	case c.Obstacle == plan.DryRun && isAllocationError(a): // tolerate this: kube-apiserver only simulates allocation in a dry run, and separate checks test that
 	default:
 		if slices.Contains(writes.Held(c.Change.Of(manifest, t.env)), writes.Value{Port: t.sharedPort}) {
 			t.abandonSharedPort()
@@ -220,8 +220,8 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	return true
 }
 
-// avoidedConflict reports whether a server accepted a request for a value in use, but did not allocate that value twice. It has then
-// ignored a field, which package check reports.
+// avoidedConflict reports whether a server accepted a request for an IP or port in use, but did not allocate it twice. Such a server has
+// ignored a field of the request, and package check already reports that.
 func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 	if c.Obstacle == plan.ValueInUse {
 		return !slices.Contains(writes.Held(stored), *t.contestedValue)
@@ -233,9 +233,9 @@ func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 		!slices.ContainsFunc(stored.Spec.Ports, func(p corev1.ServicePort) bool { return p.NodePort == stored.Spec.HealthCheckNodePort })
 }
 
-// mayFailInternally reports whether even kube-apiserver responds to this invalid write with 500: for some node ports (updateNodePorts and
-// allocHealthCheckNodePort in storage/alloc.go), where separate SHOULDs cover the status code, and for ports that it cannot merge.
-func mayFailInternally(c plan.Case) bool {
+// mayGetInternalError reports whether even kube-apiserver responds to this invalid write with 500. It does so for ports that it cannot merge, and for
+// some node ports (updateNodePorts and allocHealthCheckNodePort in storage/alloc.go). Separate SHOULDs cover the status code for node ports.
+func mayGetInternalError(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
