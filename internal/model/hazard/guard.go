@@ -79,7 +79,7 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		case reason != "":
 			g.Blocked(reason)
 			return nil, &BlockedError{Reason: reason, DryRun: dryRun}
-		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the dry run's rejection, because the real write might be accepted
+		case suspicion == LoadBalancer && dryRun.StatusCode >= http.StatusBadRequest: // return the dry run's rejection instead of sending the real write, which might be accepted
 			return dryRun, nil
 		}
 	}
@@ -140,7 +140,7 @@ func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadB
 		if unsafe := g.NodePorts.inspectRequest(&sent, request.Method == http.MethodPost); unsafe != "" {
 			return unsafe, nil
 		}
-		if request.Method != http.MethodPost { // only the server knows whether it would allocate a port
+		if request.Method != http.MethodPost { // ask for a dry run, because only the server knows whether this update would allocate a node port
 			suspicion = cmp.Or(suspicion, unsafeNodePortReason)
 		}
 	}
@@ -167,7 +167,7 @@ func (g *Guard) inspectObject(contentType string, body []byte, into runtime.Obje
 }
 
 // confirmWithDryRun sends a possibly unsafe write as a dry run, and returns the reason to block it. The reason is empty if the server rejects the
-// write or would store a harmless object. If the parameter result is a *metav1.Status, only a rejection clears the write.
+// write or would store a harmless object. If the parameter result is a *metav1.Status, the write is allowed only if the server rejects it.
 func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result runtime.Object, suspicion string) (reason string, _ *http.Response, _ error) {
 	// A DELETE is never tried as a dry run: if its body has options, the server ignores the dryRun query parameter and really deletes.
 	if !g.DryRun || result == nil || request.Method == http.MethodDelete {
@@ -192,7 +192,7 @@ func (g *Guard) confirmWithDryRun(request *http.Request, body []byte, result run
 	case code == http.StatusTooManyRequests, code > http.StatusInternalServerError, candidate.TimeoutInside(code, string(stored)):
 		return "", nil, fmt.Errorf("dry run before the request: status %d", code)
 	case code == http.StatusInternalServerError && suspicion != admissionWebhookReason && (g.NodePorts != nil || suspicion == LoadBalancer):
-		return suspicion, nil, nil // a dry run may find no free node port although the real request would
+		return suspicion, nil, nil // block the write: a dry run may find no free node port although the real request would
 	case code >= http.StatusBadRequest:
 		return "", response, nil
 	case onlyRejection:

@@ -202,9 +202,9 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 // maxUnseenLeaks is how many addresses or ports a server may leak at the same time, and later repair, without any client noticing.
 const maxUnseenLeaks = 2
 
-// EarlyFallback returns an operation that got a lower-band value while the upper band had free values, and those values. A value whose
-// own history is not linearizable does not count as free. If one upper-band value has leaked, none counts as free: the others may have leaked too, and been
-// repaired before a client requested them.
+// EarlyFallback returns an operation that was given a lower-band IP or port although the upper band had free ones, and lists those free values.
+// A value whose history is not linearizable does not count as free. If any upper-band value has leaked, EarlyFallback reports nothing,
+// because the seemingly free values may have leaked too, and been repaired before a client requested them.
 func (h *History) EarlyFallback(timeLimit time.Duration) (_ *Operation, free []string) {
 	holdIntervals, operations := h.holdIntervals(), h.operationsByRegister()
 	results := map[string]porcupine.CheckResult{}

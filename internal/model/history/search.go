@@ -22,11 +22,11 @@ type modelInput struct {
 }
 
 func (s *registerSearch) checkLinearizable(operations []Operation) porcupine.CheckResult {
-	return s.checkUntil(operations, Never)
+	return s.checkLinearizableUntil(operations, Never)
 }
 
-// checkUntil checks the linearizability of the history as it stood at the given moment, ignoring operations that began later.
-func (s *registerSearch) checkUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
+// checkLinearizableUntil checks the linearizability of the history as it stood at the given moment, ignoring operations that began later.
+func (s *registerSearch) checkLinearizableUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
 	var porcupineOps []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
@@ -86,7 +86,7 @@ func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained 
 	slices.Sort(ends)
 	ends = slices.Compact(ends)
 	first, _ := slices.BinarySearchFunc(ends, true, func(end time.Duration, _ bool) int {
-		if s.checkUntil(operations, end) == porcupine.Illegal {
+		if s.checkLinearizableUntil(operations, end) == porcupine.Illegal {
 			return 0
 		}
 		return -1
@@ -97,7 +97,7 @@ func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained 
 	end := operations[last]
 	operations = shrink.Minimize(operations, func(all []Operation) [][]Operation { return s.smallerHistories(all, &end) },
 		func(part []Operation) ([]Operation, bool) {
-			return part, s.checkUntil(part, moment) == porcupine.Illegal
+			return part, s.checkLinearizableUntil(part, moment) == porcupine.Illegal
 		})
 	e := end.effectOn(s.register)
 	return &Unexplained{
@@ -117,7 +117,7 @@ func (s *registerSearch) smallerHistories(operations []Operation, last *Operatio
 	}
 	lastEffect := last.effectOn(s.register)
 	transientHolders := s.transientHolders(operations)
-	latest, left := "", time.Duration(-1) // the most recent holder is kept, so that the report shows the release
+	latest, left := "", time.Duration(-1) // find the last holder before the final request, and keep it so that the report shows its release
 	for _, holder := range transientHolders {
 		if _, to := s.holdIntervalOf(operations, holder); to > left && to < last.Begin {
 			latest, left = holder, to

@@ -36,7 +36,7 @@ type Placement struct {
 	// The written* maps hold the objects as last sent, keyed by ID. Updates are patches against them, so a request contains only changed fields.
 	writtenServices  map[int]*corev1.Service
 	writtenSlices    map[int]*discoveryv1.EndpointSlice
-	writtenEndpoints map[int]metav1.Object // keyed by Service ID
+	writtenEndpoints map[int]metav1.Object
 	// storedServices holds the Services as the server returned them. formerServices is a copy of that map from before the last Apply.
 	storedServices, formerServices map[int]*corev1.Service
 	nodePorts                      map[int]int32
@@ -225,16 +225,16 @@ func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierror
 			endpointSlices[l.ID] = p.buildSlice(&l)
 		}
 	}
-	if err := removeStale(p.writtenEndpoints, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
+	if err := removeStaleObjects(p.writtenEndpoints, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
 		return nil, err
 	}
 	// Delete Services before slices by default: for each UDP endpoint that a live Service loses, older kube-proxies run conntrack once per address.
 	removals := []func() error{
 		func() error {
-			return removeStale(p.writtenServices, func(id int) bool { return staleServices[id] || !canUpdateInPlace(p.writtenServices[id], services[id]) }, do)
+			return removeStaleObjects(p.writtenServices, func(id int) bool { return staleServices[id] || !canUpdateInPlace(p.writtenServices[id], services[id]) }, do)
 		},
 		func() error {
-			return removeStale(p.writtenSlices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
+			return removeStaleObjects(p.writtenSlices, func(id int) bool { return staleSlices[id] || endpointSlices[id] == nil }, do)
 		},
 	}
 	if state.SlicesFirst {
@@ -272,7 +272,7 @@ func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierror
 	return rejected, nil
 }
 
-func removeStale[T metav1.Object](written map[int]T, stale func(id int) bool, do func(Write) error) error {
+func removeStaleObjects[T metav1.Object](written map[int]T, stale func(id int) bool, do func(Write) error) error {
 	for _, id := range slices.Sorted(maps.Keys(written)) {
 		if stale(id) {
 			if err := do(Write{id: id, Object: written[id], Remove: true}); err != nil {

@@ -90,7 +90,7 @@ func (p *Placement) Backend(service, number int) candidate.Pod {
 	if p.env.Backends != nil {
 		return p.env.Backends[number]
 	}
-	n := (p.slot*MaxServices+service)*Backends + number // in the ranges of RFC 2544 and RFC 3849
+	n := (p.slot*MaxServices+service)*Backends + number // a unique offset into the reserved ranges of RFC 2544 and RFC 3849
 	return candidate.Pod{Addresses: []netip.Addr{
 		netip.AddrFrom4([4]byte{198, 18 + byte(n>>16), byte(n >> 8), byte(n)}),
 		netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 13: byte(n >> 16), 14: byte(n >> 8), 15: byte(n)}),

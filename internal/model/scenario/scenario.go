@@ -97,12 +97,12 @@ type Service struct {
 	Type corev1.ServiceType `json:"type,omitempty"`
 	// Families is "4", "6", "46" or "64". An ExternalName Service has none.
 	Families string `json:"families,omitempty"`
-	// PreferDualStack sets ipFamilyPolicy accordingly, and requests only the first IP family. Families must then list all of the cluster's families.
+	// PreferDualStack sets ipFamilyPolicy to PreferDualStack, and requests only the first IP family. Families must then list all cluster families.
 	PreferDualStack bool   `json:"preferDualStack,omitempty"`
 	Ports           []Port `json:"ports,omitempty"`
 	// Target is the externalName. "service N" stands for the DNS name of another Service.
 	Target string `json:"target,omitempty"`
-	// Digit starts the Service's name with a digit. LongName pads the name to up to 63 characters, so that only the last one tells the ID.
+	// Digit starts the Service's name with a digit. LongName pads the name to as many as 63 characters, of which only the last differs between Services.
 	Digit    bool `json:"digit,omitempty"`
 	LongName bool `json:"longName,omitempty"`
 	// PrefixName names the Service so that the name of each PrefixName Service with a lower ID is a prefix of its name.

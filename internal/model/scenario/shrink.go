@@ -57,7 +57,7 @@ func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller
 	for pass, progress := 0, true; progress; pass++ {
 		edits := removalEdits(s)
 		progress = false
-		if pass < 2 { // only in the first two passes, because a removal can undo a simplification
+		if pass < 2 { // simplify only in the first two passes: a removal can undo a simplification, so they could alternate forever
 			edits = slices.Concat(serviceRemovalEdits(), simplifyingEdits, edits)
 		}
 		for len(edits) > 0 {
@@ -135,7 +135,7 @@ var simplifyingEdits = []edit{
 	}),
 	inEveryState(func(s *State) {
 		for i := range s.Probes {
-			if p := &s.Probes[i]; p.To != ToExternal || !p.From.External() { // a proxy need not serve external IPs to pods
+			if p := &s.Probes[i]; p.To != ToExternal || !p.From.External() { // keep an external client of an external IP, because a proxy need not serve that IP to pods
 				p.From = FromPod
 			}
 		}
@@ -208,7 +208,7 @@ func removalEdits(s Scenario) (edits []edit) {
 	}
 	var single []shrink.Path
 	for i, state := range slices.Backward(states) {
-		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // these keys identify things, and have no default
+		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // never remove these keys: they identify things, and have no default
 			shared := append(shrink.Path{"states", shrink.Every{}}, path...)
 			if !slices.ContainsFunc(all, func(r shrink.Path) bool { return slices.Equal(r, shared) }) {
 				all = append(all, shared)
@@ -235,7 +235,7 @@ func (e edit) apply(s Scenario) (Scenario, bool) {
 	}
 	before, _ := json.Marshal(s)
 	after, _ := json.Marshal(smaller)
-	if string(before) == string(after) || len(smaller.States) > 1 && countChanges(smaller) > countChanges(s) { // countChanges is slow, so it is last
+	if string(before) == string(after) || len(smaller.States) > 1 && countChanges(smaller) > countChanges(s) { // countChanges is slow, so it is evaluated last
 		return s, false
 	}
 	return smaller, true
@@ -306,8 +306,8 @@ func (s Scenario) Focus(index int, test any) Scenario {
 	return s
 }
 
-// LosesEndpoints reports whether the variant renames a Service port of s without renaming it in the EndpointSlices. The port then has no endpoints, so if
-// the variant passes, that does not show that the port name caused the failure.
+// LosesEndpoints reports whether the variant renames a Service port of s without renaming it in the EndpointSlices. The port then has no endpoints,
+// so a passing variant would not prove that the port name caused the failure.
 func LosesEndpoints(s, variant Scenario) bool {
 	was, is := s.States[len(s.States)-1], variant.States[len(variant.States)-1]
 	return len(is.Slices) > 0 && reflect.DeepEqual(was.Slices, is.Slices) && slices.ContainsFunc(is.Services, func(v Service) bool {

@@ -21,8 +21,8 @@ const (
 	Tolerance = time.Second
 	// requiredHoldCount is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
 	requiredHoldCount = 4
-	// minRounds is the number of expiries within which a round-robin proxy must move a client, unless other clients connect in between.
-	minRounds = 4
+	// minExpiryRounds is the number of expiries within which a round-robin proxy must move a client, unless other clients connect in between.
+	minExpiryRounds = 4
 )
 
 // Session is one client of one Service.
@@ -49,9 +49,10 @@ type Session struct {
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
-	// roundsAtPoolAdvance is the value of Rounds when an Expired session of the same Pool last connected, which advances the round-robin rotation.
+	// roundsAtPoolAdvance is the value that Rounds had when an Expired session of the same Pool last connected and so advanced the round robin.
 	roundsAtPoolAdvance int
-	// expectHold means that the next connection is within the timeout. holdOnly or expireOnly is set if there is no time to test both.
+	// expectHold means that the next connection is within the timeout, so it must reach the same backend.
+	// If time is too short to test both that the session holds and that it expires, holdOnly or expireOnly selects one of the two.
 	expectHold, holdOnly, expireOnly bool
 }
 
@@ -95,7 +96,7 @@ func (w *Watch) Run(all []Session) {
 		s.scheduleNextConnection(start+Budget, true)
 	}
 	groups := groupsOf(all)
-	for due := w.awaitDue(all); len(due) > 0; due = w.awaitDue(all) {
+	for due := w.awaitDueSessions(all); len(due) > 0; due = w.awaitDueSessions(all) {
 		before := w.Now()
 		backends := w.connect(all, due)
 		after := w.Now()
@@ -109,12 +110,12 @@ func (w *Watch) Run(all []Session) {
 				s.roundsAtPoolAdvance = s.Rounds
 			}
 		}
-		markStuck(all, groups)
+		markStuckSessions(all, groups)
 	}
 }
 
-// awaitDue sleeps until some sessions are due, and returns them in random order.
-func (w *Watch) awaitDue(all []Session) (due []int) {
+// awaitDueSessions sleeps until some sessions are due, and returns them in random order.
+func (w *Watch) awaitDueSessions(all []Session) (due []int) {
 	next := time.Duration(math.MaxInt64)
 	for i := range all {
 		if all[i].dueAt > 0 {
@@ -129,9 +130,9 @@ func (w *Watch) awaitDue(all []Session) (due []int) {
 	return slices.DeleteFunc(w.Random.Perm(len(all)), func(i int) bool { return all[i].dueAt == 0 || all[i].dueAt > now })
 }
 
-// connect connects the due sessions, and returns their backends, keyed by session index. Round robin repeats each client's backend if all clients
-// return in full rotations and in the same order. To prevent that, one client of each pool goes first, chosen so that its backend
-// differs from that of the previous first client.
+// connect connects the due sessions, and returns their backends, keyed by session index. A round-robin proxy would give each client its old backend
+// again if all clients returned in the same order, which would look like affinity. To prevent that, one client of each pool connects first, and
+// is chosen so that its backend differs from that of the previous round's first client.
 func (w *Watch) connect(all []Session, due []int) map[int]string {
 	var first, rest []int
 	led, backends := map[any]bool{}, map[int]string{}
@@ -160,7 +161,7 @@ func (s *Session) recordConnection(backend string, before, after time.Duration) 
 	case !s.expectHold:
 		s.Idle, s.Expired = s.expiryTestDelay(), s.Expired || backend != s.Backend
 		s.Rounds++
-	case after-s.beganAt > s.Timeout-Tolerance: // too close to the timeout to prove anything
+	case after-s.beganAt > s.Timeout-Tolerance: // ignore this connection: it was too close to the timeout to prove anything
 	case backend == s.Backend:
 		s.Held++
 	default:
@@ -201,13 +202,13 @@ func groupsOf(all []Session) (groups [][]int) {
 	return groups
 }
 
-// markStuck sets Stuck on the sessions of each group whose clients have kept their backends after the timeout too often for it to be chance.
-func markStuck(all []Session, groups [][]int) {
+// markStuckSessions sets Stuck on the sessions of each group whose clients have kept their backends after the timeout too often for it to be chance.
+func markStuckSessions(all []Session, groups [][]int) {
 	limit := maxFalseAlarmProbability / float64(len(groups))
 	for _, members := range groups {
 		if slices.ContainsFunc(members, func(i int) bool {
 			s := &all[i]
-			return s.Expired || s.dueAt > 0 && s.Rounds-s.roundsAtPoolAdvance < minRounds
+			return s.Expired || s.dueAt > 0 && s.Rounds-s.roundsAtPoolAdvance < minExpiryRounds
 		}) {
 			continue
 		}

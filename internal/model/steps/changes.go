@@ -51,7 +51,7 @@ func (b *Builder) serviceID(name string) int {
 	return slices.Index(b.Names, name)
 }
 
-// AtOnce combines changes.
+// AtOnce combines several changes into one step.
 func AtOnce(changes ...Change) Change {
 	return func(b *Builder) {
 		for _, change := range changes {
@@ -60,7 +60,7 @@ func AtOnce(changes ...Change) Change {
 	}
 }
 
-// Service updates a Service, or creates it with the ports "tcp" and "udp", without a selector and without endpoints.
+// Service updates the named Service, creating it if needed. A new Service has the ports "tcp" and "udp", no selector and no endpoints.
 func Service(name string, settings ...Setting) Change {
 	return func(b *Builder) {
 		s, id := b.State(), b.serviceID(name)
@@ -164,5 +164,5 @@ var (
 	NodeLosesAddress Change = func(b *Builder) { b.State().Node.SecondAddress = false }
 )
 
-// MinutesPass adds 200 idle seconds before the step. A default run takes no longer for it, because another check waits as long anyway.
+// MinutesPass adds 200 idle seconds before the step. This does not lengthen a default run, because another check waits just as long.
 func MinutesPass(b *Builder) { b.State().IdleSeconds = 200 }

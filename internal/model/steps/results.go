@@ -23,7 +23,7 @@ type Result struct {
 	Pods []int
 	// Status is the HTTP status of a health check.
 	Status int
-	// Declaration names the implementation's declaration that says whether it refuses or drops this traffic.
+	// Declaration identifies the setting in which the implementation declares whether it refuses or drops this traffic.
 	Declaration spec.Declarable
 	// SourceKept and SourceChanged say whether the backend must see the client's IP or another. ChecksPort requires a response from the targetPort.
 	SourceKept, SourceChanged, ChecksPort bool

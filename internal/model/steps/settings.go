@@ -118,17 +118,17 @@ func Families(families ...Family) Setting {
 // DualStack gives the Service both IP families.
 var DualStack = Families(Primary, Secondary)
 
-// TCP returns a Service port.
+// TCP returns a TCP Service port.
 func TCP(name string, number, target int32) scenario.Port {
 	return scenario.Port{Name: name, Protocol: corev1.ProtocolTCP, Number: number, Target: target}
 }
 
-// UDP returns a Service port.
+// UDP returns a UDP Service port.
 func UDP(name string, number, target int32) scenario.Port {
 	return scenario.Port{Name: name, Protocol: corev1.ProtocolUDP, Number: number, Target: target}
 }
 
-// Ports replaces the ports.
+// Ports replaces the Service's ports.
 func Ports(ports ...scenario.Port) Setting { return func(d *Draft) { d.Ports = slices.Clone(ports) } }
 
 // PortNumber sets the port number of all the Service's ports. 0 selects numbers that no other Service uses.

@@ -32,7 +32,7 @@ type Step struct {
 // Steps is a list of steps that run in order.
 type Steps []Step
 
-// When returns a step without traffic.
+// When returns a step that makes the given changes. Use Step.Then to add traffic.
 func When(text string, changes ...Change) Step { return Step{Text: text, change: AtOnce(changes...)} }
 
 // Then returns the step with the traffic to send after its change.

@@ -14,7 +14,7 @@ func buildPlan(steps ...Step) (*Plan, error) {
 
 func TestTrafficCoversPortsFamiliesAndAddresses(t *testing.T) {
 	create := When("", Service("app", DualStack, Selects(A0), TypeNodePort, ExternalIPs(0, 1)))
-	for want, traffic := range map[string]Traffic{ // node, address, port, family
+	for want, traffic := range map[string]Traffic{ // each four-digit code is the node, address index, port index and IP family of a probe
 		"0004 0014 0006 0016": Pods(0).To(ClusterIP),
 		"2214":                Outside(2).To(NodePort).Port(1).In(Primary),
 		"1006 1116 1206":      Pods(1).To(EveryNodePort).Alternating().In(Secondary),

@@ -49,7 +49,7 @@ func Backends(backends ...Backend) Clients {
 	return clientsOn(scenario.FromBackend, backendNumbers(backends))
 }
 
-// From combines clients.
+// From joins several lists of clients into one.
 func From(clients ...Clients) Clients { return slices.Concat(clients...) }
 
 // Destination is a list of addresses of a Service.
@@ -57,7 +57,7 @@ type Destination []address
 
 type address struct {
 	to scenario.To
-	// The field at holds node numbers for a node port (default: the client's node), or indexes into a list of IPs (default: all of them).
+	// The field at selects the addresses. It holds node numbers for a node port (default: the client's node), or else indexes of IPs (default: all).
 	at []int
 }
 
@@ -119,7 +119,7 @@ func (t Traffic) edit(change func(*path)) Traffic {
 // And adds more traffic.
 func (t Traffic) And(more ...Traffic) Traffic { return slices.Concat(t, slices.Concat(more...)) }
 
-// Of sends the traffic to each of these Services.
+// Of directs the traffic to each of the named Services.
 func (t Traffic) Of(services ...string) (all Traffic) {
 	for _, name := range services {
 		all = all.And(t.edit(func(p *path) { p.service = name }))
@@ -201,7 +201,7 @@ func (p *path) portsOf(v *scenario.Service, index int) []int {
 	case p.alternating:
 		return []int{(p.clientIndex + index) % len(v.Ports)}
 	case p.ports != nil:
-		return slices.DeleteFunc(slices.Clone(p.ports), func(port int) bool { return port >= len(v.Ports) }) // UDP may be unsupported
+		return slices.DeleteFunc(slices.Clone(p.ports), func(port int) bool { return port >= len(v.Ports) }) // the Service lacks its UDP port if the implementation does not support UDP
 	}
 	return indexesUpTo(len(v.Ports))
 }

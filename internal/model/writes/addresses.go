@@ -86,13 +86,13 @@ func (c *comparison) compareFamilyCount() {
 	case policy == corev1.IPFamilyPolicySingleStack:
 		expect(1, spec.APIIPFamiliesDefault, spec.APISingleStack)
 	case had == 1 && sameValue(c.old.IPFamilyPolicy, &policy):
-		// The cluster was single-stack when the Service got this policy. Only a write that changes the IP family fields may add a family.
+		// The Service already had this policy but only one family, so the cluster was single-stack then. Only a write to the IP family fields may add one.
 		if c.old.Type == c.got.Type && c.sent.IPFamilyPolicy != nil && sameValue(c.old.IPFamilies, c.sent.IPFamilies) && len(c.sent.ClusterIPs) < 2 {
 			c.expect("spec.ipFamilies", c.old.IPFamilies, c.got.IPFamilies, reasonAsBefore, spec.APIDualStackEnabledExisting)
 		}
 	case c.allowsAnyFamily():
 		expect(2, spec.APIHeadlessSelectorlessFamilies)
-	case len(c.Families) < 2: // the cluster may have a second Service CIDR that the run is unaware of
+	case len(c.Families) < 2: // expect nothing: the cluster may have a second Service CIDR that this run does not know about
 	case had == 1:
 		expect(2, spec.APIDualStackUpgrade, spec.APIDualStackCompletesFamilies)
 	case had == 2:
@@ -111,7 +111,7 @@ func (c *comparison) comparePrimaryFamily() {
 		c.expect(field, c.old.IPFamilies[0], got, reasonAsBefore, spec.APIIPFamiliesPrimaryImmutable)
 	case len(c.sent.IPFamilies) > 0:
 		c.expect(field, c.sent.IPFamilies[0], got, reasonAsRequested, spec.APIIPFamiliesChosen)
-	case len(c.old.IPFamilies) > 0: // kube-apiserver resets the families of a headless Service, which a separate check tests
+	case len(c.old.IPFamilies) > 0: // expect nothing: kube-apiserver resets the families of a headless Service, and a separate check tests that
 	case FamilyOf(c.sent.ClusterIP) != "":
 		c.expect(field, FamilyOf(c.sent.ClusterIP), got, "that of the cluster IP", spec.APIClusterIPsMatchFamilies)
 	case len(c.Families) > 0:
@@ -129,7 +129,7 @@ func (c *comparison) compareClusterIPs() {
 	switch {
 	case elementOrZero(got, 0) != c.got.ClusterIP, c.isHeadless():
 		c.expect(field, []string{c.got.ClusterIP}, got, "like spec.clusterIP", spec.APIClusterIPsAssigned, spec.APIClusterIPsFromClusterIP)
-	case FamilyOf(c.got.ClusterIP) == "": // an address format that only earlier Kubernetes versions accept
+	case FamilyOf(c.got.ClusterIP) == "": // expect nothing: the IP has a format that only earlier Kubernetes versions accept
 	case !slices.Equal(families, c.got.IPFamilies):
 		c.expect(field, fmt.Sprint("addresses of ", formatValue(c.got.IPFamilies)), got, "like spec.ipFamilies", spec.APIClusterIPsMatchFamilies)
 	case len(got) < 2:

@@ -11,17 +11,17 @@ import (
 // only the rules that a combination of valid changes can break, and returns false wherever the documentation is ambiguous.
 func (w Write) Valid() bool {
 	old, sent := &w.Old.Spec, &w.Requested.Spec
-	return validPorts(sent.Ports) && validNodePorts(old, sent) && validAddresses(old, sent) && validForType(old, sent)
+	return hasValidPorts(sent.Ports) && hasValidNodePorts(old, sent) && hasValidAddresses(old, sent) && isValidForType(old, sent)
 }
 
-// unsetOrSame reports whether a request omits a field or leaves it unchanged. Only then does the server wipe a field that no longer applies.
-func unsetOrSame(old, sent any) bool { return isUnset(sent) || sameValue(old, sent) }
+// isUnsetOrSame reports whether a request omits a field or leaves it unchanged. Only then does the server wipe a field that no longer applies.
+func isUnsetOrSame(old, sent any) bool { return isUnset(sent) || sameValue(old, sent) }
 
 func protocolOrTCP(p corev1.ServicePort) corev1.Protocol {
 	return cmp.Or(p.Protocol, corev1.ProtocolTCP)
 }
 
-func validPorts(ports []corev1.ServicePort) bool {
+func hasValidPorts(ports []corev1.ServicePort) bool {
 	for i, p := range ports {
 		if slices.ContainsFunc(ports[:i], func(q corev1.ServicePort) bool {
 			return p.Name == q.Name || p.Port == q.Port && protocolOrTCP(p) == protocolOrTCP(q)
@@ -36,7 +36,7 @@ func hasNodePort(ports []corev1.ServicePort, number int32) bool {
 	return number != 0 && slices.ContainsFunc(ports, func(p corev1.ServicePort) bool { return p.NodePort == number })
 }
 
-func validNodePorts(old, sent *corev1.ServiceSpec) bool {
+func hasValidNodePorts(old, sent *corev1.ServiceSpec) bool {
 	ports := slices.Clone(sent.Ports)
 	for i := range ports {
 		p := &ports[i]
@@ -57,13 +57,13 @@ func validNodePorts(old, sent *corev1.ServiceSpec) bool {
 	if NeedsHealthCheck(sent) && !NeedsHealthCheck(old) {
 		return !hasNodePort(ports, sent.HealthCheckNodePort) && !hasNodePort(old.Ports, sent.HealthCheckNodePort)
 	}
-	return unsetOrSame(old.HealthCheckNodePort, sent.HealthCheckNodePort) && !hasNodePort(ports, old.HealthCheckNodePort)
+	return isUnsetOrSame(old.HealthCheckNodePort, sent.HealthCheckNodePort) && !hasNodePort(ports, old.HealthCheckNodePort)
 }
 
-func validAddresses(old, sent *corev1.ServiceSpec) bool {
-	unchanged := unsetOrSame(old.ClusterIPs, sent.ClusterIPs) && unsetOrSame(old.IPFamilies, sent.IPFamilies)
+func hasValidAddresses(old, sent *corev1.ServiceSpec) bool {
+	unchanged := isUnsetOrSame(old.ClusterIPs, sent.ClusterIPs) && isUnsetOrSame(old.IPFamilies, sent.IPFamilies)
 	if !hasClusterIP(sent) {
-		return unchanged && unsetOrSame(old.ClusterIP, sent.ClusterIP) && unsetOrSame(old.IPFamilyPolicy, sent.IPFamilyPolicy)
+		return unchanged && isUnsetOrSame(old.ClusterIP, sent.ClusterIP) && isUnsetOrSame(old.IPFamilyPolicy, sent.IPFamilyPolicy)
 	}
 	ip := cmp.Or(sent.ClusterIP, old.ClusterIP)
 	family := cmp.Or(elementOrZero(old.IPFamilies, 0), FamilyOf(ip), elementOrZero(sent.IPFamilies, 0))
@@ -81,15 +81,15 @@ func validAddresses(old, sent *corev1.ServiceSpec) bool {
 	return unchanged || len(old.IPFamilies) < 2
 }
 
-func validForType(old, sent *corev1.ServiceSpec) bool {
+func isValidForType(old, sent *corev1.ServiceSpec) bool {
 	switch {
 	case !hasClusterIP(sent) && (sent.ExternalName == "" || len(sent.ExternalIPs) > 0):
 		return false
-	case !hasNodePorts(sent) && len(sent.ExternalIPs) == 0 && !unsetOrSame(old.ExternalTrafficPolicy, sent.ExternalTrafficPolicy):
+	case !hasNodePorts(sent) && len(sent.ExternalIPs) == 0 && !isUnsetOrSame(old.ExternalTrafficPolicy, sent.ExternalTrafficPolicy):
 		return false
 	case sent.Type == corev1.ServiceTypeLoadBalancer:
 		return old.Type != sent.Type || sameValue(old.LoadBalancerClass, sent.LoadBalancerClass)
 	}
-	return unsetOrSame(old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts) && unsetOrSame(old.LoadBalancerClass, sent.LoadBalancerClass) &&
+	return isUnsetOrSame(old.AllocateLoadBalancerNodePorts, sent.AllocateLoadBalancerNodePorts) && isUnsetOrSame(old.LoadBalancerClass, sent.LoadBalancerClass) &&
 		len(sent.LoadBalancerSourceRanges) == 0 && sent.LoadBalancerIP == ""
 }

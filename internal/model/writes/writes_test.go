@@ -18,7 +18,7 @@ const loadBalancerSpec = `{type: LoadBalancer, loadBalancerClass: a/b, allocateL
   clusterIP: 10.96.3.1, clusterIPs: [10.96.3.1], ipFamilies: [IPv4], ipFamilyPolicy: SingleStack, sessionAffinity: None, internalTrafficPolicy: Cluster,
   ports: [{port: 80, targetPort: 80, protocol: TCP, nodePort: 31000}]}`
 
-// mergePatchWrite applies a merge patch to the spec, written in YAML.
+// mergePatchWrite returns the Write that results from a merge patch of the spec. The patch is given in YAML.
 func mergePatchWrite(t testing.TB, old *corev1.Service, patch string) Write {
 	t.Helper()
 	body, err := yaml.YAMLToJSON([]byte("spec: " + patch))
@@ -47,7 +47,7 @@ func TestOneWrongFieldBreaksOneRequirement(t *testing.T) {
 		{`{}`, `{` + withoutNodePort + `}`, port, `{ports: [{port: 80, targetPort: 80, protocol: TCP, nodePort: 31002}]}`, spec.APINodePortKept},
 		{`{}`, `{ipFamilyPolicy: PreferDualStack}`, second, `{ipFamilies: [IPv4]}`, spec.APIDualStackUpgrade},
 		{`{ipFamilyPolicy: PreferDualStack}`, `{selector: {a: b}}`, `{}`, second, spec.APIDualStackEnabledExisting},
-		// A provider may fill in an unset field of its own load balancers, but not change a set field or a Service of another class.
+		// A load balancer provider may fill in an unset field of a Service that it handles. It may not change a set field, or a Service of another class.
 		{`{loadBalancerClass: null, externalIPs: [192.0.2.2]}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, `{externalIPs: null}`, spec.APISpecPreserved},
 		{`{}`, `{}`, `{}`, `{loadBalancerIP: 192.0.2.1}`, spec.APILoadBalancerIP},
 	} {

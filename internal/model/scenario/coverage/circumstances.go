@@ -140,7 +140,7 @@ var circumstances = [...]circumstanceDimension{
 	{"spec.trafficDistribution", []circumstance{
 		{name: "none"},
 		distributionCircumstance("PreferClose", spec.ProxyTrafficDistributionSameZone),
-		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // added in the same release as PreferSameNode
+		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // PreferSameZone needs the Kubernetes release that added PreferSameNode
 		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
 	}},
 	{"metadata.name", []circumstance{{name: "short"}, {name: "longest", set: func(d *draft) { d.LongName = true }}}},

@@ -26,17 +26,17 @@ type Class struct {
 	addressKind scenario.To
 }
 
-// listEntries are the successive contents of a list field under test. Several entries are inserted and removed in the middle, at the front and at the
-// end, with no other change that could hide a missed update. Finally all entries are replaced.
-var listEntries = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
+// listContentsByState holds the successive contents of a list field under test. Entries are inserted and removed in the middle, at the front
+// and at the end, with no other change that could hide a missed update. Finally all entries are replaced.
+var listContentsByState = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
 
-// In some lists, such as source ranges, only two entries affect traffic. Every step of listEntries adds or removes toggledEntry, and only the
+// In some lists, such as source ranges, only two entries affect traffic. Every step of listContentsByState adds or removes toggledEntry, and only the
 // last step removes lastingEntry.
 const toggledEntry, lastingEntry = 1, 2
 
-// listStates returns one state function for each element of listEntries, which passes that element to the callback.
+// listStates returns one state function for each element of listContentsByState, which passes that element to the callback.
 func listStates(set func(d *draft, entries []int)) (states []func(*draft)) {
-	for _, entries := range listEntries {
+	for _, entries := range listContentsByState {
 		states = append(states, func(d *draft) { set(d, entries) })
 	}
 	return states
@@ -73,7 +73,7 @@ var Lists = []Class{
 	}), scenario.ToClusterIP},
 }
 
-// setListedPorts adds a TCP and a UDP port per entry, listed in reverse in the EndpointSlice. Only toggledEntry's ports target SecondBackendPort.
+// setListedPorts adds a TCP and a UDP port per entry. The EndpointSlice lists them in reverse. Only toggledEntry's ports target SecondBackendPort.
 func setListedPorts(d *draft, entries []int) {
 	d.Ports, d.slicePorts = nil, nil
 	for _, n := range entries {
@@ -82,7 +82,7 @@ func setListedPorts(d *draft, entries []int) {
 			if n == toggledEntry {
 				port.Number = scenario.SecondBackendPort
 			}
-			d.Ports = append(d.Ports, scenario.Port{Name: *port.Name, Protocol: protocol, Number: literalPorts[n]})
+			d.Ports = append(d.Ports, scenario.Port{Name: *port.Name, Protocol: protocol, Number: specialPortNumbers[n]})
 			d.slicePorts = slices.Insert(d.slicePorts, 0, port)
 		}
 	}
@@ -104,7 +104,7 @@ var Oddities = []Class{
 	}), scenario.ToClusterIP},
 	{"port equals nodePort, on the cluster IP", requirements(spec.ProxyNodePortReachable), singleState(setPortToNodePort), scenario.ToClusterIP},
 	{"port equals nodePort, for TCP and UDP", requirements(spec.ProxyNodePortReachable), singleState(setPortToNodePort), scenario.ToNodePort},
-	{"PreferSameZone", requirements(spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), singleState(func(d *draft) { // added in the same release as PreferSameNode
+	{"PreferSameZone", requirements(spec.ProxyTrafficDistributionSameZone, spec.ProxyTrafficDistributionSameNode), singleState(func(d *draft) { // PreferSameZone needs the Kubernetes release that added PreferSameNode
 		d.Distribution = corev1.ServiceTrafficDistributionPreferSameZone
 		d.editEndpoint = func(e *scenario.Endpoint, node int) { e.Zones = []int{node} }
 	}), scenario.ToClusterIP},
@@ -157,7 +157,7 @@ func (c *Class) Scenario() (s scenario.Scenario) {
 		state.Probes = c.buildProbes(&state, d)
 		if i > 0 {
 			for _, p := range s.States[i-1].Probes {
-				if !p.Former { // the oracle skips these probes for addresses that still exist
+				if !p.Former { // the oracle later skips this probe if the address still exists
 					p.Former = true
 					state.Probes = append(state.Probes, p)
 				}
@@ -238,7 +238,7 @@ func BackendsChangingHands() (scenarios []scenario.Scenario) {
 					p := scenario.Probe{From: scenario.FromPod, Node: node, Service: id, To: scenario.ToClusterIP, Family: 4, Brief: true}
 					addProbes(&state, p)
 					p.SamePort = true
-					if id == 0 && i != 1 { // a connection in between would replace what the proxy remembers
+					if id == 0 && i != 1 { // skip the middle state: a connection there would overwrite the backend that the proxy remembers
 						addProbes(&state, p)
 					}
 				}

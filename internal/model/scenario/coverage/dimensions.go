@@ -45,8 +45,8 @@ type dimensionValue struct {
 	isNeutral bool
 	// updatesOnly excludes the value from the pairwise scenarios, and createOnly excludes it from the update scenarios.
 	updatesOnly, createOnly bool
-	// replacesPrevious means that the value resembles the previous value in the list, so it is never updated from or to the default.
-	replacesPrevious bool
+	// resemblesPreviousValue means that the value resembles the previous value in the list, so it is never updated from or to the default.
+	resemblesPreviousValue bool
 	// isCostly means that the value needs extra pods or objects, so the triples and other dimensions' update scenarios omit the value.
 	isCostly bool
 }
@@ -165,12 +165,12 @@ var Dimensions = [...]Dimension{
 	}},
 	{Name: "spec.externalIPs", Requirement: spec.ProxyExternalIPReachable, values: []dimensionValue{
 		{name: "one", set: setExternalIPs(0), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true},
-		{name: "another", set: setExternalIPs(1), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true, replacesPrevious: true},
+		{name: "another", set: setExternalIPs(1), needs: requirements(spec.ProxyExternalIPReachable), updatesOnly: true, resemblesPreviousValue: true},
 		{name: "two", set: setExternalIPs(1, 0), needs: requirements(spec.ProxyExternalIPReachable)},
 	}},
 	{Name: "status.loadBalancer.ingress.ip", Requirement: spec.ProxyLoadBalancerReachable, validIf: func(d *draft) bool { return d.IsLoadBalancer() && !d.Provisioned }, values: []dimensionValue{
 		{name: "one", set: addIngresses(2), updatesOnly: true},
-		{name: "another", set: addIngresses(3), updatesOnly: true, replacesPrevious: true},
+		{name: "another", set: addIngresses(3), updatesOnly: true, resemblesPreviousValue: true},
 		{name: "two", set: addIngresses(3, 2)},
 	}},
 	{Name: "status.loadBalancer.ingress.ipMode", Requirement: spec.ProxyLoadBalancerIPModeProxy, validIf: func(d *draft) bool { return len(d.Ingress) > 0 }, values: []dimensionValue{
@@ -272,6 +272,6 @@ var Dimensions = [...]Dimension{
 	}},
 	{Name: "order", values: []dimensionValue{
 		{name: "slices-first", set: func(d *draft) { d.order = slicesFirst }, isNeutral: true, createOnly: true, validIf: func(d *draft) bool { return hasNoSelector(d) && !d.Mirrored }},
-		{name: "by-update", set: func(d *draft) { d.order = byUpdate }, isNeutral: true, createOnly: true},
+		{name: "by-update", set: func(d *draft) { d.order = createdByUpdate }, isNeutral: true, createOnly: true},
 	}},
 }

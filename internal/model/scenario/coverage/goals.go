@@ -33,14 +33,14 @@ var (
 	destinationKinds = []scenario.To{scenario.ToClusterIP, scenario.ToNodePort, scenario.ToExternal, scenario.ToIngress, scenario.ToHealth}
 )
 
-// Feature numbers from firstValueFeature on stand for dimension values. Each dimension gets a block of maxValues numbers.
+// Feature numbers from firstValueFeature on stand for dimension values. Each dimension gets a block of maxValuesPerDimension numbers.
 const (
-	firstValueFeature = firstProbeFeature + 20
-	maxValues         = 5
+	firstValueFeature     = firstProbeFeature + 20
+	maxValuesPerDimension = 5
 )
 
 func valueFeature(dimension int, chosen uint8) uint8 {
-	return uint8(firstValueFeature+dimension*maxValues) + chosen
+	return uint8(firstValueFeature+dimension*maxValuesPerDimension) + chosen
 }
 
 // probeFeatures returns four feature numbers for p: its kind of client, its kind of address, its IP family, and its protocol and socket type.
@@ -117,9 +117,11 @@ func socketVariants(v *scenario.Service, p scenario.Probe, flows bool) []scenari
 	return all[:2]
 }
 
-// combinationOptions returns the possible probes of r, each with the pairs (strength 2) or triples (strength 3) that it covers. A probe covers a
-// value only if ignoring the value would change its outcome. A triple has at most one feature that does not affect the outcome.
-func combinationOptions(r *Row, strength int) (options []probeOption) {
+// combinationProbeOptions returns the probes that row r could send, each with the goals that it would meet. A goal is a combination of features, which
+// are the row's dimension values and the probe's properties. The parameter strength is the size of a combination: 2 or 3.
+// A dimension value counts only if a proxy that mishandled it would give the probe another outcome. A neutral value, which must not affect
+// routing, counts if the probe expects a response. Every triple must contain at least two values that affect the outcome.
+func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 	d, _ := r.values.draft(nil)
 	state := d.buildState(d.IPFamilies())
 	var effective, neutral []uint8
@@ -174,7 +176,7 @@ func combinationOptions(r *Row, strength int) (options []probeOption) {
 	return options
 }
 
-// isInClusterSourceRangeDrop reports whether loadBalancerSourceRanges block an in-cluster client. That is only a SHOULD, so it covers fewer goals.
+// isInClusterSourceRangeDrop reports whether loadBalancerSourceRanges block an in-cluster client. Such a drop is only a SHOULD, so it meets fewer goals.
 func isInClusterSourceRangeDrop(out *oracle.Outcome) bool {
 	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }
@@ -185,9 +187,9 @@ func sortedGoal(a, b, c uint8) goal {
 	return g
 }
 
-// updateOptions returns the possible probes of an update row, each with the goals that it covers. There is a goal for each visible
+// updateProbeOptions returns the possible probes of an update row, each with the goals that it covers. There is a goal for each visible
 // effect of the update, and for each property of a probe that sees the update.
-func updateOptions(r *Row, dimension int) (options []probeOption) {
+func updateProbeOptions(r *Row, dimension int) (options []probeOption) {
 	s := scenario.Scenario{States: r.buildStates(nil)}
 	old, next := &s.States[0], &s.States[1]
 	candidates := possibleProbes(next, true)

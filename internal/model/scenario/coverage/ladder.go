@@ -14,8 +14,8 @@ var (
 // overflowingTimeout is the shortest affinity timeout, in seconds, that does not fit in 16 bits.
 const overflowingTimeout = 1 << 16
 
-// sessionsPerTimeout is the number of affinity sessions for each timeout and kind of address. The longest short timeouts expire only once in a run,
-// and three quarters of the sessions then pick among six backends. The chance that all pick the same backend again is 1e-14.
+// sessionsPerTimeout is the number of affinity sessions for each timeout and kind of address. It must be large, because the longest of shortTimeouts
+// expire only once in a run. Three quarters of the sessions then pick among six backends, and all keep their backend with a chance of only 1e-14.
 const sessionsPerTimeout = 24
 
 // Ladder returns scenarios that test a series of commonly used session affinity timeouts, on every kind of Service address.

@@ -57,7 +57,7 @@ func (g *Group) Epilogue(index int, r *Row) []Step {
 		return []Step{Delete, Recreate}
 	case g.Kind != Update || index >= GroupSize:
 		return []Step{Delete}
-	case index%2 == 0 && r.reversible():
+	case index%2 == 0 && r.isReversible():
 		return []Step{Revert, Revert, Delete}
 	case index%4 == 3:
 		return []Step{Delete, Recreate, HandOver}
@@ -65,8 +65,8 @@ func (g *Group) Epilogue(index int, r *Row) []Step {
 	return []Step{Delete, Recreate}
 }
 
-// reversible reports whether an update can be undone.
-func (r *Row) reversible() bool {
+// isReversible reports whether an update can be undone.
+func (r *Row) isReversible() bool {
 	for i := range Dimensions {
 		if Dimensions[i].isIrreversible && r.before[i] == 0 && r.values[i] != 0 {
 			return false
@@ -136,8 +136,8 @@ func (l *Lifecycle) pathProbes(state *scenario.State, id, variant int) (paths []
 	for _, family := range v.IPFamilies() {
 		for _, to := range destinationKinds {
 			for _, clients := range pathClients[to] {
-				if all := l.answeredVariants(state, scenario.Probe{Service: id, To: to, Family: family, Brief: true}, clients); len(all) > 0 {
-					// A stride of 7 has no factor in common with the numbers of clients, nodes and ports.
+				if all := l.answeredProbeVariants(state, scenario.Probe{Service: id, To: to, Family: family, Brief: true}, clients); len(all) > 0 {
+					// Step through the variants by 7, which has no factor in common with the numbers of clients, nodes and ports, so that all of them vary.
 					paths = append(paths, all[7*(variant+len(paths))%len(all)])
 					break
 				}
@@ -147,8 +147,8 @@ func (l *Lifecycle) pathProbes(state *scenario.State, id, variant int) (paths []
 	return paths
 }
 
-// answeredVariants returns copies of p for every combination of node, given client, address and port that must get a response.
-func (l *Lifecycle) answeredVariants(state *scenario.State, p scenario.Probe, clients []scenario.From) (all []scenario.Probe) {
+// answeredProbeVariants returns copies of p for every combination of node, given client, address and port that must get a response.
+func (l *Lifecycle) answeredProbeVariants(state *scenario.State, p scenario.Probe, clients []scenario.From) (all []scenario.Probe) {
 	v := state.Service(p.Service)
 	for p.Node = range scenario.Nodes {
 		for _, p.From = range clients {
@@ -197,13 +197,13 @@ func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlice
 		next.SlicesFirst = variant%4 == 2
 	}
 	for _, p := range l.pathProbes(before, 0, variant) {
-		if p.To != scenario.ToHealth { // another check's Service could reuse the health check port and respond alike
+		if p.To != scenario.ToHealth { // skip the health check port: another check's Service could reuse it and give the same response
 			addProbes(before, p)
 			p.Former = true
 			addProbes(&next, p)
 		}
 	}
-	if before.Service(1) != nil && len(next.Probes) > 0 { // the second Service must keep the external addresses that both shared
+	if before.Service(1) != nil && len(next.Probes) > 0 { // a second Service shared the external addresses, and must still be reachable on them
 		shared := slices.DeleteFunc(l.pathProbes(before, 1, variant), func(p scenario.Probe) bool { return p.To != scenario.ToExternal && p.To != scenario.ToIngress })
 		addProbes(before, shared...)
 		addProbes(&next, shared...)
@@ -249,7 +249,7 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	}
 	addProbes(next, l.pathProbes(next, successorID, variant)...)
 	template := scenario.Probe{To: scenario.ToClusterIP, Family: d.IPFamilies()[0], Brief: true, SamePort: true}
-	for _, p := range l.answeredVariants(before, template, []scenario.From{scenario.FromPod}) {
+	for _, p := range l.answeredProbeVariants(before, template, []scenario.From{scenario.FromPod}) {
 		if l.Inherit && old.Ports[p.Port].Protocol == corev1.ProtocolTCP {
 			fresh := p
 			fresh.SamePort = false
@@ -293,7 +293,7 @@ func (l *Lifecycle) stateAfterMoveFlows(s scenario.Scenario, variant int) scenar
 		change := scenario.Scenario{States: []scenario.State{cloneObjects(before), next}}
 		change.States[0].Probes = []scenario.Probe{flow}
 		if out, ok := l.Cluster.Expect(change, 1, flow); ok && l.CanSend(flow, &out) {
-			addProbes(before, p, flow) // p uses a new socket, and shows when the proxy is ready for the flow
+			addProbes(before, p, flow) // p uses a new socket each time, so its success shows that the proxy is ready for the long-lived flow
 			addProbes(&next, p, flow)
 		}
 	}

@@ -58,13 +58,13 @@ func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
 	}
 	// These values are exempt, because no backend responds with them, or a failure is reported under a SHOULD requirement.
 	exempt := []string{"metadata.labels.service-proxy-name=other", "endpoints.addresses=none"}
-	slicesDimension := dimensionIndex("slices") // Epilogue explains why a mirrored Service is never recreated
+	slicesDimension := dimensionIndex("slices") // the next line exempts mirrored Services, which are never recreated (see Group.Epilogue)
 	tested[spec.ProxyServiceRecreated][valueFeature(slicesDimension, Dimensions[slicesDimension].valueNumber("mirrored"))] = true
 	for id, features := range tested {
 		for dimension, d := range Dimensions {
 			for i := range d.values {
 				chosen := uint8(i + 1)
-				if name := (assignment{}).with(dimension, chosen).String(); usedInPairs(&d.values[i]) && !features[valueFeature(dimension, chosen)] && !slices.Contains(exempt, name) {
+				if name := (assignment{}).with(dimension, chosen).String(); isUsedInPairs(&d.values[i]) && !features[valueFeature(dimension, chosen)] && !slices.Contains(exempt, name) {
 					t.Errorf("%s is not tested with %s", id, name)
 				}
 			}

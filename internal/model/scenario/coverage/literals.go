@@ -11,10 +11,10 @@ import (
 // defaultPort is the port number that a generated Service starts with.
 const defaultPort = 80
 
-// literalPorts are port numbers that a proxy might treat specially: those of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the
+// specialPortNumbers are port numbers that a proxy might treat specially: those of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the
 // limits of privileged ports and of int16. Successive rows of the plan use them in turn in place of defaultPort. Their count is prime, so that this
 // rotation does not stay in step with others, such as that of the port names.
-var literalPorts = []int32{443, 53, 80, 8443, 22, 6443, 10250, 3306, 5432, 6379, 9090, 1023, 1024, 32767, 32768, 9100, 2379}
+var specialPortNumbers = []int32{443, 53, 80, 8443, 22, 6443, 10250, 3306, 5432, 6379, 9090, 1023, 1024, 32767, 32768, 9100, 2379}
 
 // portNameVariants keep a port name, cut it to 1 character, or pad it in front to the maximum of 63. Successive rows of the plan use them in turn.
 var portNameVariants = []func(string) string{
@@ -26,7 +26,7 @@ var portNameVariants = []func(string) string{
 }
 
 // withPortLiterals returns a copy of s in which Service 0 has the port number and port names selected by the row's serial number. No expected outcome
-// depends on them. A provisioned load balancer keeps its port, because some implementations open that port on the nodes.
+// depends on them. A provisioned load balancer keeps its port number, because some implementations open that port on the nodes.
 func withPortLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {
@@ -39,7 +39,7 @@ func withPortLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 			for i := range v.Ports {
 				rename(&v.Ports[i].Name)
 				if v.Ports[i].Number == defaultPort && !v.Provisioned {
-					v.Ports[i].Number = literalPorts[serial%len(literalPorts)]
+					v.Ports[i].Number = specialPortNumbers[serial%len(specialPortNumbers)]
 				}
 			}
 		}

@@ -5,7 +5,7 @@ import "slices"
 // addProtocolAndFamilyProbes adds probes to a dimension's update rows, so that each update is tested over both protocols, and setting, changing
 // and clearing the field are each tested in both IP families. It adds no rows, and makes a row dual-stack only where needed.
 func addProtocolAndFamilyProbes(rows []Row, dimension int) []Row {
-	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateOptions(r, dimension) }, covered: map[goal]bool{}}
+	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateProbeOptions(r, dimension) }, covered: map[goal]bool{}}
 	for i := range rows {
 		for _, o := range s.options(&rows[i]) {
 			for _, g := range o.goals {
@@ -31,13 +31,13 @@ func asDualStack(r Row) Row {
 	return r
 }
 
-// pairedUpdateOptions is like updateOptions, but has other goals. It pairs each effect of an update with a protocol, and each effect of setting,
+// pairedUpdateProbeOptions is like updateProbeOptions, but has other goals. It pairs each effect of an update with a protocol, and each effect of setting,
 // changing or clearing the field with an IP family.
-func pairedUpdateOptions(r *Row, dimension int) (options []probeOption) {
+func pairedUpdateProbeOptions(r *Row, dimension int) (options []probeOption) {
 	from, to := r.before[dimension], r.values[dimension]
-	transition, kind := from*(maxValues+1)+to, 2*min(from, 1)+min(to, 1)
+	transition, kind := from*(maxValuesPerDimension+1)+to, 2*min(from, 1)+min(to, 1)
 	states := r.buildStates(nil)
-	for _, o := range updateOptions(r, dimension) {
+	for _, o := range updateProbeOptions(r, dimension) {
 		if o.probe.Unconnected {
 			continue
 		}
@@ -47,7 +47,7 @@ func pairedUpdateOptions(r *Row, dimension int) (options []probeOption) {
 		}
 		features, paired := probeFeatures(&addressed.Services[0], o.probe), probeOption{probe: o.probe}
 		for _, g := range o.goals {
-			if family, protocol := features[2], features[3]; g[2] != 0 { // only goals for an effect of the update have three features
+			if family, protocol := features[2], features[3]; g[2] != 0 { // use only the goals for an effect of the update, which are the ones with three features
 				paired.goals = append(paired.goals, goal{g[0], protocol, transition}, goal{g[0], family, kind})
 			}
 		}

@@ -54,7 +54,7 @@ func TestEveryLiteralGetsTrafficWithBothProtocols(t *testing.T) {
 		}
 	}
 	wanted := []string{"name of length 1", "name of length 63", "port 1", "port 65535", "target port 65535"}
-	for _, number := range literalPorts {
+	for _, number := range specialPortNumbers {
 		wanted = append(wanted, fmt.Sprint("port ", number))
 	}
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
@@ -68,8 +68,8 @@ func TestEveryLiteralGetsTrafficWithBothProtocols(t *testing.T) {
 
 func TestListsAreEditedEverywhereBySeveralEntries(t *testing.T) {
 	seen := map[string]bool{}
-	for i, next := range listEntries[1:] {
-		short, long, edit := listEntries[i], next, "insert"
+	for i, next := range listContentsByState[1:] {
+		short, long, edit := listContentsByState[i], next, "insert"
 		if len(short) > len(long) {
 			short, long, edit = long, short, "remove"
 		}
@@ -96,7 +96,7 @@ func TestEverySizeOfAListGetsBothProtocols(t *testing.T) {
 				}
 			}
 			if len(answered) != 2 {
-				t.Errorf("%s with the entries %v is answered only over %v", c.Name, listEntries[i], answered)
+				t.Errorf("%s with the entries %v is answered only over %v", c.Name, listContentsByState[i], answered)
 			}
 		}
 	}

@@ -32,9 +32,8 @@ const (
 type Group struct {
 	Kind Kind
 	// Subject is the name of the updated dimension, or a serial number.
-	Subject string
-	text    string
-	// earlierRowCount is the total number of rows in the groups before this one.
+	Subject         string
+	text            string
 	earlierRowCount int
 }
 
@@ -60,7 +59,7 @@ var Plan = sync.OnceValue(func() (groups []Group) {
 		name, text, _ := strings.Cut(section, "]\n")
 		space := strings.LastIndex(name, " ")
 		groups = append(groups, Group{Kind(name[:space]), name[space+1:], strings.TrimSpace(text), rows})
-		rows += strings.Count(text, probesSeparator)
+		rows += strings.Count(text, probeListSeparator)
 	}
 	return groups
 })
@@ -80,9 +79,9 @@ func (g *Group) Rows() (rows []Row, err error) {
 
 // A row is "VALUES | PROBES", or "VALUES -> VALUES | PROBES" for an update.
 const (
-	updateSeparator = " -> "
-	probesSeparator = " | "
-	probeSeparator  = "; "
+	updateSeparator    = " -> "
+	probeListSeparator = " | "
+	probeSeparator     = "; "
 )
 
 func (r *Row) String() string {
@@ -100,7 +99,7 @@ func (r *Row) String() string {
 		}
 		probes = append(probes, probe)
 	}
-	return text + probesSeparator + strings.Join(probes, probeSeparator)
+	return text + probeListSeparator + strings.Join(probes, probeSeparator)
 }
 
 type probeFlag struct {
@@ -128,7 +127,7 @@ func (a assignment) String() string {
 }
 
 func parseRow(line string) (r Row, err error) {
-	values, probes, _ := strings.Cut(line, probesSeparator)
+	values, probes, _ := strings.Cut(line, probeListSeparator)
 	if before, after, ok := strings.Cut(values, updateSeparator); ok {
 		r.before, values = &assignment{}, after
 		if err := r.before.parse(before); err != nil {

@@ -40,7 +40,7 @@ func combinationsCovered(t *testing.T, kind Kind, strength int) (covered map[goa
 	for _, g := range Plan() {
 		if g.Kind == kind {
 			for _, r := range rowsOf(t, &g) {
-				addCoveredGoals(t, covered, &r, combinationOptions(&r, strength))
+				addCoveredGoals(t, covered, &r, combinationProbeOptions(&r, strength))
 				scenarios++
 			}
 		}
@@ -83,7 +83,7 @@ func updatesCovered(t *testing.T) (updated, scenarios int, uncovered []string) {
 		}
 		covered := map[goal]bool{}
 		for _, r := range rowsOf(t, &Plan()[g]) {
-			addCoveredGoals(t, covered, &r, updateOptions(&r, i))
+			addCoveredGoals(t, covered, &r, updateProbeOptions(&r, i))
 			scenarios++
 		}
 		for _, transition := range d.transitions() {

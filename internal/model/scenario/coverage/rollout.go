@@ -75,7 +75,7 @@ func addEndpoint(state *scenario.State) {
 		e.Pod++
 	}
 	editEndpoints(func(all []scenario.Endpoint) []scenario.Endpoint {
-		if e.Pod == scenario.Backends || len(all) == 0 || all[0].Pod != listed[0] { // add the endpoint only to the first slice of each IP family
+		if e.Pod == scenario.Backends || len(all) == 0 || all[0].Pod != listed[0] { // change only the first slice of each IP family, and only if a backend is left
 			return all
 		}
 		if len(all[0].Zones) > 0 {
@@ -115,7 +115,7 @@ func (p *Planner) singleUpdateScenarios() (all []scenario.Scenario) {
 		if !fits || c.circumstance().updatedFrom == "" {
 			continue
 		}
-		before, on, _, ok := p.buildStages(s.addSupported(p.Supported, allSixBackends, nodePortType))
+		before, on, _, ok := p.buildRuleStates(s.addSupported(p.Supported, allSixBackends, nodePortType))
 		if !ok {
 			continue
 		}

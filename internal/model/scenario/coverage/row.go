@@ -50,7 +50,7 @@ type creationOrder int
 const (
 	serviceFirst creationOrder = iota
 	slicesFirst
-	byUpdate // updated from a plain Service
+	createdByUpdate // the Service is created plain, and then updated
 )
 
 func readyEndpoint() scenario.Endpoint {
@@ -157,7 +157,7 @@ func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 	switch d.order {
 	case slicesFirst:
 		return []scenario.State{{Slices: last.Slices}, last}
-	case byUpdate:
+	case createdByUpdate:
 		plain, _ := assignment{}.draft(nil)
 		plain.Families, plain.LongName = d.Families, d.LongName
 		return []scenario.State{plain.buildState(families), last}

@@ -126,7 +126,7 @@ func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
 		return nil
 	}
 	for i, timeout := range slices.Concat([]int32{scenario.ShortTimeout}, shortTimeouts, longTimeouts) {
-		_, on, off, _ := p.buildStages(s)
+		_, on, off, _ := p.buildRuleStates(s)
 		on.Services[0].AffinityTimeout = timeout
 		on.Probes = slices.DeleteFunc(p.chooseRuleProbes(&on, &off, rand.New(rand.NewPCG(uint64(i), 0))), func(probe scenario.Probe) bool { return p.effectsShownBy(&on, &off, probe) == 0 })
 		control := newProbe(on.Probes[0].From, 0, on.Probes[0].To, 0, 0, on.Probes[0].Family)
@@ -183,7 +183,7 @@ func (p *Planner) planSettings() (plan []setting) {
 // simplestSettings adds circumstance c to the given setting, and returns a variant for each endpoint layout and kind of exposure that an effect may need.
 func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 	layouts, exposed := [][]string{{}}, exposureOptions
-	if p.Cluster.TwoNodes { // with the default layout, both nodes would have an endpoint
+	if p.Cluster.TwoNodes { // the default layout puts an endpoint on both nodes, so add a layout in which one node has none
 		layouts = append(layouts, []string{"endpoints.addresses=2+0+0"})
 	}
 	if p.Rule == InternalLocalRule {
@@ -199,8 +199,8 @@ func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 	return all
 }
 
-// buildStages returns three states for s: the initial state, the state with the rule enabled, and the state with the rule disabled.
-func (p *Planner) buildStages(s setting) (before, on, off scenario.State, ok bool) {
+// buildRuleStates returns three states for s: the initial state, the state with the rule enabled, and the state with the rule disabled.
+func (p *Planner) buildRuleStates(s setting) (before, on, off scenario.State, ok bool) {
 	without := s.replace(choice{dimension: choiceByName[p.Rule.enablingCircumstance].dimension})
 	if on, ok = s.buildState(p.Supported); !ok {
 		return before, on, off, false
@@ -228,12 +228,12 @@ func (p *Planner) buildStages(s setting) (before, on, off scenario.State, ok boo
 
 // observableEffects returns the rule's effects that can be observed on every port of a Service with setting s.
 func (p *Planner) observableEffects(s setting) (set effectSet) {
-	_, on, off, ok := p.buildStages(s)
+	_, on, off, ok := p.buildRuleStates(s)
 	if !ok {
 		return 0
 	}
 	v := on.Service(0)
-	if p.Rule.needsIdleSessions { // each port needs a client of its own
+	if p.Rule.needsIdleSessions { // an effect counts only if there are enough clients to give each port a separate session
 		probed := map[scenario.To]uint{}
 		for _, probe := range p.sessionProbes(&on, len(v.Ports)) {
 			probed[probe.To] |= 1 << probe.Port
@@ -282,7 +282,7 @@ func (l *Lifecycle) requiredOutcome(state *scenario.State, probe scenario.Probe)
 // buildScenario first brings a Service to setting s, as its "history" dimension says. For AffinityRule, it then creates another Service and changes
 // the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
 func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
-	before, on, off, _ := p.buildStages(s)
+	before, on, off, _ := p.buildRuleStates(s)
 	v := on.Service(0)
 	if p.Rule.needsIdleSessions {
 		on.Probes = p.sessionProbes(&on, len(v.Ports))
@@ -294,7 +294,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 		if probe.To != scenario.ToHealth && p.effectsShownBy(&on, &off, probe) != 0 && !slices.ContainsFunc(few, func(q scenario.Probe) bool { return q.To == probe.To && q.Family == probe.Family }) {
 			few = append(few, probe)
 			probe.Brief = true
-			if before.Has(probe) { // gives the proxy existing sessions and flows before the change
+			if before.Has(probe) { // probe before the change too, so that the proxy already has sessions and flows
 				before.Probes = append(before.Probes, probe)
 			}
 		}
@@ -302,7 +302,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // a few clients could keep their pods by chance
+		if plain, _ := (setting{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // use many clients here, because a few could all keep their pods by chance
 			kept = p.sessionProbes(&on, sessionsPerTimeout)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
@@ -314,7 +314,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 		for i := range other.Probes {
 			other.Probes[i].Service, other.Probes[i].Brief = neighborID, true
 		}
-		if len(v.Families) > 1 || serial == 0 { // scenarios run together, so a few new Services are enough for all
+		if len(v.Families) > 1 || serial == 0 { // all scenarios run together, so only some of them need to create the extra Service
 			states = append(states, scenario.State{Services: slices.Concat(on.Services, other.Services), Slices: slices.Concat(on.Slices, other.Slices), Probes: slices.Concat(kept, other.Probes)})
 		} else {
 			states = append(states, scenario.State{Services: on.Services, Slices: on.Slices, Probes: few})
@@ -334,7 +334,7 @@ func (p *Planner) Crowded() (all []scenario.Scenario) {
 	candidates := p.simplestSettings(on, choiceByName[allSixBackends])
 	i := slices.IndexFunc(candidates, func(s setting) bool { return p.observableEffects(s) != 0 })
 	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {
-		_, state, off, _ := p.buildStages(candidates[i])
+		_, state, off, _ := p.buildRuleStates(candidates[i])
 		state.Slices[0].Endpoints = state.Slices[0].Endpoints[:listed]
 		for _, probe := range p.chooseRuleProbes(&state, &off, rand.New(rand.NewPCG(0, 0))) {
 			probe = newProbe(probe.From, 1, probe.To, 0, 0, probe.Family)

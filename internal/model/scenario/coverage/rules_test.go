@@ -27,7 +27,7 @@ var allRules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLoc
 
 // probedEffects returns the rule's effects that the given state's probes show on every port, list entry and IP family.
 func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet) {
-	_, _, off, _ := p.buildStages(s)
+	_, _, off, _ := p.buildRuleStates(s)
 	v := state.Service(0)
 	for i, e := range p.Rule.effects {
 		ports, at, families := map[int]bool{}, map[int]bool{}, map[int]bool{}

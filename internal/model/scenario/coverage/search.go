@@ -64,7 +64,7 @@ type coveringSearch struct {
 }
 
 // randomValues gives a random subset of the dimensions a random non-default value. spec.type is always set, because many dimensions depend on it;
-// coveringSearch.improve later clears it if that scores better.
+// coveringSearch.improveRow later clears it if that scores better.
 func randomValues(random *rand.Rand) (a assignment) {
 	density := 0.15 + 0.6*random.Float64()
 	for i, d := range Dimensions {
@@ -72,7 +72,7 @@ func randomValues(random *rand.Rand) (a assignment) {
 			continue
 		}
 		for _, chosen := range random.Perm(len(d.values)) {
-			if usedInPairs(&d.values[chosen]) {
+			if isUsedInPairs(&d.values[chosen]) {
 				a[i] = uint8(chosen + 1)
 			}
 		}
@@ -80,20 +80,20 @@ func randomValues(random *rand.Rand) (a assignment) {
 	return a
 }
 
-func usedInPairs(v *dimensionValue) bool { return !v.updatesOnly }
+func isUsedInPairs(v *dimensionValue) bool { return !v.updatesOnly }
 
 func combinationSearch(kind Kind) *coveringSearch {
 	row := func(a assignment) *Row {
-		_, valid := a.draft(func(v *dimensionValue) bool { return usedInPairs(v) && (kind == Pairs || !v.isCostly) })
+		_, valid := a.draft(func(v *dimensionValue) bool { return isUsedInPairs(v) && (kind == Pairs || !v.isCostly) })
 		return &Row{values: valid}
 	}
 	s := &coveringSearch{
 		sampleRow: func(random *rand.Rand) *Row { return row(randomValues(random)) },
-		options:   func(r *Row) []probeOption { return combinationOptions(r, 3) },
+		options:   func(r *Row) []probeOption { return combinationProbeOptions(r, 3) },
 		covered:   map[goal]bool{},
 	}
 	if kind == Pairs {
-		s.options = func(r *Row) []probeOption { return combinationOptions(r, 2) }
+		s.options = func(r *Row) []probeOption { return combinationProbeOptions(r, 2) }
 		s.varyRow = func(r *Row, dimension int, chosen uint8) *Row { return row(r.values.with(dimension, chosen)) }
 	}
 	return s
@@ -108,7 +108,7 @@ func (d *Dimension) transitions() (all [][2]uint8) {
 		}
 	}
 	for i, v := range values {
-		if !d.values[v-1].replacesPrevious {
+		if !d.values[v-1].resemblesPreviousValue {
 			all = append(all, [2]uint8{0, v})
 			if !d.isIrreversible {
 				all = append(all, [2]uint8{v, 0})
@@ -127,7 +127,7 @@ func updateSearch(dimension int, fixedValues string) *coveringSearch {
 	d := &Dimensions[dimension]
 	transitions := d.transitions()
 	var fixed assignment
-	if provisioned { // few, simple rows, because each one provisions a load balancer
+	if provisioned { // keep the rows few and simple, because each row provisions a real load balancer
 		_ = fixed.parse("spec.type=LoadBalancer provisioned=true spec.ports=TCP " + fixedValues)
 		transitions = transitions[:2]
 	}
@@ -135,13 +135,13 @@ func updateSearch(dimension int, fixedValues string) *coveringSearch {
 		for i, chosen := range context {
 			if provisioned {
 				context[i] = fixed[i]
-			} else if other := &Dimensions[i]; chosen != 0 && (!usedInPairs(&other.values[chosen-1]) || other.values[chosen-1].isCostly || other.Name == "order") {
+			} else if other := &Dimensions[i]; chosen != 0 && (!isUsedInPairs(&other.values[chosen-1]) || other.values[chosen-1].isCostly || other.Name == "order") {
 				context[i] = 0
 			}
 		}
 		old, before := context.with(dimension, from).draft(nil)
 		next, after := context.with(dimension, to).draft(nil)
-		// A change of type also drops the fields that the new type lacks, but adds none.
+		// The update may drop values of other dimensions only if it changes spec.type (dimension 0), and must never add any.
 		_, kept := before.with(dimension, to).draft(nil)
 		if before[dimension] != from || after[dimension] != to || kept != after || dimension != 0 && before.with(dimension, to) != after ||
 			d.canUpdateAlone != nil && !(d.canUpdateAlone(old) && d.canUpdateAlone(next)) {
@@ -157,7 +157,7 @@ func updateSearch(dimension int, fixedValues string) *coveringSearch {
 		varyRow: func(r *Row, other int, chosen uint8) *Row {
 			return row(r.before.with(other, chosen), r.before[dimension], r.values[dimension])
 		},
-		options: func(r *Row) []probeOption { return updateOptions(r, dimension) },
+		options: func(r *Row) []probeOption { return updateProbeOptions(r, dimension) },
 		covered: map[goal]bool{},
 	}
 }

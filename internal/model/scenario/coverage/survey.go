@@ -15,7 +15,7 @@ import (
 
 // surveyedService is an entry of fixtures/survey.yaml, a survey of the Services in public Helm charts and manifests.
 type surveyedService struct {
-	Name, Variant, Workload                                                           string // only descriptive
+	Name, Variant, Workload                                                           string // these only identify the entry, and affect no scenario
 	Type                                                                              corev1.ServiceType
 	Ports                                                                             int
 	Protocols                                                                         []corev1.Protocol
@@ -43,8 +43,8 @@ var loadSurvey = sync.OnceValue(func() (all []surveyedService) {
 	return all
 })
 
-// valueClassPairs returns all pairs of the Service's properties, such as "type=NodePort", including each with itself. Port counts are capped at 3.
-func (s *surveyedService) valueClassPairs() (all [][2]string) {
+// propertyPairs returns all pairs of the Service's properties, such as "type=NodePort", including each with itself. Port counts are capped at 3.
+func (s *surveyedService) propertyPairs() (all [][2]string) {
 	classes := []string{"type=" + string(s.Type), fmt.Sprint("ports=", min(s.Ports, 3)), fmt.Sprint("protocols=", s.Protocols), "selector=" + s.Selector}
 	for _, kind := range s.TargetPorts {
 		classes = append(classes, "targetPort="+kind)
@@ -54,7 +54,7 @@ func (s *surveyedService) valueClassPairs() (all [][2]string) {
 		"internalTrafficPolicy": s.InternalTrafficPolicy, "externalTrafficPolicy": s.ExternalTrafficPolicy, "trafficDistribution": s.TrafficDistribution,
 		"sharedPortNumber": s.SharedPortNumber, "unnamedPort": s.UnnamedPort, "appProtocol": s.AppProtocol, "hostNetwork": s.HostNetwork, "publishNotReadyAddresses": s.PublishNotReadyAddresses,
 	} {
-		if !slices.Contains([]any{"", false, "Cluster", "SingleStack"}, value) { // the defaults
+		if !slices.Contains([]any{"", false, "Cluster", "SingleStack"}, value) { // omit properties that have their default value
 			classes = append(classes, fmt.Sprint(name, "=", value))
 		}
 	}
@@ -71,7 +71,7 @@ func (s *surveyedService) valueClassPairs() (all [][2]string) {
 func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 	open := make([][][2]string, len(all))
 	for i := range all {
-		open[i] = all[i].valueClassPairs()
+		open[i] = all[i].propertyPairs()
 	}
 	for {
 		best := 0
@@ -92,7 +92,7 @@ func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 }
 
 // Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml. The last argument selects the Services:
-// spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for those that have a cluster IP.
+// spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for Services that have a cluster IP.
 func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
 	for i, s := range chooseRepresentatives(slices.DeleteFunc(slices.Clone(loadSurvey()), func(s surveyedService) bool {
 		switch {
@@ -135,7 +135,7 @@ func (s *surveyedService) draft(supported func(needs []spec.ID) bool) *draft {
 		"spec.publishNotReadyAddresses=true": s.PublishNotReadyAddresses, "backends=host-network": s.HostNetwork, "slices=mirrored": s.Endpoints == "Endpoints",
 	} {
 		if has {
-			_ = a.parse(text) // a default value fails to parse, which leaves it at the default
+			_ = a.parse(text) // parse rejects the name of a default value, so that dimension simply keeps its default
 		}
 	}
 	d, _ := a.draft(func(v *dimensionValue) bool { return supported(v.needs) })

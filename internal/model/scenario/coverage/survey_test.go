@@ -48,7 +48,7 @@ func asSurveyed(state *scenario.State, v *scenario.Service) surveyedService {
 func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, total int) {
 	open = map[[2]string]bool{}
 	for _, s := range loadSurvey() {
-		for _, pair := range s.valueClassPairs() {
+		for _, pair := range s.propertyPairs() {
 			open[pair] = true
 		}
 	}
@@ -65,7 +65,7 @@ func uncoveredPairs(scenarios []scenario.Scenario) (open map[[2]string]bool, tot
 				answering = append(answering, q.Service)
 			}
 			for _, id := range answering {
-				for _, pair := range new(asSurveyed(&state, state.Service(id))).valueClassPairs() {
+				for _, pair := range new(asSurveyed(&state, state.Service(id))).propertyPairs() {
 					delete(open, pair)
 				}
 			}

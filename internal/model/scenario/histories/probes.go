@@ -40,7 +40,7 @@ func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 		state := &b.States[index]
 		for i := range state.Services {
 			for _, p := range probesOf(&state.Services[i], variant, nodes) {
-				if b.worthSending(index, p) {
+				if b.isWorthSending(index, p) {
 					state.Probes = append(state.Probes, p)
 				}
 			}
@@ -52,7 +52,7 @@ func (b *builder) withProbes(variant int, nodes ...int) scenario.Scenario {
 	return b.Scenario
 }
 
-// probeFormerAddresses probes each kind of address that must stop responding in States[index] only once, because the probe waits for a timeout.
+// probeFormerAddresses probes the addresses that must stop responding in States[index]. Each such probe waits for a timeout, so it adds one per kind.
 func (b *builder) probeFormerAddresses(index, variant int, nodes []int) {
 	state := &b.States[index]
 	for _, v := range b.States[index-1].Services {
@@ -60,7 +60,7 @@ func (b *builder) probeFormerAddresses(index, variant int, nodes []int) {
 		for _, p := range probesOf(&v, variant, nodes) {
 			outside := p.To == scenario.ToExternal || p.To == scenario.ToIngress
 			p.Former = true
-			if !v.Provisioned && !slices.Contains(done, p.To) && (!outside || p.From.External()) && b.worthSending(index, p) {
+			if !v.Provisioned && !slices.Contains(done, p.To) && (!outside || p.From.External()) && b.isWorthSending(index, p) {
 				state.Probes, done = append(state.Probes, p), append(done, p.To)
 			}
 		}
@@ -95,8 +95,8 @@ func probesOf(v *scenario.Service, variant int, nodes []int) (probes []scenario.
 	return probes
 }
 
-// worthSending reports whether p can be sent and has a useful expectation: a response from a current address, or none from a former one.
-func (b *builder) worthSending(index int, p scenario.Probe) bool {
+// isWorthSending reports whether p can be sent and has a useful expectation: a response from a current address, or none from a former one.
+func (b *builder) isWorthSending(index int, p scenario.Probe) bool {
 	state := &b.States[index]
 	addressed := state
 	if p.Former {

@@ -28,7 +28,7 @@ func (w *World) Races() (all []scenario.Scenario) {
 		s := b.withProbes(variant, allNodeNumbers...)
 		for _, state := range s.States {
 			for i := range state.Probes {
-				state.Probes[i].Brief = true // each address has one backend
+				state.Probes[i].Brief = true // each address has only one backend, so a few requests are enough
 			}
 		}
 		all = append(all, s)

@@ -14,17 +14,16 @@ import (
 type exposure int
 
 const (
-	externalIPExposure exposure = iota // and node ports
-	ingressExposure                    // and node ports
-	selectorExposure                   // on cluster IPs only
+	externalIPExposure exposure = iota // the Services have external IPs and node ports
+	ingressExposure                    // the Services have load balancer IPs and node ports
+	selectorExposure                   // the Services have selectors, and only cluster IPs
 )
 
 // generator picks the steps of random multi-step scenarios.
 type generator struct {
 	*World
 	*rand.Rand
-	exposure exposure
-	// backendSets lists the sets of backend pods that a Service can be given.
+	exposure    exposure
 	backendSets [][]int
 	// remainingMoves holds the moves not yet used, shuffled. It is refilled only when empty, so every move occurs within a few scenarios.
 	remainingMoves []move
@@ -204,9 +203,9 @@ func (b *builder) dropRequestsForReleasedValues() {
 
 func noChange(*Builder) {}
 
-// Colliding returns histories of Services with similar names and addresses. All but the first are random.
+// Colliding returns histories (multi-step scenarios) of Services with similar names and addresses. The first history is fixed, and the rest are random.
 func (w *World) Colliding(random *rand.Rand) []scenario.Scenario {
-	// The name and the cluster IP of Service 0 are prefixes of those of the others.
+	// The name and the cluster IP of Service 0 are string prefixes of the names and cluster IPs of the other two Services.
 	prefixes := w.newHistory(
 		AtOnce(putService(0, RequestsClusterIP(1), withEndpoints(0, 1)), putService(1, RequestsClusterIP(2), withEndpoints(1)), putService(2, RequestsClusterIP(3), withEndpoints(2))),
 		putService(0, withEndpoints(2)), putService(1, withEndpoints(0, 2)), putService(0, PortNumber(secondPort)), deleteService(2), deleteService(0))
@@ -226,11 +225,11 @@ func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 		episodes = append(episodes, []Change{NodeChangesZone, NodeChangesZone})
 	}
 	if w.Machines {
-		episodes = append(episodes, []Change{NodeLeaves, NodeJoins}, []Change{NodeGainsAddress, noChange, NodeLosesAddress}) // a proxy may notice an address late
+		episodes = append(episodes, []Change{NodeLeaves, NodeJoins}, []Change{NodeGainsAddress, noChange, NodeLosesAddress}) // the extra step is for a proxy that notices the new address late
 	}
 	random.Shuffle(len(episodes), func(i, k int) { episodes[i], episodes[k] = episodes[k], episodes[i] })
 	events := append(slices.Concat(episodes...), noChange)
-	// Each step also changes a Service, so its probes pass only once the node's proxy has synced. No endpoint is on that node.
+	// Each step also changes a Service, so the step's probes pass only once the proxy on the changing node has synced. No endpoint is on that node.
 	g := generator{World: w, Rand: random, backendSets: [][]int{{0}, {1}, {0, 1}}}
 	all := []scenario.Scenario{
 		g.randomHistory(externalIPExposure, events).withProbes(0, scenario.ChangingNode), g.randomHistory(ingressExposure, events).withProbes(1, scenario.ChangingNode, 0),

@@ -81,7 +81,7 @@ func unchangedByLastStep(s scenario.Scenario, id int) bool {
 	return own(s.States[len(s.States)-2]).SameObjects(own(s.States[len(s.States)-1]))
 }
 
-// removesEndpoint reports whether Service id may have had an endpoint in an earlier state that it lacks in the last state.
+// removesEndpoint reports whether the Service with the given ID may have had an endpoint in an earlier state that it lacks in the last state.
 func removesEndpoint(s scenario.Scenario, id int) bool {
 	listed := func(state scenario.State) (pods oracle.Set) {
 		for _, l := range state.Slices {

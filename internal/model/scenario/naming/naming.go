@@ -37,10 +37,10 @@ type Observation struct {
 // Observe returns the requirement that o violates. Its level (MUST or SHOULD) is final: Name only picks among requirements of that level.
 func (c *Check) Observe(o Observation) spec.ID {
 	switch {
-	case o.StatusOverwritten: // not the proxy's fault
+	case o.StatusOverwritten: // something other than the proxy removed the load balancer IP
 		return spec.ProxyLoadBalancerClassIgnored
 	case o.Pinned && (o.Violated == spec.ProxyEndpointRemoved || o.Violated == spec.ProxyTerminatingAvoided) && c.CanTest(spec.ProxyAffinityBackendLost):
-		return spec.ProxyAffinityBackendLost // shrinking shows whether it also fails without affinity
+		return spec.ProxyAffinityBackendLost // provisional: shrinking will show whether the probe also fails without affinity
 	case c.Subject != "" && !c.CanTest(o.Violated):
 		return c.Subject
 	}

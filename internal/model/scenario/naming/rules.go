@@ -27,19 +27,19 @@ func (e *failureEvidence) rules() []rule {
 		[]rule{
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
-			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // basic cluster IP reachability has its own checks
+			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // report the check's own requirement, because other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
 		},
 		rulesIf(shrunk && e.History, e.historyRules),
 		rulesIf(shrunk && e.service != nil, e.serviceRules),
-		[]rule{{e.violatesAny(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod never was an endpoint
+		[]rule{{e.violatesAny(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod that responded was never an endpoint of this Service
 	)
 }
 
 // historyRules attribute a failure to a node event or to another Service.
 func (e *failureEvidence) historyRules() (rules []rule) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
-	// For these requirements, the oracle knows only that the wrong backends answered, or none did.
+	// misrouted is true if the violated requirement is a general one, which says only that the wrong backends answered, or none did.
 	misrouted := e.violatesAny(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
 		spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected, spec.ProxyEndpointRemoved, spec.ProxySelectorAllLabels)
 	// In a fully shrunk scenario, every node event is needed for the failure. Otherwise, only the last step is known to matter.
@@ -55,7 +55,7 @@ func (e *failureEvidence) historyRules() (rules []rule) {
 	}
 	causedByOther := e.hasOtherService() && (misrouted || e.violatesAny(spec.ProxyServiceRecreated)) && e.targetsClusterIP && (e.isMinimal || last > 0 && unchangedByLastStep(s, p.Service))
 	return append(rules, []rule{
-		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // the scenario passes if the Service's port number is unique
+		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // the port numbers collide: shrinking could not give the probed Service a unique one
 		{causedByOther, spec.ProxyServicesIndependent},
 	}...)
 }
@@ -63,7 +63,7 @@ func (e *failureEvidence) historyRules() (rules []rule) {
 // serviceRules attribute a failure to a setting of the probed Service.
 func (e *failureEvidence) serviceRules() []rule {
 	v, p := e.service, e.probe
-	// The proxy fell back to a terminating endpoint as under a Local policy, on a path where that policy must not apply.
+	// fallback is true if the proxy wrongly used a terminating endpoint, as it would under a Local policy that must not apply to this path.
 	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
 	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
 	unused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
@@ -85,7 +85,7 @@ func (e *failureEvidence) settingRules() []rule {
 	v, p, port, inside := e.service, e.probe, e.probedPort(), e.targetsClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
 	return []rule{
-		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // the new endpoint does not respond
+		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // no removed endpoint responded, so the fault is that the new endpoint does not
 		{true, e.updatedRequirement()},
 		{slices.Contains(v.Sources, scenario.Everybody), spec.ProxyLoadBalancerSourceRangesZero},
 		{len(v.Sources) > 0, spec.ProxyLoadBalancerSourceRanges},
@@ -108,6 +108,6 @@ func (e *failureEvidence) settingRules() []rule {
 		{len(e.Scenario.States) > 1, clientReachabilityRequirement(p)},
 		{p.To == scenario.ToIngress && !p.From.External() && len(v.Ports) == 1, spec.ProxyLoadBalancerFromCluster},
 		{!inside, oracle.Reachable[p.To]},
-		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // the plain control Service was reachable
+		{e.Broken == oracle.Reachable[p.To], spec.ProxyEveryWay}, // basic reachability is not at fault, because the plain control Service was reachable
 	}
 }

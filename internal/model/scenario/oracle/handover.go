@@ -58,7 +58,7 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// attributeToHandOver makes responses from the address's former backends violate the given requirement. On a cluster IP, any failure does.
+// attributeToHandOver makes a response from a former backend of the address violate the given requirement. On a cluster IP, every failure violates it.
 func (o *Outcome) attributeToHandOver(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
 		o.setPremise(why)

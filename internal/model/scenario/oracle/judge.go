@@ -33,23 +33,23 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 			}
 			continue
 		case a.Backend < 0 && o.Backends != 0:
-			broken, usable = moreSevere(broken, o.noResponseRequirement), false
+			broken, usable = moreSevereRequirement(broken, o.noResponseRequirement), false
 		case a.Backend < 0:
 		case !o.Backends.Has(a.Backend):
-			misrouted, usable = moreSevere(misrouted, o.exclusionRequirements[a.Backend]), false
+			misrouted, usable = moreSevereRequirement(misrouted, o.exclusionRequirements[a.Backend]), false
 		case a.Port != o.Port:
 			broken = spec.ProxyTargetPortNumber
 		case o.KeepsSource && !a.SourceKept:
-			broken = moreSevere(broken, o.sourceIPRequirement)
+			broken = moreSevereRequirement(broken, o.sourceIPRequirement)
 		}
 		if a.Backend >= 0 {
 			seen |= 1 << a.Backend
 		}
 	}
 	uneven := o.Each && complete && seen != o.Backends && (o.preferredBackends == 0 || seen != o.preferredBackends)
-	broken = moreSevere(misrouted, broken)
+	broken = moreSevereRequirement(misrouted, broken)
 	if usable && (o.Affinity && seen.Len() > 1 || uneven) {
-		broken = moreSevere(broken, o.spreadRequirement)
+		broken = moreSevereRequirement(broken, o.spreadRequirement)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
 		return o.wireRequirement
@@ -57,8 +57,8 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 	return o.requirementToReport(broken)
 }
 
-// moreSevere returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
-func moreSevere(first, second spec.ID) spec.ID {
+// moreSevereRequirement returns the first of two broken requirements, unless only the second is a MUST. Either may be empty.
+func moreSevereRequirement(first, second spec.ID) spec.ID {
 	if first == "" || second != "" && isMust(second) && !isMust(first) {
 		return second
 	}

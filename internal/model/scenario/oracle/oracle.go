@@ -145,7 +145,7 @@ func lifecycleRequirement(states []scenario.State, p scenario.Probe) spec.ID {
 	case was == nil && is.Inherits != nil && previous.Service(*is.Inherits) != nil:
 		return spec.ProxyServiceRemoved
 	}
-	if a, ok := probedAddress(was, p); ok && len(state.Services) < len(previous.Services) && a.sharedIn(previous, was) {
+	if a, ok := probedAddress(was, p); ok && len(state.Services) < len(previous.Services) && a.isSharedIn(previous, was) {
 		return sharedAddressRequirements[p.To]
 	}
 	return ""
@@ -176,14 +176,14 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 	port, hasAddress := a.servingPort(v)
 	var out Outcome
 	if why := a.blockingRequirement(v, hasAddress, p); why != "" {
-		out.excludeAll(why)
+		out.excludeAllBackends(why)
 		return out, why != unspecifiedRequirement && p.To != scenario.ToHealth && !p.Flow
 	}
 	r := endpointChooser{Cluster: c, Outcome: &out, service: v, probe: p}
 	if !r.fillOutcome(state, port) {
 		return out, false
 	}
-	if len(state.Services) > 1 && a.sharedIn(state, v) {
+	if len(state.Services) > 1 && a.isSharedIn(state, v) {
 		out.Premise = cmp.Or(out.Premise, sharedAddressRequirements[p.To])
 	}
 	if p.Wire != "" {
@@ -196,7 +196,7 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 // unspecifiedRequirement is used in place of a requirement where the documentation has none.
 const unspecifiedRequirement spec.ID = "unspecified"
 
-func (o *Outcome) excludeAll(why spec.ID) {
+func (o *Outcome) excludeAllBackends(why spec.ID) {
 	for b := range o.exclusionRequirements {
 		o.exclusionRequirements[b] = why
 	}
@@ -210,7 +210,7 @@ func isDocumentedPath(p scenario.Probe) bool {
 	case p.To == scenario.ToClusterIP:
 		return !p.From.External()
 	case p.To == scenario.ToNodePort, p.To == scenario.ToHealth:
-		return p.At == p.Node // if the client probes another node's port, either node may choose the backend
+		return p.At == p.Node // only the client's own node is specified: on another node's port, either node may choose the backend
 	}
 	return true
 }
@@ -248,7 +248,7 @@ func portWithNumber(v *scenario.Service, index int) scenario.Port {
 
 // servingPort returns the port of v that serves the address, if there is one.
 func (a *address) servingPort(v *scenario.Service) (scenario.Port, bool) {
-	if v == nil || !v.HasClusterIP() || !a.inFamilyOf(v) || !a.belongsTo(v) {
+	if v == nil || !v.HasClusterIP() || !a.isInFamilyOf(v) || !a.belongsTo(v) {
 		return scenario.Port{}, false
 	}
 	for i := range v.Ports {
@@ -264,7 +264,7 @@ func (a *address) servingPort(v *scenario.Service) (scenario.Port, bool) {
 	return scenario.Port{}, false
 }
 
-func (a *address) inFamilyOf(v *scenario.Service) bool {
+func (a *address) isInFamilyOf(v *scenario.Service) bool {
 	return strings.ContainsRune(v.Families, rune('0'+a.family))
 }
 
@@ -289,8 +289,8 @@ func (a *address) ingressEntry(v *scenario.Service) *scenario.Ingress {
 	return nil
 }
 
-// sharedIn reports whether a is an external address that a Service other than v also has in state.
-func (a *address) sharedIn(state *scenario.State, v *scenario.Service) bool {
+// isSharedIn reports whether a is an external address that a Service other than v also has in state.
+func (a *address) isSharedIn(state *scenario.State, v *scenario.Service) bool {
 	return a.external >= 0 && slices.ContainsFunc(state.Services, func(other scenario.Service) bool { return other.ID != v.ID && a.belongsTo(&other) })
 }
 
@@ -311,7 +311,7 @@ func (a *address) blockingRequirement(v *scenario.Service, hasAddress bool, p sc
 		return ""
 	case p.From == scenario.FromBalancer:
 		return spec.ProxyLoadBalancerCreated
-	case a.to == scenario.ToClusterIP && a.inFamilyOf(v):
+	case a.to == scenario.ToClusterIP && a.isInFamilyOf(v):
 		return spec.ProxyCapturesPort
 	case a.to == scenario.ToNodePort && v.IsLoadBalancer() && v.NoBalancerPorts && p.Former: // existing node ports stay allocated
 		return unspecifiedRequirement
@@ -331,7 +331,7 @@ func (a *address) ingressBlockingRequirement(v *scenario.Service, p scenario.Pro
 		has(scenario.FirstExternal) && p.From == scenario.FromOutside:
 		return ""
 	case has(scenario.FirstNode) && !p.From.External(), has(scenario.FirstExternal) && p.From == scenario.FromBalancer:
-		return unspecifiedRequirement // the source address is not known
+		return unspecifiedRequirement // the outcome is unspecified, because the source IP that the proxy sees is unknown
 	case !p.From.External():
 		return spec.ProxyLoadBalancerSourceRangesInCluster
 	}

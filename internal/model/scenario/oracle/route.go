@@ -48,12 +48,12 @@ func (c *endpointChooser) fillOutcome(state *scenario.State, port scenario.Port)
 		local = v.ExternalLocal && p.From.External()
 		switch {
 		case v.ExternalLocal && !local && (p.To == scenario.ToNodePort || v.Distribution != ""):
-			return false // either policy may apply to a node port, and hints may or may not apply
+			return false // unspecified: either traffic policy may apply to a node port, and hints may or may not apply
 		case v.ExternalLocal && !local:
 			c.noResponseRequirement, c.spreadRequirement = spec.ProxyExternalLocalFromCluster, spec.ProxyExternalLocalFromCluster
 		}
 		if v.Affinity && v.InternalLocal && !p.From.External() {
-			return false // one affinity entry may have to serve two different sets of endpoints
+			return false // unspecified: one affinity entry may have to serve two different sets of endpoints
 		}
 	}
 	switch {
@@ -81,7 +81,7 @@ func (c *endpointChooser) collectEndpoints(state *scenario.State, port scenario.
 		c.collectSelectedEndpoints(state, port)
 		return !slices.ContainsFunc(state.Slices, func(l scenario.Slice) bool { return l.Service == c.service.ID })
 	}
-	c.excludeAll(spec.ProxyEndpointRemoved)
+	c.excludeAllBackends(spec.ProxyEndpointRemoved)
 	for _, slice := range state.Slices {
 		if slice.Service != c.service.ID || slice.Family != c.probe.Family {
 			continue
@@ -113,7 +113,7 @@ var truePtr, falsePtr = new(true), new(false)
 // collectSelectedEndpoints derives the endpoints from the Service's selector, as the EndpointSlice controller does.
 func (c *endpointChooser) collectSelectedEndpoints(state *scenario.State, port scenario.Port) {
 	v := c.service
-	c.excludeAll(spec.ProxySelectorAllLabels)
+	c.excludeAllBackends(spec.ProxySelectorAllLabels)
 	c.Port = cmp.Or(port.Target, scenario.BackendPort)
 	for b := range scenario.AllPods {
 		if !v.Selector.Selects(b) || state.Pods[b] == scenario.Absent {
@@ -172,7 +172,7 @@ func (c *endpointChooser) keepLocalBackends() bool {
 	if c.probe.To != scenario.ToClusterIP {
 		others, drops = spec.ProxyExternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops
 		// Without source NAT, a backend that is really on another node has no route back through this one.
-		if local&c.backendsWhere(func(e *scenario.Endpoint) bool { return !c.onClientNode(e.Pod) }) != 0 {
+		if local&c.backendsWhere(func(e *scenario.Endpoint) bool { return !c.isOnClientNode(e.Pod) }) != 0 {
 			return false
 		}
 	}
@@ -183,7 +183,7 @@ func (c *endpointChooser) keepLocalBackends() bool {
 	return true
 }
 
-func (c *endpointChooser) onClientNode(backend int) bool {
+func (c *endpointChooser) isOnClientNode(backend int) bool {
 	node := backend % scenario.Nodes
 	return node == c.probe.Node || c.TwoNodes && node > 0 && c.probe.Node > 0
 }
@@ -191,9 +191,9 @@ func (c *endpointChooser) onClientNode(backend int) bool {
 func (c *endpointChooser) isLocal(e *scenario.Endpoint) bool {
 	switch e.Node {
 	case scenario.OwnNode:
-		return c.onClientNode(e.Pod)
+		return c.isOnClientNode(e.Pod)
 	case scenario.OtherNode:
-		return c.onClientNode(e.Pod + 1)
+		return c.isOnClientNode(e.Pod + 1)
 	}
 	return e.Node == scenario.NoNode && c.NodelessEndpoints == "local"
 }
@@ -289,7 +289,8 @@ func (c *endpointChooser) finishOutcome(local bool) {
 	if p.From == scenario.FromBackend && c.Backends.Has(p.Node) {
 		c.Premise = cmp.Or(c.Premise, c.hairpinRequirement())
 	}
-	// With externalTrafficPolicy Local, the API reference promises the Cluster policy for this traffic.
+	// An in-cluster client of an external address, with internalTrafficPolicy Local, falls under a separate requirement. That requirement is not
+	// needed if externalTrafficPolicy is Local too, because the API reference then promises the Cluster policy for this traffic.
 	if v := c.service; v.InternalLocal && !v.ExternalLocal && p.To != scenario.ToClusterIP && !p.From.External() && (c.Premise == "" || isMust(c.Premise)) {
 		c.Premise = spec.ProxyInternalLocalFromCluster
 	}
@@ -311,7 +312,7 @@ func (c *endpointChooser) finishOutcome(local bool) {
 	}
 	c.Each = c.Each && several && !c.service.Affinity && !p.Flow && !p.Brief && !p.SamePort
 	switch {
-	case !p.From.External() && c.Backends>>scenario.Backends != 0: // the pod network may masquerade traffic to a node
+	case !p.From.External() && c.Backends>>scenario.Backends != 0: // expect no particular source IP: traffic to a host-network backend may be masqueraded
 	case p.From == scenario.FromPod && p.To == scenario.ToClusterIP:
 		c.KeepsSource, c.sourceIPRequirement = true, spec.ProxyClientAddressKept
 	case local && p.From.External():

@@ -46,7 +46,7 @@ func (o *Outcome) MovedAfterFirst(from, to int) spec.ID {
 // guaranteedBackends returns the backends that get traffic no matter how the proxy implements trafficDistribution.
 func (o *Outcome) guaranteedBackends() Set { return cmp.Or(o.preferredBackends, o.Backends) }
 
-// continueSession fills in the Session of a probe that is sent in both of the last two states.
+// continueSession fills in out.Session for a probe that is sent in both of the last two states.
 func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scenario.Probe) {
 	previous, state := &states[len(states)-2], &states[len(states)-1]
 	before, known := c.Against(previous, previous, p)
@@ -66,20 +66,20 @@ func (c *Cluster) continueSession(out *Outcome, states []scenario.State, p scena
 	}
 	for i := range states[:len(states)-2] {
 		earlier, known := c.Against(&states[i], &states[i], p)
-		if !known && states[i].Service(p.Service) != nil { // the client may have reached any backend by another address
+		if !known && states[i].Service(p.Service) != nil { // the outcome was unspecified, so the client may have reached any backend through another address
 			earlier.Backends = out.Backends
 		}
 		s.Returning |= earlier.Backends & out.Backends &^ before.guaranteedBackends()
 	}
 }
 
-// keepsSessions reports whether affinity sessions must survive the step between two states: p reaches the same port of the same Service, which never lacks
-// endpoints in between. A changed timeout gives false, because its effect on existing sessions is undocumented.
+// keepsSessions reports whether affinity sessions must survive the step between two states. They must if p still reaches the same port of the same
+// Service, and that Service never lacks endpoints in between. A changed timeout gives false, because its effect on sessions is undocumented.
 func keepsSessions(previous, state *scenario.State, p scenario.Probe) bool {
 	was, is := previous.Service(p.Service), state.Service(p.Service)
 	from, _ := probedAddress(was, p)
 	to, _ := probedAddress(is, p)
-	// A controller may replace its EndpointSlices, in any order.
+	// After these changes a controller may replace the Service's EndpointSlices in any order, which can briefly leave it without endpoints.
 	rewritten := was.Selector != is.Selector || was.Mirrored != is.Mirrored || (is.Selector != "" || is.Mirrored) && !slices.Equal(was.Ports, is.Ports)
 	return from == to && !rewritten && was.Incarnation == is.Incarnation && was.AffinityTimeout == is.AffinityTimeout
 }

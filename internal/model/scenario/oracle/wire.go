@@ -20,7 +20,7 @@ func CoversWire(p scenario.Probe, protocol corev1.Protocol) bool {
 	switch {
 	case !p.Wire.Suits(protocol):
 		return false
-	case p.Wire == candidate.ReversedFragments: // pods have no raw sockets
+	case p.Wire == candidate.ReversedFragments: // this test needs raw sockets, which pods lack
 		return p.From == scenario.FromOutside && p.Family == 4
 	case p.Wire == candidate.SegmentAhead: // kube-proxy's workaround covers only forwarded packets, not those to a node's IP
 		return p.From == scenario.FromPod && p.To == scenario.ToClusterIP

@@ -94,13 +94,13 @@ var (
 	AddPort          = newChange("add a port", ids(spec.APISpecPreserved), anyService, addPort)
 	AddRequestedPort = newChange("add a port with a requested node port", portChangeIDs, hasNodePortType, addPort, requestNodePort)
 	ChangeNodePort   = newChange("request another node port", ids(spec.APINodePortChanged), hasNodePortType, requestNodePort)
-	EnableNodePorts  = newChange("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), allocateNodePorts(true))
+	EnableNodePorts  = newChange("enable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDefault), allOf(isLoadBalancer, not(allocatesNodePorts)), setAllocateNodePorts(true))
 	RemoveNodePorts  = newChange("remove the node ports, without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsRemoved), allOf(isLoadBalancer, hasNodePort),
-		allocateNodePorts(false), removeNodePorts)
+		setAllocateNodePorts(false), removeNodePorts)
 
 	Upgrade          = newChange("upgrade to RequireDualStack", upgradeIDs, allOf(not(isDualStack), not(isExternalName)), requireDualStack).requiringDualStack()
 	UpgradeRequested = newChange("upgrade with a requested secondary cluster IP", upgradeIDs, allOf(not(isDualStack), hasClusterIP), preferDualStack, requestSecondaryIP).requiringDualStack()
-	Downgrade        = newChange("downgrade to SingleStack", downgradeIDs, isDualStack, singleStack).requiringDualStack()
+	Downgrade        = newChange("downgrade to SingleStack", downgradeIDs, isDualStack, setSingleStack).requiringDualStack()
 	ToDualStack      = newChange("change to a dual-stack ClusterIP", fromExternalNameIDs, isExternalName, toClusterIP, preferDualStack).requiringDualStack()
 	ToOtherFamily    = newChange("change to a ClusterIP of the secondary family", fromExternalNameIDs, isExternalName, toClusterIP, setFamilies(1)).requiringDualStack()
 )
@@ -114,7 +114,7 @@ var Changes = []*Change{
 
 	ToClusterIP, ToExternalName, ToNodePort, ToLoadBalancer, ToHealthCheck, ToRequestedIP, ToRequestedNodePort, ToRequestedHealthCheck,
 	newChange("change to a LoadBalancer without allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsDisabled), allOf(not(isLoadBalancer), not(isHeadless)),
-		copyStoredNodePorts, toLoadBalancer, allocateNodePorts(false)),
+		copyStoredNodePorts, toLoadBalancer, setAllocateNodePorts(false)),
 	newChange("change to a headless Service", fromExternalNameIDs, isExternalName, toClusterIP, makeHeadless),
 	newChange("change the type to ClusterIP, and remove a port", typeChangeIDs, allOf(hasNodePortType, hasMultiplePorts), toClusterIP, removeFirstPort),
 	newChange("change the type to ClusterIP, and add a port", typeChangeIDs, hasNodePortType, toClusterIP, addPort),
@@ -123,7 +123,7 @@ var Changes = []*Change{
 	PolicyToLocal, PolicyToCluster,
 
 	AddPort, AddRequestedPort, ChangeNodePort, EnableNodePorts, RemoveNodePorts,
-	newChange("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), copyStoredNodePorts, allocateNodePorts(false)),
+	newChange("disable allocateLoadBalancerNodePorts", ids(spec.APILoadBalancerNodePortsExplicit), allOf(isLoadBalancer, allocatesNodePorts), copyStoredNodePorts, setAllocateNodePorts(false)),
 	newChange("remove the first port", portChangeIDs, hasMultiplePorts, removeFirstPort),
 	newChange("remove the last port", portChangeIDs, hasMultiplePorts, editSpec(func(s *corev1.ServiceSpec) { s.Ports = s.Ports[:len(s.Ports)-1] })),
 	newChange("reverse the ports", portChangeIDs, hasMultiplePorts, editSpec(func(s *corev1.ServiceSpec) { slices.Reverse(s.Ports) })),
@@ -143,8 +143,8 @@ var Changes = []*Change{
 
 	Upgrade, UpgradeRequested, Downgrade, ToDualStack, ToOtherFamily,
 	newChange("upgrade, and change the type to NodePort", upgradeIDs, allOf(not(isDualStack), hasClusterIP, not(isNodePort)), preferDualStack, toNodePort).requiringDualStack(),
-	newChange("downgrade, and change the type to NodePort", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, toNodePort).requiringDualStack(),
-	newChange("downgrade, and remove the secondary family", downgradeIDs, allOf(isDualStack, hasClusterIP), singleStack, func(s *corev1.Service, e *Env) {
+	newChange("downgrade, and change the type to NodePort", downgradeIDs, allOf(isDualStack, hasClusterIP), setSingleStack, toNodePort).requiringDualStack(),
+	newChange("downgrade, and remove the secondary family", downgradeIDs, allOf(isDualStack, hasClusterIP), setSingleStack, func(s *corev1.Service, e *Env) {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs, s.Spec.IPFamilies = e.Stored.Spec.ClusterIP, []string{e.Stored.Spec.ClusterIP}, []corev1.IPFamily{e.family(s, 0)}
 	}).requiringDualStack(),
 	newChange("change to the other dual-stack policy", ids(spec.APIDualStackPolicyChange), isDualStack, func(s *corev1.Service, e *Env) {

@@ -38,14 +38,14 @@ func Compose(parts ...*Change) *Change {
 	}
 	c.edit = func(s *corev1.Service, e *Env) {
 		for _, part := range parts {
-			part.edit(s, e.forPart(part))
+			part.edit(s, e.envForPart(part))
 		}
 	}
 	return c
 }
 
-// forPart returns a copy of e that gives this part of a composed change a different new node port than the other parts.
-func (e *Env) forPart(part *Change) *Env {
+// envForPart returns a copy of e that gives this part of a composed change a different new node port than the other parts.
+func (e *Env) envForPart(part *Change) *Env {
 	own := *e
 	own.Port = func(purpose string) int32 {
 		if purpose == New {

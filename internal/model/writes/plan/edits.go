@@ -13,7 +13,7 @@ import (
 type Env struct {
 	Families            [2]corev1.IPFamily // the cluster's default family comes first
 	NodePorts           spec.PortRange
-	PolicyOfExternalIPs bool // see writes.Cluster
+	PolicyOfExternalIPs bool // true if externalTrafficPolicy applies to external IPs
 	// IP and Port return a free value. Calls with the same purpose return the same value.
 	IP   func(purpose string, family corev1.IPFamily) string
 	Port func(purpose string) int32
@@ -53,7 +53,6 @@ func PlaceholdersFor(manifest *corev1.Service) *Env {
 	return e
 }
 
-// documentationIPs maps each IP family to an address that is reserved for documentation.
 var documentationIPs = map[corev1.IPFamily]string{corev1.IPv4Protocol: "203.0.113.251", corev1.IPv6Protocol: "2001:db8:ffff::251"}
 
 // family returns the primary (0) or secondary (1) IP family of a Service.
@@ -87,7 +86,7 @@ var (
 	toLoadBalancer = setType(corev1.ServiceTypeLoadBalancer)
 	toExternalName = setType(corev1.ServiceTypeExternalName)
 
-	singleStack      = setFamilyPolicy(corev1.IPFamilyPolicySingleStack)
+	setSingleStack   = setFamilyPolicy(corev1.IPFamilyPolicySingleStack)
 	preferDualStack  = setFamilyPolicy(corev1.IPFamilyPolicyPreferDualStack)
 	requireDualStack = setFamilyPolicy(corev1.IPFamilyPolicyRequireDualStack)
 
@@ -130,7 +129,7 @@ func addExternalIP(s *corev1.Service, e *Env) {
 	s.Spec.ExternalIPs = []string{documentationIPs[e.family(s, 0)]}
 }
 
-func allocateNodePorts(on bool) edit {
+func setAllocateNodePorts(on bool) edit {
 	return editSpec(func(s *corev1.ServiceSpec) { s.AllocateLoadBalancerNodePorts = &on })
 }
 

@@ -75,14 +75,14 @@ func RandomStep(r *rand.Rand, services [HistoryServices]*corev1.Service) Step {
 	return step
 }
 
-// randomChange composes up to maxParts changes that apply to a kind.
+// randomChange composes up to maxChangesPerWrite changes that apply to a kind.
 func randomChange(r *rand.Rand, k *Kind) *Change {
 	manifest := k.Manifest(Placeholders())
 	var parts []*Change
 	if hasFinalizer(manifest) && r.IntN(3) == 0 {
 		parts = append(parts, RemoveFinalizer)
 	}
-	for n := 1 + r.IntN(maxParts); len(parts) < n; {
+	for n := 1 + r.IntN(maxChangesPerWrite); len(parts) < n; {
 		part := pickRandom(r, pickRandom(r, Changes, Changes, Changes, Changes, Changes, Options, optionChanges, []*Change{addFinalizerChange})...)
 		if part == Deletion || slices.Contains(parts, part) || part == addFinalizerChange && k.Terminating { // a terminating Service cannot gain a finalizer
 			continue
@@ -94,12 +94,12 @@ func randomChange(r *rand.Rand, k *Kind) *Change {
 	return Compose(parts...)
 }
 
-// randomVerb returns a verb that can express c and, for up to a third of the calls, an obstacle that keeps it from being stored.
+// randomVerb returns a verb that can express c. In up to a third of the calls, it also returns an obstacle that keeps the write from being stored.
 func randomVerb(r *rand.Rand, c *Change) (Verb, Obstacle) {
 	verbs, obstacles := c.Verbs(), []Obstacle{DryRun, DryRun, InvalidField, PortInUse, StaleVersion, WrongUID, OtherManager}
 	if c.Includes(RemoveFinalizer) || c.Includes(addFinalizerChange) { // an apply removes only a finalizer that its manager has applied
 		verbs = slices.DeleteFunc(slices.Clone(verbs), func(v Verb) bool { return v == Apply })
-	} else if !c.Includes(AddLabel) { // a status update can change metadata
+	} else if !c.Includes(AddLabel) { // StatusOnly cannot block a new label, because a status update can change metadata
 		obstacles = append(obstacles, StatusOnly)
 	}
 	if r.IntN(3) == 0 {

@@ -26,7 +26,7 @@ var (
 	LoadBalancer = &Kind{Name: "a LoadBalancer Service with two ports", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, addSelector, addPort}}
 	HealthCheck  = &Kind{Name: "a LoadBalancer Service with a health check node port", Needs: ids(spec.APITypeLoadBalancer), edits: []edit{toLoadBalancer, setLocalPolicy}}
 	NoNodePorts  = &Kind{
-		Name: "a LoadBalancer Service without node ports", Needs: ids(spec.APILoadBalancerNodePortsDisabled), edits: []edit{toLoadBalancer, setLocalPolicy, allocateNodePorts(false)},
+		Name: "a LoadBalancer Service without node ports", Needs: ids(spec.APILoadBalancerNodePortsDisabled), edits: []edit{toLoadBalancer, setLocalPolicy, setAllocateNodePorts(false)},
 	}
 	Terminating = &Kind{Name: "a terminating NodePort Service", Needs: ids(spec.AllocFinalizerKeeps), Terminating: true, edits: []edit{toNodePort}}
 	DualStack   = &Kind{Name: "a RequireDualStack Service", Needs: ids(spec.APIRequireDualStack), DualStack: true, edits: []edit{requireDualStack}}
@@ -50,7 +50,7 @@ var Kinds = []*Kind{
 	NoNodePorts,
 	{
 		Name: "a LoadBalancer Service with only a requested node port", Needs: ids(spec.APILoadBalancerNodePortsExplicit),
-		edits: []edit{toLoadBalancer, allocateNodePorts(false), addPort, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("own") }},
+		edits: []edit{toLoadBalancer, setAllocateNodePorts(false), addPort, func(s *corev1.Service, e *Env) { lastPort(s).NodePort = e.Port("own") }},
 	},
 	Terminating,
 	OtherFamily,

@@ -9,8 +9,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// maxParts limits the changes in one composed write, because each extra change can hide a bug that shows only if some field is unchanged.
-const maxParts = 4
+// maxChangesPerWrite limits the changes in one composed write, because each extra change can hide a bug that shows only if some field is unchanged.
+const maxChangesPerWrite = 4
 
 // changePair is two changes in the order of Changes.
 type changePair [2]*Change
@@ -57,7 +57,7 @@ func completeAllocations(s *corev1.Service, e *Env) {
 	own := []corev1.IPFamily{e.family(s, 0), e.family(s, 1)}
 	if !isDualStack(s) {
 		own = own[:1]
-		singleStack(s, e)
+		setSingleStack(s, e)
 	} else if s.Spec.IPFamilyPolicy == nil {
 		requireDualStack(s, e)
 	}
@@ -70,7 +70,7 @@ func completeAllocations(s *corev1.Service, e *Env) {
 // applyChanges returns the object that a client sends after it has made the changes to the given Service.
 func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev1.Service {
 	e := PlaceholdersFor(s.stored)
-	e.Port = func(purpose string) int32 { // a part gets the same port in every subset of parts, and that port differs from all stored ones
+	e.Port = func(purpose string) int32 { // each change gets a fixed port, whichever changes it is combined with; no stored port has that number
 		if purpose == Shared {
 			return 31000
 		}
@@ -78,7 +78,7 @@ func (s *baseService) applyChanges(from *corev1.Service, parts []*Change) *corev
 	}
 	request := from.DeepCopy()
 	for _, part := range parts {
-		part.edit(request, e.forPart(part))
+		part.edit(request, e.envForPart(part))
 	}
 	return request
 }
@@ -104,14 +104,14 @@ func (s *baseService) areCompatible(parts ...*Change) bool {
 	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.applyChanges(s.manifest, parts)}.Valid()
 }
 
-// valueConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
-var valueConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
+// allocationConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
+var allocationConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
 
-// keepsResultOf reports whether applying all parts preserves every cluster IP and node port that the lead change alone would give the
+// keepsAllocationsOf reports whether applying all parts preserves every cluster IP and node port that the lead change alone would give the
 // Service. Otherwise the other parts could hide a bug in which the lead change loses an IP or port.
-func (s *baseService) keepsResultOf(lead *Change, parts []*Change) bool {
+func (s *baseService) keepsAllocationsOf(lead *Change, parts []*Change) bool {
 	alone, whole := s.applyChanges(s.stored, []*Change{lead}), s.applyChanges(s.stored, parts)
-	if slices.ContainsFunc(valueConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
+	if slices.ContainsFunc(allocationConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
 		return false
 	}
 	return !hasNodePortType(alone) || hasNodePortType(whole) && allocatesNodePorts(whole) == allocatesNodePorts(alone) && len(whole.Spec.Ports) >= len(alone.Spec.Ports) &&
@@ -125,7 +125,7 @@ func (s *baseService) movesAllocation(a, b *Change) bool {
 		return false
 	}
 	before, after := s.stored, s.applyChanges(s.stored, []*Change{a, b})
-	for _, holds := range valueConditions {
+	for _, holds := range allocationConditions {
 		if holds(before) != holds(after) {
 			return true
 		}
@@ -191,7 +191,7 @@ func (search *pairSearch) runsOnSingleStack(p changePair) bool {
 
 // extend greedily adds the change that covers the most missing pairs, as long as the write stays compatible and allowed.
 func (search *pairSearch) extend(s *baseService, parts []*Change, allowed func(parts []*Change) bool) []*Change {
-	for len(parts) < maxParts {
+	for len(parts) < maxChangesPerWrite {
 		best, most := parts, len(search.newlyCoveredPairs(s, parts))
 		for _, c := range Changes {
 			if slices.Contains(parts, c) {
@@ -219,7 +219,7 @@ func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
 }
 
-// extendSingleWrites adds changes to the writes that the plan sends anyway. It skips FirstSlice, so each change is also persisted alone.
+// extendSingleWrites adds changes to the writes that the plan sends anyway. It leaves the cases of FirstSlice alone, so each change is also stored singly.
 func (search *pairSearch) extendSingleWrites(s *baseService) {
 	for _, c := range Cases(s.kind, false) {
 		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {
@@ -227,7 +227,7 @@ func (search *pairSearch) extendSingleWrites(s *baseService) {
 		}
 		parts := search.extend(s, []*Change{c.Change}, func(parts []*Change) bool {
 			whole := Compose(parts...)
-			return slices.Contains(whole.Verbs(), c.Verb) && (c.DualStack() || !whole.DualStack) && s.keepsResultOf(c.Change, parts)
+			return slices.Contains(whole.Verbs(), c.Verb) && (c.DualStack() || !whole.DualStack) && s.keepsAllocationsOf(c.Change, parts)
 		})
 		if len(parts) > 1 {
 			search.add(s, c.Verb, c.Change, parts)

@@ -99,7 +99,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.withObstacle(StaleVersion, Delete))
 			continue
 		}
-		if c.Change == RemoveFinalizer { // the status subresource can change metadata too
+		if c.Change == RemoveFinalizer { // also send it as a status patch, because the status subresource can change metadata
 			cases = append(cases, c.withObstacle(None, StatusPatch))
 		}
 		// kube-apiserver allocates before it validates, so InvalidField and PortInUse make it roll back an allocation.
@@ -107,7 +107,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 		if hasNodePortType(c.Change.Of(manifest, PlaceholdersFor(manifest))) {
 			cases = append(cases, c.withObstacle(PortInUse, Update, MergePatch))
 		}
-		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // a status update can change metadata
+		if early := []Obstacle{StaleVersion, WrongUID, StatusOnly}; c.Change != RemoveFinalizer && c.Change != AddLabel { // StatusOnly cannot block these two changes, because a status update can change metadata
 			cases = append(cases, c.withObstacle(early[c.Turn%len(early)], MergePatch, Update))
 		}
 	}

@@ -104,7 +104,7 @@ func WaysToAllocate(p Pool) []Case {
 // Resemblance is how a competing Service resembles the Service that holds an IP or port. The two always share their labels and one port name and number.
 type Resemblance int
 
-// These are the kinds of Resemblance, followed by their number.
+// These are the kinds of Resemblance. The last constant, Resemblances, counts them.
 const (
 	// Neighbor is in the owner's namespace, and has a name that starts with the owner's.
 	Neighbor Resemblance = iota
