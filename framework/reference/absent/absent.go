@@ -51,8 +51,8 @@ var componentsByFeature = map[string]Part{
 	HostAccess:                      Proxy,
 }
 
-// Claimable reports whether the self-test can make the reference implementation claim the feature while lacking it. That is impossible for
-// capabilities of the environment. It is needless for declared behaviors, because faults already test false declarations.
+// Claimable reports whether the self-test can make the reference implementation claim the feature while lacking it. It is false for
+// features that the environment provides, such as DNS, and for declared behaviors, whose false declarations faults already test.
 func Claimable(feature string) bool {
 	switch feature {
 	case spec.FeatureDualStack, spec.FeatureServiceCIDR, spec.FeatureServiceDNS, spec.FeatureServiceEnvironment, Hairpin, HostAccess:
