@@ -35,9 +35,9 @@ type bandRules struct {
 // addressBook holds the rules for a Service CIDR. It is read-only once in use.
 type addressBook struct {
 	bandRules
-	usable  rule.Rule[func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64)]
-	atStart rule.Rule[func(b *bands)]                          // runs once, when the allocator is created
-	inRange rule.Rule[func(a *addresses, n uint64) netip.Addr] // converts an offset in the CIDR to an address
+	usable  rule.Rule[func(prefix netip.Prefix, size uint64) (first netip.Addr, n uint64)] // returns the first allocatable address and the count
+	atStart rule.Rule[func(b *bands)]                                                      // runs once, when the allocator is created
+	inRange rule.Rule[func(a *addresses, n uint64) netip.Addr]                             // converts an offset in the CIDR to an address
 }
 
 // portBook holds the rules for a node port range. It is read-only once in use.
@@ -75,7 +75,8 @@ var (
 
 	addressAtOffset = rule.New("allocator-dynamic-in-range", (*addresses).address, spec.AllocDynamicInRange)
 
-	// The size of the CIDR includes its network and broadcast addresses.
+	// addressOffset returns the size of the lower band: 1/16 of the CIDR's size, but between 16 and 256 addresses.
+	// That size includes the network and broadcast addresses. A CIDR of 16 or fewer addresses has no lower band.
 	addressOffset = rule.New("allocator-band-offset", func(size, _ uint64) uint64 {
 		return bandOffset(size, 16, 16, 256)
 	}, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetMaximum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize)
@@ -93,6 +94,7 @@ var (
 
 // Rules for node ports (KEP-3668).
 var (
+	// portOffset returns the size of the lower band: 1/32 of the range, but between 16 and 128 ports (0 for a range of 16 or fewer).
 	portOffset = rule.New("allocator-node-port-band-offset", func(size, _ uint64) uint64 {
 		return bandOffset(size, 16, 32, 128)
 	}, spec.AllocNodePortBandOffset)

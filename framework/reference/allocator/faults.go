@@ -73,7 +73,7 @@ var addressFaults = []addressEdit{
 		spec.AllocExample16Size), changeLowerBandSize(func(_, size, _ uint64) uint64 { return bandOffset(size, 16, 16, math.MaxUint64) })),
 	addressFault(rulebook.Fault("one-pool", "The Service CIDR is not split into bands.",
 		spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocExample20Offset, spec.AllocExample20StaticCount, spec.AllocExample20DynamicCount,
-		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), changeLowerBandSize(noLowerBand)),
+		spec.AllocRangeIPv427, spec.AllocRangeIPv6123, spec.AllocLowerBandAfterUpper, spec.AllocBandOffsetMinimum, spec.AllocDualStackEachFamily), changeLowerBandSize(zeroLowerBandSize)),
 
 	// Faults in the choice of band.
 	addressFault(rulebook.Fault("lower-band-first", "Dynamic allocation uses the lower band before the upper band.",
@@ -112,7 +112,7 @@ var addressFaults = []addressEdit{
 		spec.AllocDynamicSkipsStatic, spec.AllocLowerBandAfterUpper), allocateIgnoringUsage((*bands).take)),
 	addressFault(rulebook.Fault("exhausted-gives-taken", "An exhausted Service CIDR allocates addresses that are already in use.",
 		spec.AllocExhaustedRefused, spec.AllocConcurrentLastAddress, spec.AllocExhaustedOthersUnaffected, spec.AllocUnique, spec.AllocDynamicFree,
-		spec.AllocDynamicSkipsStatic), reuseWhenFull),
+		spec.AllocDynamicSkipsStatic), allocateDuplicateWhenFull),
 	addressFault(rulebook.Fault("exhausted-forever", "Once exhausted, a Service CIDR stays exhausted.", spec.AllocExhaustedRefused), func(r *bandRules) {
 		full := false
 		r.gives.Wrap(func(right allocateRule) allocateRule {
@@ -153,7 +153,7 @@ var addressFaults = []addressEdit{
 		})
 	}},
 
-	// Faults in which addresses of a CIDR can be allocated.
+	// Faults that change the set of allocatable addresses in a CIDR.
 	changeUsableAddresses(rulebook.Fault("tiny-range-usable", "Addresses are allocated from CIDRs that contain only one or two addresses.",
 		spec.AllocRangeIPv43132), func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) {
 		if hasNoUsableAddress(prefix) {
@@ -195,7 +195,7 @@ var addressFaults = []addressEdit{
 
 var portFaults = []portEdit{
 	portFault(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
-		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeLowerBandSize(noLowerBand)),
+		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeLowerBandSize(zeroLowerBandSize)),
 	portFault(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
 		changeLowerBandSize(func(offset, size, _ uint64) uint64 { return max(offset, size/8) })),
 	portFault(rulebook.Fault("node-port-band-no-maximum", "The lower band of the node port range has no maximum.", spec.AllocNodePortBandOffset),
@@ -208,7 +208,7 @@ var portFaults = []portEdit{
 		spec.AllocNodePortUpperBandFirst), reuseReleasedLowerBandEntry),
 	portFault(rulebook.Fault("node-port-ascending", "Dynamic allocation picks the first free node port of a band.", spec.AllocNodePortRandom), allocateInAscendingOrder),
 	portFault(rulebook.Fault("node-port-exhausted-gives-taken", "An exhausted node port range allocates ports that are already in use.",
-		spec.AllocNodePortExhaustedRefused), reuseWhenFull),
+		spec.AllocNodePortExhaustedRefused), allocateDuplicateWhenFull),
 	portFault(rulebook.Fault("node-port-given-twice", "Every eighth dynamically allocated node port repeats the previous one.",
 		spec.AllocNodePortConcurrentDynamic), repeatEveryEighthAllocation),
 	portFault(rulebook.Fault("node-port-static-only-upper-band", "Node ports in the lower band cannot be requested.",
@@ -225,7 +225,7 @@ func changeLowerBandSize(change func(offset, size, usable uint64) uint64) func(*
 	}
 }
 
-func noLowerBand(_, _, _ uint64) uint64 { return 0 }
+func zeroLowerBandSize(_, _, _ uint64) uint64 { return 0 }
 
 func useLowerBandFirst(r *bandRules) {
 	r.next.Wrap(func(right nextBandRule) nextBandRule {
@@ -260,7 +260,8 @@ func allocateInAscendingOrder(r *bandRules) {
 	})
 }
 
-// allocateIgnoringUsage returns an edit that picks a random entry of the upper band, even one in use. Allocation fails if the callback returns false.
+// allocateIgnoringUsage returns an edit that allocates a random address or port of the upper band, even if it is in use.
+// The allocation fails if the callback returns false for the chosen offset.
 func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	return func(r *bandRules) {
 		r.gives.Wrap(func(right allocateRule) allocateRule {
@@ -275,7 +276,7 @@ func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules)
 	}
 }
 
-func reuseWhenFull(r *bandRules) {
+func allocateDuplicateWhenFull(r *bandRules) {
 	r.gives.Wrap(func(right allocateRule) allocateRule {
 		return func(b *bands) (uint64, bool) {
 			n, ok := right(b)
@@ -327,7 +328,7 @@ func withoutLastAddress(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr,
 	return first, n - min(n, 1)
 }
 
-// reuseReleasedLowerBandEntry makes dynamic allocation prefer the most recently requested lower-band address or port once it is free.
+// reuseReleasedLowerBandEntry remembers the last lower-band address or port that a client requested. Dynamic allocation prefers it once it is free.
 func reuseReleasedLowerBandEntry(r *bandRules) {
 	var requested atomic.Pointer[uint64] // atomic, because r.admits is called without the allocator's lock
 	r.admits.Wrap(func(right canRequestRule) canRequestRule {
