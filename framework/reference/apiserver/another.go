@@ -51,7 +51,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	return a, nil
 }
 
-// All API servers of a cluster see the same allocations, in any storage format. No server frees an allocation that a Service holds.
+// All API servers of a cluster share one record of allocations, whatever their feature gates. No server frees an allocation that a Service holds.
 var shareAllocations = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
 	config := another.rulesConfig()
 	config.Beside = s.rules.Load()

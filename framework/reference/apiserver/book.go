@@ -20,7 +20,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Function types of the rules for requests.
 type (
 	// negotiateRule chooses the encoding of the response.
 	negotiateRule = func(r *http.Request, watch bool) (encoding, error)

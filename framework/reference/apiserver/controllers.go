@@ -16,8 +16,8 @@ import (
 // The endpoint controllers run synchronously, inside the request that changes their input. Unlike with a real control
 // plane, the EndpointSlices are therefore up to date by the time that the client gets the response.
 
-// StorePod creates or replaces a Pod, keeping its status and deletion timestamp as a scheduler and kubelet would have set
-// them, and runs the endpoint controllers. It takes ownership of the pod. The error is a Status.
+// StorePod creates or replaces a Pod, and runs the endpoint controllers. It stores the given status and deletion timestamp, as if a
+// scheduler and kubelet had set them. It takes ownership of the pod. Any error is an API Status error.
 func (s *Server) StorePod(pod *corev1.Pod) error { return s.createOrReplaceObject(pods, pod) }
 
 // StoreNode creates or replaces a Node, in the same way as StorePod does for a Pod.
@@ -198,7 +198,7 @@ func (s *Server) reconcileService(namespace, name string) {
 	}
 }
 
-// A Service selects only pods in its own namespace.
+// A Service selects only pods in its own namespace, so this rule returns the Service's namespace unchanged.
 var selectableNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
 
 // A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
@@ -223,7 +223,6 @@ func (s *Server) deleteServiceDependents(svc *corev1.Service) {
 	deleteEndpointsOfService.In(s.cluster).Do(s, svc)
 }
 
-// Rules for what is deleted with a Service.
 var (
 	deleteSlicesOfService = rulebook.Rule(clusterRules, "slices-collected", func(s *Server, svc *corev1.Service) {
 		for _, slice := range s.endpointSlicesOf(svc) {

@@ -17,7 +17,7 @@ type (
 )
 
 var (
-	allRequestFaults = slices.Concat(responseFaults, requestBodyFaults, queryParameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, applyFaults,
+	allRequestFaults = slices.Concat(responseFaults, requestBodyFaults, queryParameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, serverSideApplyFaults,
 		deleteFaults, listFaults, watchFaults)
 	allClusterFaults = slices.Concat(startupFaults, serviceCIDRAndControllerFaults, ipAddressFaults, openAPISchemaFaults, sliceAndQuotaFaults)
 )

@@ -91,7 +91,7 @@ var startupFaults = []clusterEdit{
 		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
-// rulesWithPrivateAllocations returns Service rules with a private copy of the allocations, which misses later changes by other servers.
+// rulesWithPrivateAllocations returns Service rules with a private copy of the allocations. The copy misses later changes by other servers.
 func (s *Server) rulesWithPrivateAllocations() (*service.Rules, error) {
 	rules, err := service.New(s.rulesConfig())
 	if err != nil {

@@ -156,7 +156,7 @@ func changeStrategicPatch(change func(patch map[string]any)) func(*requestBook) 
 	}
 }
 
-var applyFaults = []requestEdit{
+var serverSideApplyFaults = []requestEdit{
 	{rulebook.Fault("apply-needs-object", "Server-side apply cannot create a Service.",
 		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
 	{rulebook.Fault("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",
@@ -208,14 +208,14 @@ var applyFaults = []requestEdit{
 	}},
 	{rulebook.Fault("apply-forces", "Every server-side apply is forced.",
 		spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyUpdateConflict, spec.APIApplyAtomicLists, spec.APIApplyPortKeys, spec.APIApplyConditionsKeys),
-		changeApply(func(a *application) { a.force = true })},
+		changeApplyRequest(func(a *application) { a.force = true })},
 	{rulebook.Fault("apply-force-ignored", "Server-side apply ignores the force option.",
-		spec.APIApplyForce, spec.APIApplyAtomicLists), changeApply(func(a *application) { a.force = false })},
+		spec.APIApplyForce, spec.APIApplyAtomicLists), changeApplyRequest(func(a *application) { a.force = false })},
 	{rulebook.Fault("apply-one-manager", "Every server-side apply is attributed to the same field manager.",
 		spec.APIApplyManagedFields, spec.APIApplyConflict, spec.APIApplyForce, spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys,
-		spec.APIApplyConditionsKeys), changeApply(func(a *application) { a.manager = "apply" })},
+		spec.APIApplyConditionsKeys), changeApplyRequest(func(a *application) { a.manager = "apply" })},
 	{rulebook.Fault("apply-keeps-own", "Fields that a field manager omits from its configuration are not removed.",
-		spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault), changeApply(func(a *application) {
+		spec.APIApplyShared, spec.APIApplyRemovesOwn, spec.APIApplyPortKeys, spec.APIApplyPortProtocolDefault), changeApplyRequest(func(a *application) {
 		a.live.SetManagedFields(slices.DeleteFunc(a.live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
 			return e.Manager == a.manager && e.Operation == metav1.ManagedFieldsOperationApply
 		}))
@@ -231,8 +231,8 @@ var applyFaults = []requestEdit{
 	})},
 }
 
-// changeApply returns an edit that modifies a server-side apply request before it is merged.
-func changeApply(change func(*application)) func(*requestBook) {
+// changeApplyRequest returns an edit that modifies a server-side apply request before it is merged.
+func changeApplyRequest(change func(*application)) func(*requestBook) {
 	return func(b *requestBook) {
 		configurationApplied.In(b).Wrap(func(right applyRule) applyRule {
 			return func(a application) (runtime.Object, error) {

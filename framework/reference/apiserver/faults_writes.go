@@ -169,7 +169,7 @@ var updateFaults = []requestEdit{
 					return right(rq, old, tx, store)
 				}
 				result, err := store()
-				if err != nil || deletable(result) { // deletion frees only the updated Service's IPs and ports, so a rollback leaks those that the update removed
+				if err != nil || deletable(result) { // the bug: if the update deletes the Service, rolling back leaks the IPs and ports that the update removed
 					tx.Rollback()
 				} else {
 					tx.Commit()

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Optional methods through which API types describe their OpenAPI schema.
+// An API type may implement these interfaces to supply its OpenAPI model name, type, format and field descriptions, respectively.
 type (
 	modelNamer     interface{ OpenAPIModelName() string }
 	schemaTyped    interface{ OpenAPISchemaType() []string }
@@ -30,8 +30,8 @@ func jsonField(f reflect.StructField) (name, options string, encoded bool) {
 	return name, options, name != "-" && f.IsExported()
 }
 
-// isScalar reports whether JSON encodes a struct type as a string or number.
-func isScalar(t reflect.Type) bool {
+// isEncodedAsScalar reports whether JSON encodes a struct type as a string or number.
+func isEncodedAsScalar(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[schemaTyped]())
 }
 

@@ -28,7 +28,6 @@ func (s *Server) ConnectPods(get func(to netip.AddrPort, target string) []byte) 
 // proxyPortRule returns the Service port that a proxy URL selects, or nil.
 type proxyPortRule = func(svc *corev1.Service, port string) *corev1.ServicePort
 
-// Rules for the proxy subresource.
 var (
 	// The URL selects a Service port by name or number. A URL without a port selects the unnamed port.
 	selectProxyPort = rulebook.Rule(requestRules, "proxied-port", func(svc *corev1.Service, port string) *corev1.ServicePort {

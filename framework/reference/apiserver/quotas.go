@@ -26,6 +26,7 @@ var resourceQuotas = &resource{
 // quotaStrategy stores ResourceQuotas. Only their limits on Services are enforced, and their status is not maintained.
 type quotaStrategy struct{}
 
+// ResourceQuotas need no defaulting, no cleanup after deletion, and no warnings.
 func (quotaStrategy) defaults(*Server, object)                          {}
 func (quotaStrategy) deleted(*Server, object)                           {}
 func (quotaStrategy) warnings(*Server, object, object, string) []string { return nil }

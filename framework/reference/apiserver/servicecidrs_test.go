@@ -113,7 +113,7 @@ func TestIPAddressReservesAndFollowsServices(t *testing.T) {
 	_, err = services.Create(ctx, svc, metav1.CreateOptions{})
 	g.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
 	g.Expect(s.Restart(ctx)).To(Succeed())
-	_, err = services.Get(ctx, "kubernetes", metav1.GetOptions{}) // replaces the stale connection: client-go retries a GET, but not a POST
+	_, err = services.Get(ctx, "kubernetes", metav1.GetOptions{}) // replaces the connection that the restart broke; client-go would not retry the POST below
 	g.Expect(err).NotTo(HaveOccurred())
 	_, err = services.Create(ctx, svc, metav1.CreateOptions{})
 	g.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "a reservation survives a restart: %v", err)

@@ -11,7 +11,7 @@ import (
 // ProxySnapshot returns the storage version (see Version), and the Services and EndpointSlices of all namespaces. The
 // caller must not modify the objects.
 func (s *Server) ProxySnapshot() (version uint64, svcs []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	version = s.store.current() // read first, so that a change during the lists causes another snapshot
+	version = s.store.current() // read before listing, so that a concurrent write makes the snapshot look outdated, not current
 	all, _ := s.store.list(services, "")
 	for _, e := range all {
 		svcs = append(svcs, e.stored.(*corev1.Service))

@@ -23,7 +23,7 @@ func applySchemaRoots() []reflect.Type {
 func structure() []schema.TypeDef {
 	b := applySchemaBuilder{types: map[string]schema.Atom{}}
 	for _, t := range applySchemaRoots() {
-		b.add(t)
+		b.addStruct(t)
 	}
 	b.types[untypedAtomicTypeName] = untypedSchema(untypedAtomicTypeName, schema.Atomic)
 	b.types[untypedDeducedTypeName] = untypedSchema(untypedDeducedTypeName, schema.Separable)
@@ -34,7 +34,7 @@ func structure() []schema.TypeDef {
 	return definitions
 }
 
-// The names that structured-merge-diff uses for untyped values. Ownership is per value if atomic, and per field if deduced.
+// The type names that structured-merge-diff uses for untyped values. An atomic value has one owner; in a deduced value, each field has an owner.
 const (
 	untypedAtomicTypeName  = "__untyped_atomic_"
 	untypedDeducedTypeName = "__untyped_deduced_"
@@ -56,14 +56,14 @@ type applySchemaBuilder struct {
 	types map[string]schema.Atom
 }
 
-// add adds the struct type t, and every type that it refers to, to the schema. It returns t's name in the schema.
-func (b applySchemaBuilder) add(t reflect.Type) string {
+// addStruct adds the struct type t, and every type that it refers to, to the schema. It returns t's name in the schema.
+func (b applySchemaBuilder) addStruct(t reflect.Type) string {
 	name := modelName(t)
 	if _, done := b.types[name]; done {
 		return name
 	}
 	switch {
-	case isScalar(t):
+	case isEncodedAsScalar(t):
 		b.types[name] = schema.Atom{Scalar: new(schema.Untyped)}
 	case isFreeForm(t):
 		b.types[name] = schema.Atom{Map: &schema.Map{ElementType: schema.TypeRef{Inlined: untypedSchema(untypedDeducedTypeName, schema.Separable)}}}
@@ -86,14 +86,14 @@ func (b applySchemaBuilder) addFields(m *schema.Map, t reflect.Type) {
 		case name == "":
 			b.addFields(m, f.Type)
 		default:
-			m.Fields = append(m.Fields, schema.StructField{Name: name, Type: b.field(t, f, name), Default: fieldDefault(t, f, name, options)})
+			m.Fields = append(m.Fields, schema.StructField{Name: name, Type: b.fieldTypeRef(t, f, name), Default: fieldDefault(t, f, name, options)})
 		}
 	}
 }
 
-// field returns the schema type of field f of the struct type parent, including its merge rule. name is the field's JSON name.
-func (b applySchemaBuilder) field(parent reflect.Type, f reflect.StructField, name string) schema.TypeRef {
-	ref := b.reference(f.Type)
+// fieldTypeRef returns the schema type of field f of the struct type parent, including its merge rule. name is the field's JSON name.
+func (b applySchemaBuilder) fieldTypeRef(parent reflect.Type, f reflect.StructField, name string) schema.TypeRef {
+	ref := b.typeRef(f.Type)
 	rule, hasRule := mergeRules[parent][name]
 	if list := ref.Inlined.List; list != nil {
 		if !hasRule {
@@ -107,7 +107,7 @@ func (b applySchemaBuilder) field(parent reflect.Type, f reflect.StructField, na
 	return ref
 }
 
-// mergeRuleFromPatchTags derives a list's merge rule from its tags: apply merges the lists that a strategic merge patch merges.
+// mergeRuleFromPatchTags derives a list's server-side apply rule from its patchStrategy and patchMergeKey tags.
 func mergeRuleFromPatchTags(f reflect.StructField) mergeRule {
 	if !slices.Contains(strings.Split(f.Tag.Get("patchStrategy"), ","), "merge") {
 		return atomicMergeRule
@@ -115,23 +115,23 @@ func mergeRuleFromPatchTags(f reflect.StructField) mergeRule {
 	if key := f.Tag.Get("patchMergeKey"); key != "" {
 		return keyedMergeRule(key)
 	}
-	return setMergeRule
+	return setListMergeRule
 }
 
-// reference returns the schema type for t, the Go type of a field or of the elements of a list or map.
-func (b applySchemaBuilder) reference(t reflect.Type) schema.TypeRef {
+// typeRef returns the schema type for t, the Go type of a field or of the elements of a list or map.
+func (b applySchemaBuilder) typeRef(t reflect.Type) schema.TypeRef {
 	switch t.Kind() {
 	case reflect.Pointer:
-		return b.reference(t.Elem())
+		return b.typeRef(t.Elem())
 	case reflect.Struct:
-		name := b.add(t)
+		name := b.addStruct(t)
 		return schema.TypeRef{NamedType: &name}
 	case reflect.Slice:
 		if t.Elem().Kind() != reflect.Uint8 { // []byte is encoded as a string
-			return schema.TypeRef{Inlined: schema.Atom{List: &schema.List{ElementType: b.reference(t.Elem()), ElementRelationship: schema.Atomic}}}
+			return schema.TypeRef{Inlined: schema.Atom{List: &schema.List{ElementType: b.typeRef(t.Elem()), ElementRelationship: schema.Atomic}}}
 		}
 	case reflect.Map:
-		return schema.TypeRef{Inlined: schema.Atom{Map: &schema.Map{ElementType: b.reference(t.Elem())}}}
+		return schema.TypeRef{Inlined: schema.Atom{Map: &schema.Map{ElementType: b.typeRef(t.Elem())}}}
 	case reflect.Bool:
 		return schema.TypeRef{Inlined: schema.Atom{Scalar: new(schema.Boolean)}}
 	case reflect.String:
@@ -148,7 +148,7 @@ func fieldDefault(parent reflect.Type, f reflect.StructField, name, options stri
 		return value
 	}
 	kind := f.Type.Kind()
-	if kind == reflect.Struct && !isScalar(f.Type) && !isFreeForm(f.Type) {
+	if kind == reflect.Struct && !isEncodedAsScalar(f.Type) && !isFreeForm(f.Type) {
 		return map[string]any{}
 	}
 	if strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero") {

@@ -37,7 +37,7 @@ func TestStructureIsThatOfClientGo(t *testing.T) {
 	}
 }
 
-// TestStructureRulesAreNeeded expects the schema to change when any one rule is removed. This finds obsolete and redundant rules.
+// TestStructureRulesAreNeeded removes each entry of structurerules.go in turn, and expects the apply schema to change. This finds needless entries.
 func TestStructureRulesAreNeeded(t *testing.T) {
 	now := describeSchema(structure())
 	expectChange := func(without string) {

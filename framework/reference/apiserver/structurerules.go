@@ -19,8 +19,8 @@ type mergeRule struct {
 }
 
 var (
-	atomicMergeRule = mergeRule{relationship: schema.Atomic}      // one field manager owns the whole list or map
-	setMergeRule    = mergeRule{relationship: schema.Associative} // each list element is owned separately
+	atomicMergeRule  = mergeRule{relationship: schema.Atomic}      // one field manager owns the whole list or map
+	setListMergeRule = mergeRule{relationship: schema.Associative} // each list element is owned separately
 )
 
 // keyedMergeRule returns the rule for a list whose elements are identified by the given fields and owned separately.
@@ -43,18 +43,18 @@ var mergeRules = map[reflect.Type]map[string]mergeRule{
 		"topologySpreadConstraints": keyedMergeRule("topologyKey", "whenUnsatisfiable"),
 	},
 	reflect.TypeFor[corev1.PodVolumeHealth](): {"healthConditions": keyedMergeRule("status", "reason")},
-	// A strategic merge patch merges hostIPs, but apply replaces it. The other lists below are merged by apply, but replaced by such a patch.
+	// Apply and strategic merge patch treat the following lists differently. Apply replaces hostIPs and merges the rest; a patch does the opposite.
 	reflect.TypeFor[corev1.PodStatus](): {
 		"hostIPs":      atomicMergeRule,
 		"volumeHealth": keyedMergeRule("name"),
 	},
-	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": setMergeRule},
-	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": setMergeRule},
-	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": setMergeRule},
+	reflect.TypeFor[corev1.ContainerRestartRuleOnExitCodes]():    {"values": setListMergeRule},
+	reflect.TypeFor[corev1.NodeAllocatableResourceClaimStatus](): {"containers": setListMergeRule},
+	reflect.TypeFor[corev1.NodePodPreemptionPolicy]():            {"disableResizePreemption": setListMergeRule},
 	reflect.TypeFor[corev1.ResourceRequirements]():               {"claims": keyedMergeRule("name")},
 	reflect.TypeFor[corev1.ResourceStatus]():                     {"resources": keyedMergeRule("resourceID")},
-	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": setMergeRule},
-	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": setMergeRule},
+	reflect.TypeFor[corev1.VolumeMount]():                        {"bindMountOptions": setListMergeRule},
+	reflect.TypeFor[discoveryv1.Endpoint]():                      {"addresses": setListMergeRule},
 }
 
 // atomicStructs are the structs that one field manager owns as a whole, such as references and selectors.

@@ -8,6 +8,7 @@ import (
 )
 
 var (
+	// severalServers is the variant that simulates several API servers with lagging caches.
 	severalServers = variant.Register(variant.Variant{
 		Name:        "several-api-servers",
 		Description: "Each write goes to one of three API servers, whose caches of ServiceCIDRs, IPAddresses and node ports lag.",
@@ -31,7 +32,7 @@ var (
 	})
 )
 
-// EffectiveMinor returns the Kubernetes minor version that the server behaves like. It is older than the given version under emulation.
+// EffectiveMinor returns the Kubernetes minor version that the server behaves like. The emulated-version variant lowers it by up to two.
 func EffectiveMinor(version string, variants variant.Set) (int, error) {
 	minor, err := MinorVersion(version)
 	if err == nil && variants.Has(emulatedVersionVariant) {
@@ -48,7 +49,7 @@ func (s *Server) eventsPerWatch() int {
 	return 1 + int((s.options.Seed+s.store.current())%3)
 }
 
-// admissionWarnings returns a simulated admission policy warning if admissionWarningsVariant is enabled. obj's name makes the text unique.
+// admissionWarnings returns a simulated admission policy warning about obj, if admissionWarningsVariant is enabled.
 func (s *Server) admissionWarnings(obj object) []string {
 	if !s.options.Variants.Has(admissionWarningsVariant) {
 		return nil
