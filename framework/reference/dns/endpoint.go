@@ -45,7 +45,7 @@ func (z *Zone) readyEndpoints(svc *corev1.Service) (found []endpoint) {
 }
 
 var endpointSlicesOfService = rulebook.Rule(registry, "dns-slices-read", func(z *Zone, svc *corev1.Service) []*discoveryv1.EndpointSlice {
-	return z.endpoints[svc.Name+"."+svc.Namespace]
+	return z.slicesByService[svc.Name+"."+svc.Namespace]
 }, spec.ProxyDNSHeadlessSlices)
 
 // An unset ready condition counts as ready: "a nil value should be interpreted as true".

@@ -37,11 +37,11 @@ var allFaults = []faultEdit{
 		clusterIPRecords.In(b).Replace(func(z *Zone, q *query) ([]candidate.Record, bool) { return headlessAddressRecords.In(z.book).Do(z, q) })
 	}},
 	{rulebook.Fault("dns-primary-only", "A dual-stack Service has DNS records only for its primary cluster IP.", spec.ProxyDNSDualStack), func(b *book) {
-		publishedClusterIPs.In(b).Replace(func(svc *corev1.Service) []string { return atMostFirst(svc.Spec.ClusterIPs) })
+		publishedClusterIPs.In(b).Replace(func(svc *corev1.Service) []string { return keepOnlyFirst(svc.Spec.ClusterIPs) })
 	}},
 	{rulebook.Fault("dns-headless-first-only", "The DNS name of a headless Service resolves to only one of its endpoints.",
 		spec.ProxyDNSHeadless, spec.ProxyDNSPublishNotReady), func(b *book) {
-		headlessAddressRecords.In(b).Wrap(withChangedEndpoints(atMostFirst[endpoint]))
+		headlessAddressRecords.In(b).Wrap(withChangedEndpoints(keepOnlyFirst[endpoint]))
 	}},
 
 	{rulebook.Fault("dns-external-name-below-domain", "The cluster domain is appended to an externalName that has no trailing dot.",
@@ -106,7 +106,7 @@ var allFaults = []faultEdit{
 			if len(svc.Spec.Selector) == 0 && z.HasEndpointsObject != nil && !z.HasEndpointsObject(svc) {
 				return nil
 			}
-			return z.endpoints[svc.Name+"."+svc.Namespace]
+			return z.slicesByService[svc.Name+"."+svc.Namespace]
 		})
 	}},
 	{rulebook.Fault("dns-headless-unknown", "The name of a headless Service does not exist.",
@@ -127,7 +127,7 @@ var allFaults = []faultEdit{
 		endpointHostnameRecords.In(b).Wrap(func(right recordsRule) recordsRule {
 			return func(z *Zone, q *query) ([]candidate.Record, bool) {
 				records, exists := right(z, q)
-				return atMostFirst(records), exists
+				return keepOnlyFirst(records), exists
 			}
 		})
 	}},
@@ -159,7 +159,7 @@ var allFaults = []faultEdit{
 		headlessSRVRecords.In(b).Wrap(withChangedEndpoints(func(all []endpoint) []endpoint {
 			all = slices.Clone(all)
 			for i := range all {
-				all[i].ports = atMostFirst(all[i].ports)
+				all[i].ports = keepOnlyFirst(all[i].ports)
 			}
 			return all
 		}))
@@ -250,7 +250,7 @@ func returnNXDOMAINIf(matches func(*query) bool) func(recordsRule) recordsRule {
 	}
 }
 
-func atMostFirst[T any](list []T) []T { return list[:min(len(list), 1)] }
+func keepOnlyFirst[T any](list []T) []T { return list[:min(len(list), 1)] }
 
 // withChangedEndpoints returns a rule wrapper that lets the callback modify the query's endpoints before the rule runs.
 func withChangedEndpoints(change func([]endpoint) []endpoint) func(recordsRule) recordsRule {

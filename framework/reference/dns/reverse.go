@@ -34,7 +34,7 @@ var (
 
 // endpointPTRTargets returns the names of the ready endpoints of headless Services whose address has the given reverse name.
 func (z *Zone) endpointPTRTargets(reverse string) (names []string) {
-	for key := range z.endpoints {
+	for key := range z.slicesByService {
 		svc := z.services[key]
 		if svc == nil || svc.Spec.ClusterIP != corev1.ClusterIPNone {
 			continue

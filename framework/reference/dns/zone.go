@@ -29,8 +29,8 @@ type Rules struct{ *book }
 // Zone is a snapshot of the cluster domain. It is immutable and safe for concurrent use.
 type Zone struct {
 	*book
-	services  map[string]*corev1.Service // keyed by "<name>.<namespace>"
-	endpoints map[string][]*discoveryv1.EndpointSlice
+	services        map[string]*corev1.Service // keyed by "<name>.<namespace>"
+	slicesByService map[string][]*discoveryv1.EndpointSlice
 	// HasEndpointsObject, if set before the first query, reports whether a Service has an Endpoints object. Only faults use it.
 	HasEndpointsObject func(*corev1.Service) bool
 }
@@ -46,14 +46,14 @@ type query struct {
 
 // Zone returns the zone for the given Services and EndpointSlices, which it does not modify.
 func (r *Rules) Zone(services []*corev1.Service, endpoints []*discoveryv1.EndpointSlice) *Zone {
-	z := &Zone{book: r.book, services: map[string]*corev1.Service{}, endpoints: map[string][]*discoveryv1.EndpointSlice{}}
+	z := &Zone{book: r.book, services: map[string]*corev1.Service{}, slicesByService: map[string][]*discoveryv1.EndpointSlice{}}
 	for _, s := range services {
 		z.services[s.Name+"."+s.Namespace] = s
 	}
 	for _, e := range endpoints {
 		if name := e.Labels[discoveryv1.LabelServiceName]; name != "" {
 			key := name + "." + e.Namespace
-			z.endpoints[key] = append(z.endpoints[key], e)
+			z.slicesByService[key] = append(z.slicesByService[key], e)
 		}
 	}
 	return z
