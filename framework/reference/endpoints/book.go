@@ -8,9 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Function types of rules.
 type (
-	// servicePredicate tests a condition on a Service.
 	servicePredicate = func(svc *corev1.Service) bool
 	// reconcileRule computes the changes to a Service's EndpointSlices and Endpoints object.
 	reconcileRule = func(t *reconciler, c *Changes)

@@ -41,7 +41,7 @@ type State struct {
 	Nodes func() []*corev1.Node
 }
 
-// reconciler holds the state for reconciling one Service. Reconcile reduces its Pods field to the pods that the Service selects.
+// reconciler holds the state for reconciling one Service. Its State.Pods contains only the pods that the Service selects.
 type reconciler struct {
 	*book
 	State
@@ -80,7 +80,6 @@ func (r *Rules) Reconcile(state *State) *Changes {
 	return c
 }
 
-// Rules for which EndpointSlices a Service gets.
 var (
 	isExternalName = rulebook.Rule(registry, "endpoints-none-for-external-name", func(svc *corev1.Service) bool {
 		return svc.Spec.Type == corev1.ServiceTypeExternalName
@@ -93,7 +92,7 @@ var (
 		c.Endpoints = t.desiredEndpointsObject()
 	}, spec.ProxySelectorAllLabels, spec.ProxySliceLabels, spec.ProxySelectorAdded, spec.ProxyOddPodHarmless, spec.ProxyManyPorts, spec.ProxyEndpointsSettle, spec.ProxySlicesRestored)
 
-	// Without a selector, only mirrored slices are updated. Slices generated from a removed selector are kept, as the user may want them.
+	// Without a selector, only mirrored slices are updated. If the selector was removed, the slices generated earlier stay, as the user may want them.
 	reconcileWithoutSelector = rulebook.Rule(registry, "endpoints-without-selector", func(t *reconciler, c *Changes) {
 		c.planSlices(t.mirroredSlices, t.groupMirroredEndpoints(), t.sliceMetadataFor(MirrorManager))
 	}, spec.ProxySelectorlessUntouched, spec.ProxySelectorlessEndpointsMirrored)

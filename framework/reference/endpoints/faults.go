@@ -245,7 +245,7 @@ var hintFaults = []faultEdit{
 	}},
 	{rulebook.Fault("hints-of-first-zone", "trafficDistribution gives every endpoint a hint for the first endpoint's zone.",
 		spec.ProxyTrafficDistributionSameZone), func(b *book) {
-		zoneToHint.In(b).Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
+		zoneForHint.In(b).Wrap(func(right func(all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string) func([]*discoveryv1.Endpoint, *discoveryv1.Endpoint) *string {
 			return func(all []*discoveryv1.Endpoint, _ *discoveryv1.Endpoint) *string { return right(all, all[0]) }
 		})
 	}},

@@ -154,7 +154,7 @@ var objectChangeFaults = []faultEdit{
 	}},
 	{rulebook.Fault("hints-of-late-zone-missing", "Hints removed because a Node had no zone are not restored until the Service or its Pods change.",
 		spec.ProxyTopologyModeAuto), func(b *book) {
-		lost := map[types.UID]string{} // maps a Service's UID to its resourceVersion and addresses at the time its hints were last removed
+		lost := map[types.UID]string{} // maps a Service's UID to its state (resourceVersion and addresses) when its hints were removed
 		setAutoModeHints.In(b).Wrap(func(right func(*reconciler, []*discoveryv1.Endpoint)) func(*reconciler, []*discoveryv1.Endpoint) {
 			return func(t *reconciler, all []*discoveryv1.Endpoint) {
 				state := t.Service.ResourceVersion

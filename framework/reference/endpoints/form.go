@@ -16,15 +16,15 @@ import (
 
 // sliceMetadata is the metadata that a controller sets on all its EndpointSlices for one Service.
 type sliceMetadata struct {
-	namespace, prefix string
-	labels            map[string]string
-	annotations       map[string]string
-	owners            []metav1.OwnerReference
+	namespace, namePrefix string
+	labels                map[string]string
+	annotations           map[string]string
+	owners                []metav1.OwnerReference
 }
 
 // sliceMetadataFor returns the metadata for the slices of the named controller.
 func (t *reconciler) sliceMetadataFor(manager string) *sliceMetadata {
-	f := &sliceMetadata{namespace: t.Service.Namespace, prefix: sliceNamePrefix(t.Service.Name), labels: map[string]string{}}
+	f := &sliceMetadata{namespace: t.Service.Namespace, namePrefix: sliceNamePrefix(t.Service.Name), labels: map[string]string{}}
 	rules := generatedSliceMetadataRules.In(t.book)
 	if manager == MirrorManager {
 		rules = mirroredSliceMetadataRules.In(t.book)
@@ -90,7 +90,7 @@ func (f *sliceMetadata) applyTo(slice *discoveryv1.EndpointSlice) {
 	slice.TypeMeta = metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"}
 	slice.Namespace = f.namespace
 	if slice.Name == "" {
-		slice.GenerateName = f.prefix
+		slice.GenerateName = f.namePrefix
 	}
 	slice.Labels, slice.Annotations, slice.OwnerReferences = maps.Clone(f.labels), maps.Clone(f.annotations), slices.Clone(f.owners)
 }

@@ -51,12 +51,12 @@ func (t *reconciler) groupPodEndpointsOfFamily(family corev1.IPFamily) (groups [
 		if !canPodBeEndpoint.In(t.book).Do(t.Service, pod) {
 			continue
 		}
-		endpoint := t.endpoint(pod)
-		endpoint.Addresses = t.addresses(pod, family)
+		endpoint := t.endpointForPod(pod)
+		endpoint.Addresses = t.podAddressesInFamily(pod, family)
 		if len(endpoint.Addresses) == 0 {
 			continue
 		}
-		ports := t.ports(pod)
+		ports := t.resolvePorts(pod)
 		i := slices.IndexFunc(groups, func(g *endpointGroup) bool { return haveSamePorts(g.ports, ports) })
 		if i < 0 {
 			i = len(groups)
@@ -87,8 +87,8 @@ var (
 	sliceCapacity = rulebook.Rule(registry, "endpoints-slice-capacity", func() int { return maxEndpointsPerSlice }, spec.ProxySliceSize)
 )
 
-// endpoint returns the endpoint for a pod, without its addresses.
-func (t *reconciler) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
+// endpointForPod returns the endpoint for a pod, without its addresses.
+func (t *reconciler) endpointForPod(pod *corev1.Pod) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 	}
@@ -101,7 +101,7 @@ func (t *reconciler) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 			e.Zone = &zone
 		}
 	}
-	if host := hostname(t.Service, pod); host != "" {
+	if host := endpointHostname(t.Service, pod); host != "" {
 		e.Hostname = &host
 	}
 	return e
@@ -109,7 +109,6 @@ func (t *reconciler) endpoint(pod *corev1.Pod) discoveryv1.Endpoint {
 
 var conditionRules = rulebook.List(registry, setServingCondition, setTerminatingCondition, setReadyCondition, applyPublishNotReady)
 
-// Rules for the zone and the conditions of an endpoint.
 var (
 	endpointZone = rulebook.Rule(registry, "endpoints-zone-of-node", func(t *reconciler, pod *corev1.Pod) string {
 		if node := t.Node(pod.Spec.NodeName); node != nil {
@@ -140,16 +139,16 @@ var (
 
 func isTerminating(pod *corev1.Pod) bool { return pod.DeletionTimestamp != nil }
 
-// hostname returns the pod's hostname if its subdomain is the Service's name, and "" otherwise.
-func hostname(svc *corev1.Service, pod *corev1.Pod) string {
+// endpointHostname returns the pod's hostname if its subdomain is the Service's name, and "" otherwise.
+func endpointHostname(svc *corev1.Service, pod *corev1.Pod) string {
 	if pod.Spec.Subdomain != svc.Name {
 		return ""
 	}
 	return pod.Spec.Hostname
 }
 
-// addresses returns the pod's addresses in one IP family.
-func (t *reconciler) addresses(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
+// podAddressesInFamily returns the pod's addresses in one IP family.
+func (t *reconciler) podAddressesInFamily(pod *corev1.Pod, family corev1.IPFamily) (addresses []string) {
 	for _, text := range podAddresses(pod) {
 		if a, err := netip.ParseAddr(text); err == nil && isAddressInFamily.In(t.book).Do(t.Service, family, a) {
 			addresses = append(addresses, a.String())

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// setTopologyHints sets the topology hints that the Service requests. The argument holds all of its endpoints in one IP family.
+// setTopologyHints sets the topology hints that the Service requests. The argument holds all of the Service's endpoints in one IP family.
 func (t *reconciler) setTopologyHints(all []*discoveryv1.Endpoint) {
 	if isTopologyModeAuto.In(t.book).Do(t.Service) {
 		setAutoModeHints.In(t.book).Do(t, all)
@@ -49,13 +49,13 @@ var (
 		return discoveryv1.EndpointHints{ForZones: zoneHints(t, all, e).ForZones, ForNodes: nodeHints(t, all, e).ForNodes}
 	}, spec.ProxyTrafficDistributionSameNode, spec.ProxyTrafficDistributionNodeFallsBack)
 
-	zoneToHint = rulebook.Rule(registry, "endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
+	zoneForHint = rulebook.Rule(registry, "endpoints-hint-for-own-zone", func(_ []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) *string {
 		return e.Zone
 	}, spec.ProxyTrafficDistributionSameZone)
 )
 
 func zoneHints(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) (hints discoveryv1.EndpointHints) {
-	if zone := zoneToHint.In(t.book).Do(all, e); zone != nil {
+	if zone := zoneForHint.In(t.book).Do(all, e); zone != nil {
 		hints.ForZones = []discoveryv1.ForZone{{Name: *zone}}
 	}
 	return hints
@@ -81,9 +81,9 @@ var (
 
 	setAutoModeHints = rulebook.Rule(registry, "endpoints-hints-by-cpu", setHintsByCPUShare, spec.ProxyTopologyModeAuto)
 
-	// Auto mode needs at least as many endpoints as zones. The last argument counts the endpoints beyond the zones' minimums.
-	hasEnoughEndpointsForHints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, left int) bool {
-		return endpoints >= zones && left >= 0
+	// Auto mode needs at least as many endpoints as zones. spareEndpoints is the number that remain after each zone has received its minimum.
+	hasEnoughEndpointsForHints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, spareEndpoints int) bool {
+		return endpoints >= zones && spareEndpoints >= 0
 	}, spec.ProxyTopologyModeAuto)
 )
 
@@ -111,7 +111,7 @@ func setHintsByCPUShare(t *reconciler, all []*discoveryv1.Endpoint) {
 		zones = append(zones, zone)
 	}
 	slices.Sort(zones)
-	// Give each zone its minimum, then give the rest to the zones that are furthest below their share.
+	// Give each zone the fewest endpoints that avoid overload. Then give the rest to the zones that are furthest below their CPU share.
 	quota, left := map[string]int{}, len(ready)
 	for _, zone := range zones {
 		quota[zone] = int(math.Ceil(share[zone] * float64(len(ready)) / (1 + maxOverloadRatio)))

@@ -63,7 +63,7 @@ func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 		if !canPodBeEndpoint.In(t.book).Do(t.Service, pod) || isTerminating(pod) && !publish {
 			continue
 		}
-		addresses := t.addresses(pod, serviceIPFamilies.In(t.book).Do(svc)[0])
+		addresses := t.podAddressesInFamily(pod, serviceIPFamilies.In(t.book).Do(svc)[0])
 		if len(addresses) == 0 {
 			continue
 		}
@@ -72,7 +72,7 @@ func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 			continue
 		}
 		total++
-		ports := t.ports(pod)
+		ports := t.resolvePorts(pod)
 		if len(ports) == 0 && len(svc.Spec.Ports) > 0 {
 			continue
 		}
@@ -85,7 +85,7 @@ func (t *reconciler) desiredEndpointsObject() *corev1.Endpoints {
 			}
 		}
 		a := corev1.EndpointAddress{
-			IP: addresses[0], Hostname: hostname(svc, pod),
+			IP: addresses[0], Hostname: endpointHostname(svc, pod),
 			TargetRef: &corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 		}
 		if pod.Spec.NodeName != "" {

@@ -13,11 +13,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// ports returns the Service's ports resolved for a pod, without those that the pod lacks.
-func (t *reconciler) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
+// resolvePorts returns the Service's ports resolved for a pod, without those that the pod lacks.
+func (t *reconciler) resolvePorts(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 	for i := range t.Service.Spec.Ports {
 		p := t.Service.Spec.Ports[i]
-		number := t.targetPort(&p, pod)
+		number := t.resolveTargetPort(&p, pod)
 		if number == 0 {
 			continue
 		}
@@ -30,8 +30,8 @@ func (t *reconciler) ports(pod *corev1.Pod) (ports []discoveryv1.EndpointPort) {
 	return ports
 }
 
-// targetPort resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
-func (t *reconciler) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
+// resolveTargetPort resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
+func (t *reconciler) resolveTargetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
 	if p.TargetPort.Type == intstr.Int {
 		return resolveNumericTargetPort.In(t.book).Do(t, p, pod)
 	}
@@ -40,7 +40,6 @@ func (t *reconciler) targetPort(p *corev1.ServicePort, pod *corev1.Pod) int32 {
 
 var portFieldRules = rulebook.List(registry, copyPortName, copyAppProtocol)
 
-// Rules for the ports of an endpoint.
 var (
 	copyPortName = rule.New("endpoints-port-named-as-in-service", func(_ *corev1.Service, p *corev1.ServicePort, port *discoveryv1.EndpointPort) {
 		port.Name = &p.Name
@@ -93,9 +92,9 @@ func haveSamePorts(a, b []discoveryv1.EndpointPort) bool {
 }
 
 func isSamePort(a, b *discoveryv1.EndpointPort) bool {
-	return equalPointedValues(a.Name, b.Name) && equalPointedValues(a.Protocol, b.Protocol) && equalPointedValues(a.Port, b.Port) && equalPointedValues(a.AppProtocol, b.AppProtocol)
+	return pointToEqualValues(a.Name, b.Name) && pointToEqualValues(a.Protocol, b.Protocol) && pointToEqualValues(a.Port, b.Port) && pointToEqualValues(a.AppProtocol, b.AppProtocol)
 }
 
-func equalPointedValues[T comparable](a, b *T) bool {
+func pointToEqualValues[T comparable](a, b *T) bool {
 	return a == nil && b == nil || a != nil && b != nil && *a == *b
 }

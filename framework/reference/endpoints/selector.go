@@ -27,7 +27,6 @@ func (t *reconciler) selectedPods() (pods []*corev1.Pod) {
 	return pods
 }
 
-// Rules for which pods a Service selects.
 var (
 	hasSelector = rulebook.Rule(registry, "endpoints-selector-needed", func(svc *corev1.Service) bool {
 		return len(svc.Spec.Selector) > 0
@@ -47,13 +46,13 @@ var (
 		return ok && has == value
 	}, spec.ProxySelectorAllLabels)
 
-	// Selection uses the pod's current labels.
+	// A pod is selected by its current labels, so relabeling the pod adds or removes its endpoint.
 	isPodSelected = rulebook.Rule(registry, "endpoints-pod-selected", func(t *reconciler, pod *corev1.Pod) bool {
 		return t.selects(t.Service, pod)
 	}, spec.ProxySelectorAllLabels)
 
 	// A pod is an endpoint while it runs, ready or not.
-	canPodBeEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !hasEnded(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
+	canPodBeEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !isInTerminalPhase(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
 )
 
 // Concerns reports whether the update of a pod can change the endpoints of a Service.
@@ -72,7 +71,7 @@ func isReady(pod *corev1.Pod) bool {
 	})
 }
 
-// hasEnded reports whether the pod is in a terminal phase. Such a pod is never an endpoint.
-func hasEnded(pod *corev1.Pod) bool {
+// isInTerminalPhase reports whether the pod is in a terminal phase. Such a pod is never an endpoint.
+func isInTerminalPhase(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }

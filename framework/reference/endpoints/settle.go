@@ -25,7 +25,7 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*e
 			planned = append(planned, g.addSlice(&idle, nil))
 		}
 	}
-	for i, g := range desired { // only now is it known which existing slices are unused and can be reused
+	for i, g := range desired { // a second pass, because the first had to determine which existing slices are free for reuse
 		for endpoints := range slices.Chunk(unplaced[i], g.capacity) {
 			planned = append(planned, g.addSlice(&idle, endpoints))
 		}
@@ -42,8 +42,8 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*e
 	c.Delete = append(c.Delete, idle...)
 }
 
-// claimExistingSlices separates the slices that have g's address type and ports from the others, and removes from them the endpoints
-// that are not in g. A slice that becomes empty is returned with the others, unless g needs it as a placeholder.
+// claimExistingSlices returns, in kept, the slices that have g's address type and ports, without the endpoints that are not in g. It
+// returns the remaining slices in others, including any slice that became empty and that g does not need as a placeholder.
 func (g *endpointGroup) claimExistingSlices(existing []*discoveryv1.EndpointSlice) (kept []*plannedSlice, others []*discoveryv1.EndpointSlice) {
 	wanted := map[string]*discoveryv1.Endpoint{}
 	for i := range g.endpoints {
