@@ -6,8 +6,8 @@ type Edit[B any] struct {
 	Do    func(book *B)
 }
 
-// Apply runs the edit of each enabled fault, and returns the edited book. Edits run in list order, so each edit sees the result
-// of earlier edits. E is Edit[B] or a type defined from it, because vet allows unkeyed literals only for types of the same package.
+// Apply runs the edit of each enabled fault on book (a set of rules), and returns book. Each edit sees the result of earlier edits.
+// E may be any type defined from Edit[B], so that callers can write unkeyed literals, which vet rejects for imported types.
 //
 // If the fault set came from Set.RecordedBy, Apply also instruments the rules to record which checks each disabled fault could affect.
 func Apply[B any, E ~struct {

@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Reach records which checks each fault can affect, during a run against the reference without faults. A fault can affect a
-// check only if the check calls a rule that the fault edits, and the edited rule behaves differently. For a pure rule
-// (rule.Pure), both versions are called and their results are compared. For any other rule, every call counts.
+// Reach records which checks each fault (deliberate bug) can affect, during a run against the fault-free reference implementation. A fault
+// can affect a check only if the check calls a rule that the fault edits. For a pure rule (rule.Pure), Reach calls both versions, and
+// counts the call only if their results differ. For any other rule, every call counts.
 //
 // A Reach is safe for concurrent use.
 type Reach struct {
@@ -31,7 +31,7 @@ func NewReach() *Reach {
 	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[faultBookKey][]int{}}
 }
 
-// Outside stands in for the check name while no check is running. A fault in a rule that is called between checks can affect them all.
+// Outside stands in for the check name while no check is running. A fault in a rule that is called between checks can affect every check.
 const Outside = ""
 
 // Begin attributes later rule calls to the named check, or to no check if the name is Outside.
@@ -48,14 +48,14 @@ func (r *Reach) Checks(f *Fault) []string {
 	return slices.Sorted(maps.Keys(r.affectedChecks[f]))
 }
 
-// Rules returns the sorted names of the rules that f edits. If f adds a rule to a list, the adjacent existing rule is reported.
+// Rules returns the sorted names of the rules that f edits. If f adds a rule to a list, the result names the existing rule next to it.
 func (r *Reach) Rules(f *Fault) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.editedRules[f])
 }
 
-func (r *Reach) markCurrentCheck(f *Fault) {
+func (r *Reach) markCurrentCheckAffected(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.affectedChecks[f] == nil {
@@ -64,7 +64,7 @@ func (r *Reach) markCurrentCheck(f *Fault) {
 	r.affectedChecks[f][r.currentCheck] = true
 }
 
-func (r *Reach) markAllChecks(f *Fault) {
+func (r *Reach) markAllChecksAffected(f *Fault) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.affectedChecks[f] = map[string]bool{Outside: true}
@@ -80,7 +80,7 @@ func (r *Reach) recordEditedRules(f *Fault, rules []string) {
 }
 
 // cacheRuleIndexes remembers the indexes of the rules that a fault edits, so that the edit need not be applied again to find them.
-// It is only for faults that edit no pure rule, because the faulty version of a pure rule is needed for comparison.
+// Do not use it for a fault that edits a pure rule: that edit must be reapplied, to compare the faulty rule with the correct one.
 func (r *Reach) cacheRuleIndexes(key faultBookKey, changes []*ruleChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,6 +98,6 @@ func (r *Reach) cachedRuleIndexes(key faultBookKey) (places []int, known bool) {
 	return places, known
 }
 
-// RecordedBy returns a copy of s that records in r which checks the disabled faults could affect. Each check must then use a separate
-// instance of the rules, or a rule call could be attributed to the wrong check.
+// RecordedBy returns a copy of s that records in r which checks the disabled faults could affect. The caller must build a new set of
+// rules for each check, or a rule call could be attributed to the wrong check.
 func (s Set) RecordedBy(r *Reach) Set { return Set{s.on, r} }

@@ -12,11 +12,11 @@ import (
 
 // ruleChange describes how a fault modifies one rule.
 type ruleChange struct {
-	fault     *Fault
-	ruleIndex int        // index of the affected rule among the correct rules
-	faulty    rule.Place // the rule that replaces the affected rule, or is added next to it
-	kind      ruleChangeKind
-	recorded  atomic.Bool
+	fault      *Fault
+	ruleIndex  int        // index of the affected rule among the correct rules
+	faultyRule rule.Place // the rule that replaces the affected rule, or is added next to it
+	kind       ruleChangeKind
+	isRecorded atomic.Bool // the current check is already marked as affected by this change
 }
 
 // ruleChangeKind is the way in which a fault edits a rule.
@@ -29,7 +29,7 @@ const (
 	ruleMovedOrRemoved                // the fault moves or removes this rule, so it may affect every call
 )
 
-// instrumentRules wraps each rule of the book, so that a call to the rule records in r which of the given faults could change the result.
+// instrumentRules wraps each rule of book. When a wrapped rule is called, it records in r which of the edits could change the call's result.
 func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
 	answers, changing := pureRuleTypes(book)
@@ -50,7 +50,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 		e.Do(faulty)
 		ruleChanges, everywhere := diffBooks(e.Fault, right, rule.Places(faulty), index)
 		if everywhere {
-			r.markAllChecks(e.Fault)
+			r.markAllChecksAffected(e.Fault)
 		}
 		editsPureRule := false
 		var rules []string
@@ -83,7 +83,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 		default:
 			right[i].Watch(func(right reflectedFunc, arguments []reflect.Value) []reflect.Value {
 				for _, c := range ruleChanges {
-					r.markCurrentCheckIf(c, true)
+					r.markCurrentCheckAffectedIf(c, true)
 				}
 				return right(arguments)
 			})
@@ -106,8 +106,8 @@ func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	return answers, changing
 }
 
-// diffBooks returns the differences between the correct and the faulty rules. indexByName maps a name to the correct rule's index.
-// The bool is true if f adds a rule to an empty list. That list has no rule whose calls could be recorded, so f may affect every check.
+// diffBooks returns the differences between the correct rules and the rules as edited by f. indexByName maps a name to the correct rule's index.
+// The bool is true if f adds a rule to an empty list. Calls to an empty list cannot be observed, so f may then affect every check.
 func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int) (changes []*ruleChange, everywhere bool) {
 	known := func(p *rule.Place) bool { _, ok := indexByName[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
@@ -116,12 +116,12 @@ func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int)
 		if !known(p) {
 			beside := func(q rule.Place) bool { return q.List == p.List && known(&q) }
 			if j := slices.IndexFunc(faulty[i:], beside); j >= 0 && p.List > 0 {
-				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[i+j].Name], faulty: *p, kind: ruleAddedBefore})
+				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[i+j].Name], faultyRule: *p, kind: ruleAddedBefore})
 			} else if j := slices.IndexFunc(faulty, beside); j >= 0 && p.List > 0 {
 				for j+1 < i && beside(faulty[j+1]) {
 					j++
 				}
-				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[j].Name], faulty: *p, kind: ruleAddedAfter})
+				changes = append(changes, &ruleChange{fault: f, ruleIndex: indexByName[faulty[j].Name], faultyRule: *p, kind: ruleAddedAfter})
 			} else {
 				everywhere = true
 			}
@@ -133,7 +133,7 @@ func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int)
 		case j < last:
 			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, kind: ruleMovedOrRemoved}, &ruleChange{fault: f, ruleIndex: last, kind: ruleMovedOrRemoved})
 		case p.Identity() != right[j].Identity():
-			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, faulty: *p, kind: ruleReplaced})
+			changes = append(changes, &ruleChange{fault: f, ruleIndex: j, faultyRule: *p, kind: ruleReplaced})
 		}
 		last = max(last, j)
 	}
@@ -145,12 +145,12 @@ func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int)
 	return changes, everywhere
 }
 
-// markCurrentCheckIf records that c affects the running check, if the condition is true. Each check has separate ruleChange values, so c needs to
-// be recorded only once.
-func (r *Reach) markCurrentCheckIf(c *ruleChange, matters bool) {
-	first := matters && !c.recorded.Swap(true)
+// markCurrentCheckAffectedIf records that c's fault affects the running check, if isAffected is true. It skips a change that is already
+// recorded, which is safe because each check has separate ruleChange values.
+func (r *Reach) markCurrentCheckAffectedIf(c *ruleChange, isAffected bool) {
+	first := isAffected && !c.isRecorded.Swap(true)
 	if first {
-		r.markCurrentCheck(c.fault)
+		r.markCurrentCheckAffected(c.fault)
 	}
 }
 
@@ -158,15 +158,15 @@ func (r *Reach) markCurrentCheckIf(c *ruleChange, matters bool) {
 func (r *Reach) compareReadOnlyRule(ruleChanges []*ruleChange, arguments, results []reflect.Value) {
 	var own []reflect.Value
 	for _, c := range ruleChanges {
-		if c.recorded.Load() {
+		if c.isRecorded.Load() {
 			continue
 		}
 		if own == nil {
 			own = copyArguments(arguments)
 		}
-		r.markCurrentCheckIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
+		r.markCurrentCheckAffectedIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
-			got := c.faulty.Call(own)
+			got := c.faultyRule.Call(own)
 			if !allDeepEqual(own, arguments) {
 				own = nil
 				return true
@@ -183,28 +183,28 @@ func (r *Reach) compareReadOnlyRule(ruleChanges []*ruleChange, arguments, result
 func (r *Reach) compareMutatingRule(ruleChanges []*ruleChange, right reflectedFunc, arguments []reflect.Value) []reflect.Value {
 	given := map[*ruleChange][]reflect.Value{}
 	for _, c := range ruleChanges {
-		if !c.recorded.Load() && c.kind != ruleAddedAfter {
+		if !c.isRecorded.Load() && c.kind != ruleAddedAfter {
 			given[c] = copyArguments(arguments)
 		}
 	}
 	untouched := copyArguments(arguments)
 	results := right(arguments)
 	for _, c := range ruleChanges {
-		if c.recorded.Load() {
+		if c.isRecorded.Load() {
 			continue
 		}
-		r.markCurrentCheckIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
+		r.markCurrentCheckAffectedIf(c, c.kind == ruleMovedOrRemoved || func() (differs bool) {
 			defer func() { differs = differs || recover() != nil }()
 			switch c.kind {
 			case ruleReplaced:
-				got := c.faulty.Call(given[c])
+				got := c.faultyRule.Call(given[c])
 				return !allDeepEqual(got, results) || !allDeepEqual(given[c], arguments)
 			case ruleAddedBefore:
-				got := c.faulty.Call(given[c])
+				got := c.faultyRule.Call(given[c])
 				return !areAllZero(got) || !allDeepEqual(given[c], untouched)
 			default:
 				later := copyArguments(arguments)
-				got := c.faulty.Call(later)
+				got := c.faultyRule.Call(later)
 				return !areAllZero(got) || !allDeepEqual(later, arguments)
 			}
 		}())

@@ -22,8 +22,8 @@ type testBook struct {
 	pure          rule.Pure
 	readOnly      rule.Rule[readOnlyRule]
 	mutatingRules []rule.Rule[mutatingRule]
-	takes         rule.Rule[impureRule]
-	empty         []rule.Rule[impureRule]
+	impure        rule.Rule[impureRule]
+	emptyList     []rule.Rule[impureRule]
 }
 
 func newTestBook() *testBook {
@@ -31,7 +31,7 @@ func newTestBook() *testBook {
 		pure:          rule.Pure{Answers: []reflect.Type{reflect.TypeFor[readOnlyRule]()}, Changes: []reflect.Type{reflect.TypeFor[mutatingRule]()}},
 		readOnly:      rule.New("asks", func(svc *corev1.Service) bool { return svc.Name == "a" }, spec.APIPortsList),
 		mutatingRules: []rule.Rule[mutatingRule]{rule.New("fills", func(svc *corev1.Service) { svc.Spec.Type = "ClusterIP" }, spec.APIPortsList)},
-		takes:         rule.New("takes", func(n *int) { *n++ }, spec.APIPortsList),
+		impure:        rule.New("takes", func(n *int) { *n++ }, spec.APIPortsList),
 	}
 }
 
@@ -64,17 +64,17 @@ func TestReach(t *testing.T) {
 			}))
 		}},
 		{last, func(b *testBook) { b.mutatingRules = append(b.mutatingRules, bug(func(*corev1.Service) {})) }},
-		{takes, func(b *testBook) { b.takes.Replace(func(n *int) { *n++ }) }},
-		{nowhere, func(b *testBook) { b.empty = append(b.empty, rule.New("a bug", func(*int) {})) }},
+		{takes, func(b *testBook) { b.impure.Replace(func(n *int) { *n++ }) }},
+		{nowhere, func(b *testBook) { b.emptyList = append(b.emptyList, rule.New("a bug", func(*int) {})) }},
 		{panics, func(b *testBook) { b.readOnly.Replace(func(*corev1.Service) bool { panic("x") }) }},
 	}
 	r := NewReach()
 	for _, check := range []string{"a", "b", "c", "takes"} {
-		b := Apply(newTestBook(), edits, Of().RecordedBy(r)) // each check has its own book
+		b := Apply(newTestBook(), edits, Of().RecordedBy(r)) // as RecordedBy requires, each check gets a new set of rules
 		r.Begin(check)
 		if check == "takes" {
 			n := 0
-			b.takes.Do(&n)
+			b.impure.Do(&n)
 			if n != 1 {
 				t.Errorf("a recorded rule has run %d times", n)
 			}
