@@ -61,7 +61,6 @@ func (r *Rules) addServiceVariables(v envVars, svc *corev1.Service) {
 	}
 }
 
-// Rules for which Services a pod gets variables for.
 var (
 	// A container gets variables for the Services that exist when it starts.
 	servicesAtPodStart = rulebook.Rule(registry, "environment-of-current-services", func(services []*corev1.Service) []*corev1.Service {
@@ -96,7 +95,6 @@ func hasPortsAndClusterIP(svc *corev1.Service) bool {
 	return len(svc.Spec.Ports) > 0 && svc.Spec.ClusterIP != ""
 }
 
-// Rules for the variables that the pod defines.
 var (
 	setPodVariable = rulebook.Rule(registry, "environment-own-variable-wins", func(v envVars, name, value string) {
 		v[name] = value

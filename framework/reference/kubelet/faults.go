@@ -93,7 +93,7 @@ var allFaults = []faultEdit{
 		spec.ProxyEnvironmentReferences), func(b *book) { cutEscapedDollar.In(b).Off() }},
 }
 
-// newServiceAccumulator returns a function that lists every Service ever passed to it, as that Service was when first passed.
+// newServiceAccumulator returns a function that remembers every Service passed to it, and returns the first version of each.
 func newServiceAccumulator() func([]*corev1.Service) []*corev1.Service {
 	var mu sync.Mutex
 	seen := map[string]*corev1.Service{}

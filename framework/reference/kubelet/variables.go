@@ -15,7 +15,6 @@ import (
 
 var serviceVariableRules = rulebook.List(registry, setHostVariable, setPortVariable, setNamedPortVariables, setDockerLinkVariables)
 
-// Rules for the variables of a Service.
 var (
 	setHostVariable = rule.New("environment-service-host", func(r *Rules, v envVars, svc *corev1.Service, _ []corev1.ServicePort) {
 		v[variableName.In(r.book).Do(svc.Name)+"_SERVICE_HOST"] = svc.Spec.ClusterIP
