@@ -29,7 +29,7 @@ func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 		return nil
 	}
 	k := sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())
-	e := c.affinity[k]
+	e := c.affinitySessions[k]
 	if e == nil {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 		kept = findSessionEndpoint.In(c.book).Do(c.dest.port, eligible, e.endpoint)
 	}
 	if kept == nil {
-		delete(c.affinity, k)
+		delete(c.affinitySessions, k)
 		return nil
 	}
 	renewSession.In(c.book).Do(e, c.now)
@@ -48,7 +48,7 @@ func (c *connection) sessionEndpoint(eligible []*Endpoint) *Endpoint {
 // startSession pins the client to e, if the Service has session affinity.
 func (c *connection) startSession(e *Endpoint) {
 	if affinityEnabled.In(c.book).Do(c.dest) {
-		c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}
+		c.affinitySessions[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())] = &affinityEntry{e.Address, c.now}
 	}
 }
 
@@ -73,7 +73,7 @@ var (
 
 	// The client keeps its endpoint as long as that endpoint is eligible.
 	findSessionEndpoint = rulebook.Rule(registry, "proxy-affinity-ends-with-endpoint", func(_ *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {
-		if i := indexByAddress(eligible, was); i >= 0 {
+		if i := indexOfEndpoint(eligible, was); i >= 0 {
 			return eligible[i]
 		}
 		return nil
@@ -85,7 +85,7 @@ var (
 	}, spec.ProxyAffinityTimeout)
 )
 
-func indexByAddress(es []*Endpoint, address netip.AddrPort) int {
+func indexOfEndpoint(es []*Endpoint, address netip.AddrPort) int {
 	return slices.IndexFunc(es, func(e *Endpoint) bool { return e.Address == address })
 }
 

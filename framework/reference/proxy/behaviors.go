@@ -19,7 +19,7 @@ var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
 		isEndpointOnNode.In(b).Replace(func(n *Node, e *Endpoint) bool { return e.Node == n.Name || e.Node == "" })
 	}},
 	spec.ProxyHealth:                   {"none": func(b *book) { servesHealthPort.In(b).Off() }},
-	spec.NoEndpoints:                   {"drop": dropWithoutEndpoints},
+	spec.NoEndpoints:                   {"drop": dropTrafficWithoutEndpoints},
 	spec.InternalLocalWithoutEndpoints: {"reject": rejectWithoutLocalEndpoints(true)},
 	spec.ExternalLocalWithoutEndpoints: {"reject": rejectWithoutLocalEndpoints(false)},
 	spec.UnusedPort:                    {"drop": setUnusedPortAction(Drop), "network": setUnusedPortAction(Pass)},
@@ -49,7 +49,7 @@ func shareAffinityAcrossPorts(b *book) {
 	})
 }
 
-func dropWithoutEndpoints(b *book) {
+func dropTrafficWithoutEndpoints(b *book) {
 	applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
 		return func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
 			eligible, _ := right(c, all)

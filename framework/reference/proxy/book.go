@@ -11,7 +11,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Function types of rules.
 type (
 	// indexRule fills in Objects from a snapshot of Services and EndpointSlices.
 	indexRule = func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice)
@@ -20,8 +19,7 @@ type (
 	// targetPortRule returns the port number that a slice's endpoints use for a Service port.
 	targetPortRule = func(sp *servicePort, slice *discoveryv1.EndpointSlice, p *discoveryv1.EndpointPort) int32
 	// exposeRule adds the routes to sp for one kind of address, such as its cluster IPs or its node port.
-	exposeRule = func(o *Objects, sp *servicePort)
-	// connectionPredicate tests a condition on a connection.
+	exposeRule          = func(o *Objects, sp *servicePort)
 	connectionPredicate = func(c *connection) bool
 	// lookupRule returns the Service port that is exposed on t's address, port and protocol, or nil.
 	lookupRule = func(c *connection, t target) *destination
@@ -30,8 +28,7 @@ type (
 	// nodeAddressRule reports whether node ports are served on an address of the node.
 	nodeAddressRule = func(n *Node, a netip.Addr) bool
 	// policyRule implements a traffic policy. It returns the eligible endpoints, and the action to take if there are none.
-	policyRule = func(c *connection, all []*Endpoint) (eligible []*Endpoint, ifNone Answer)
-	// endpointFilter returns a subset of the endpoints.
+	policyRule     = func(c *connection, all []*Endpoint) (eligible []*Endpoint, ifNone Answer)
 	endpointFilter = func(n *Node, es []*Endpoint) []*Endpoint
 	// hintFilter narrows the ready endpoints by their topology hints.
 	hintFilter = func(n *Node, ready, all []*Endpoint) []*Endpoint

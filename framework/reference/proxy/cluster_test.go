@@ -55,10 +55,10 @@ func setBothPoliciesLocal(s *corev1.Service) {
 
 // The conditions that an endpoint can be in.
 const (
-	ready       = "ready"
-	unready     = "unready"
-	terminating = "terminating" // terminating and still serving
-	finished    = "finished"    // terminating and not serving
+	ready                 = "ready"
+	unready               = "unready"
+	terminating           = "terminating" // terminating and still serving
+	terminatingNotServing = "finished"
 )
 
 // endpoint returns an endpoint at 10.244.0.<number>. If node is "", its nodeName is unset.
@@ -66,7 +66,7 @@ func endpoint(number int, node, state string) discoveryv1.Endpoint {
 	e := discoveryv1.Endpoint{
 		Addresses: []string{fmt.Sprintf("10.244.0.%d", number)},
 		Conditions: discoveryv1.EndpointConditions{
-			Ready: new(state == ready), Serving: new(state == ready || state == terminating), Terminating: new(state == terminating || state == finished),
+			Ready: new(state == ready), Serving: new(state == ready || state == terminating), Terminating: new(state == terminating || state == terminatingNotServing),
 		},
 	}
 	if node != "" {
@@ -95,8 +95,8 @@ func withNodeHints(e discoveryv1.Endpoint, nodes ...string) discoveryv1.Endpoint
 	return e
 }
 
-// slice returns an EndpointSlice of the Service "web", with the port http on 8080.
-func slice(endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
+// webSlice returns an EndpointSlice of the Service "web", with the port http on 8080.
+func webSlice(endpoints ...discoveryv1.Endpoint) *discoveryv1.EndpointSlice {
 	return &discoveryv1.EndpointSlice{
 		ObjectMeta:  metav1.ObjectMeta{Namespace: "default", Name: "web-1", Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
 		AddressType: discoveryv1.AddressTypeIPv4,

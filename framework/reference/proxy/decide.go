@@ -90,7 +90,7 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 		}
 	}
 	eligible, ifNone := c.eligibleEndpoints()
-	if c.isIPVSMode() && c.realServers == addedRealServer && c.picksForeignRealServer() {
+	if c.isIPVSMode() && c.realServerState == foreignRealServerAdded && c.picksForeignRealServer() {
 		return Decision{Answer: Drop} // IPVS chose a real server that another program added, where nothing listens
 	}
 	if len(eligible) == 0 {
@@ -110,7 +110,7 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 // key identifies the Service port in a Decision and across syncs.
 func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// picksForeignRealServer simulates whether IPVS picks the real server that another program added. It has the same chance as each endpoint.
+// picksForeignRealServer reports whether IPVS picks the real server that another program added. That server is as likely as any endpoint.
 func (c *connection) picksForeignRealServer() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
@@ -205,7 +205,7 @@ func (c *connection) actionForUnmatchedPacket() Answer {
 
 // Rules for packets that match no Service port. In every proxy mode, the reference handles them as kube-proxy's nftables mode does.
 var (
-	// Service addresses are not node addresses, so host processes that listen on all addresses do not answer on them.
+	// A Service IP is not a node address, so a host process that listens on all addresses is not reachable through a Service IP.
 	isTreatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
 	unusedPortAction = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
@@ -213,10 +213,9 @@ var (
 	unallocatedIPAction = rulebook.Rule(registry, "proxy-unallocated-address-dropped", func(*Node) Answer { return Drop }, spec.ProxyNftablesUnallocatedAddressDropped)
 )
 
-// clientFilterRules lists the rules that filter clients. A connection is dropped unless all of them return true.
+// clientFilterRules lists the rules that decide which clients may connect. A connection is dropped unless all of them return true.
 var clientFilterRules = rulebook.List(registry, allowedBySourceRanges)
 
-// Rules for which clients may connect.
 var (
 	// If loadBalancerSourceRanges is set, only clients within those ranges are admitted.
 	allowedBySourceRanges = rule.New("proxy-source-ranges", func(c *connection) bool {
@@ -241,7 +240,7 @@ func (c *connection) sourceSeenBy(e *Endpoint) netip.Addr {
 	masquerades := masqueradesUnderClusterPolicy.In(c.book).Do
 	switch {
 	case e.Address.Addr() == client:
-		return c.Address(client) // hairpin
+		return c.Address(client) // hairpin traffic (a pod reaching itself) is always masqueraded
 	case c.dest.kind == ClusterIP:
 		masquerades = masqueradesClusterIPTraffic.In(c.book).Do
 	case hasLocalPolicy(c.serviceSpec(), c.dest.kind):
@@ -259,7 +258,7 @@ var (
 		return !c.Inside
 	}, spec.ProxyClientAddressKept)
 
-	// Under the Cluster policy, the endpoint may be on another node, and its reply must return through this one.
+	// Under the Cluster policy, traffic is always masqueraded, so that replies from an endpoint on another node return through this node.
 	masqueradesUnderClusterPolicy = rulebook.Rule(registry, "proxy-client-address-under-cluster", func(*connection) bool {
 		return true
 	}, spec.ProxyNodePortClientAddressAltered, spec.ProxyLoadBalancerClientAddressAltered)
@@ -294,7 +293,7 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 var (
 	// A flow continues as long as its endpoint belongs to the Service and is serving.
 	keepsUDPFlow = rulebook.Rule(registry, "proxy-udp-flow-with-endpoint", func(d Decision, es []*Endpoint) bool {
-		i := indexByAddress(es, d.To)
+		i := indexOfEndpoint(es, d.To)
 		return i >= 0 && es[i].Serving
 	}, spec.ProxyUDPFlowFollowsEndpoints)
 

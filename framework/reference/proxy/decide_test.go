@@ -36,7 +36,7 @@ func TestSourceAddressThatAnEndpointSees(t *testing.T) {
 		if name == "pod to itself by cluster IP" || name == "pod to itself by balancer" {
 			e.Addresses = []string{own}
 		}
-		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(c.change), slice(e))
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(c.change), webSlice(e))
 		d := n.Decide(testStartTime, packet(c.from, c.to), rand.New(rand.NewPCG(1, 1)), countZeroConnections)
 		if d.Answer != Forward || d.Source.String() != c.want {
 			t.Errorf("%s: %+v, want the source %s", name, d, c.want)
@@ -67,7 +67,7 @@ func TestNodePortAddresses(t *testing.T) {
 		"nftables, loopback": {"nftables", []string{"primary", "localhost"}, served, left, served},
 		"keyword and range":  {"nftables", []string{"primary", "172.30.2.0/24"}, served, served, left},
 	} {
-		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, webService(nil), slice(endpoint(1, "n1", ready)))
+		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: c.mode, NodePortAddresses: c.addresses}, webService(nil), webSlice(endpoint(1, "n1", ready)))
 		expectEqual(t, name+", primary address", routingResults(n, packet(outsideIP, nodeIP+":30080")), c.primary)
 		expectEqual(t, name+", secondary address", routingResults(n, packet(outsideIP, secondaryIP+":30080")), c.secondary)
 		expectEqual(t, name+", loopback", routingResults(n, packet(nodeIP, "127.0.0.1:30080")), c.loopback)
@@ -92,7 +92,7 @@ func TestSourceRanges(t *testing.T) {
 		"not for external IPs":  {[]string{"203.0.113.8/32"}, outsideIP, externalIP, "1:8080"},
 		"not for the clusterIP": {[]string{"203.0.113.8/32"}, podIP, clusterIP, "1:8080"},
 	} {
-		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = c.ranges }), slice(endpoint(1, "n1", ready)))
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(func(s *corev1.Service) { s.Spec.LoadBalancerSourceRanges = c.ranges }), webSlice(endpoint(1, "n1", ready)))
 		expectEqual(t, name, routingResults(n, packet(c.from, c.to)), c.want)
 	}
 }
@@ -102,7 +102,7 @@ func TestExternalIPsCanBeForbidden(t *testing.T) {
 		gates map[string]bool
 		want  string
 	}{{nil, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": true}, "1:8080"}, {map[string]bool{"AllowServiceExternalIPs": false}, "pass"}} {
-		n := newProgrammedNode(candidate.ProxyConfiguration{FeatureGates: c.gates}, webService(nil), slice(endpoint(1, "n1", ready)))
+		n := newProgrammedNode(candidate.ProxyConfiguration{FeatureGates: c.gates}, webService(nil), webSlice(endpoint(1, "n1", ready)))
 		expectEqual(t, "external IP", routingResults(n, packet(outsideIP, externalIP)), c.want)
 		expectEqual(t, "load balancer", routingResults(n, packet(outsideIP, loadBalancerIP)), "1:8080")
 	}

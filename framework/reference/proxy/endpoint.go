@@ -17,10 +17,9 @@ type Endpoint struct {
 	// Node is the endpoint's nodeName, or empty if it has none.
 	Node                        string
 	Ready, Serving, Terminating bool
-	zoneHints, nodeHints        []string // topology hints
+	zoneHints, nodeHints        []string
 }
 
-// Rules for the endpoints of a port of a Service.
 var (
 	// Endpoints come from all slices of the Service. Slices with an unknown address type and ports without a number are skipped.
 	collectEndpoints = rulebook.Rule(registry, "proxy-slices-joined", func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) {
@@ -54,18 +53,18 @@ var (
 	}, spec.ProxyTargetPortNumber, spec.ProxyPortsIndependent)
 
 	addEndpoint = rulebook.Rule(registry, "proxy-endpoint-counts-once", func(o *Objects, list []*Endpoint, e *Endpoint) []*Endpoint {
-		i := indexByAddress(list, e.Address)
+		i := indexOfEndpoint(list, e.Address)
 		if i < 0 {
 			return append(list, e)
 		}
-		if replacesDuplicate.In(o.book).Do(e, list[i]) {
+		if isPreferredOverDuplicate.In(o.book).Do(e, list[i]) {
 			list[i] = e
 		}
 		return list
 	}, spec.ProxyEndpointDuplicate)
 
 	// If two endpoints have the same address, a non-terminating one wins over a terminating one, and a ready one over an unready one.
-	replacesDuplicate = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
+	isPreferredOverDuplicate = rulebook.Rule(registry, "proxy-running-endpoint-first", func(e, other *Endpoint) bool {
 		return other.Terminating && !e.Terminating || !other.Ready && e.Ready
 	}, spec.ProxyEndpointAddressReused, spec.ProxyEndpointReadyInOneSlice)
 )

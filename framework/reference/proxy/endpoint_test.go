@@ -14,22 +14,22 @@ func TestSlicesAreJoined(t *testing.T) {
 		change(s)
 		return s
 	}
-	good := func() *discoveryv1.EndpointSlice { return slice(endpoint(1, "n1", ready)) }
-	second := func() *discoveryv1.EndpointSlice { return slice(endpoint(2, "n1", ready)) }
+	good := func() *discoveryv1.EndpointSlice { return webSlice(endpoint(1, "n1", ready)) }
+	second := func() *discoveryv1.EndpointSlice { return webSlice(endpoint(2, "n1", ready)) }
 	for name, c := range map[string]struct {
 		slices []*discoveryv1.EndpointSlice
 		want   string
 	}{
 		"two slices":         {[]*discoveryv1.EndpointSlice{good(), second()}, "1:8080 2:8080"},
-		"an empty one first": {[]*discoveryv1.EndpointSlice{slice(), second()}, "2:8080"},
+		"an empty one first": {[]*discoveryv1.EndpointSlice{webSlice(), second()}, "2:8080"},
 		"running after terminating": {
-			[]*discoveryv1.EndpointSlice{slice(endpoint(1, "n1", terminating)), good(), second()}, "1:8080 2:8080",
+			[]*discoveryv1.EndpointSlice{webSlice(endpoint(1, "n1", terminating)), good(), second()}, "1:8080 2:8080",
 		},
 		"running before terminating": {
-			[]*discoveryv1.EndpointSlice{good(), slice(endpoint(1, "n1", terminating)), second()}, "1:8080 2:8080",
+			[]*discoveryv1.EndpointSlice{good(), webSlice(endpoint(1, "n1", terminating)), second()}, "1:8080 2:8080",
 		},
 		"running and unready after terminating": {
-			[]*discoveryv1.EndpointSlice{slice(endpoint(1, "n1", terminating)), slice(endpoint(1, "n1", unready))}, "refuse",
+			[]*discoveryv1.EndpointSlice{webSlice(endpoint(1, "n1", terminating)), webSlice(endpoint(1, "n1", unready))}, "refuse",
 		},
 		"other port name": {[]*discoveryv1.EndpointSlice{good(), with(second(), func(s *discoveryv1.EndpointSlice) { s.Ports[0].Name = new("admin") })}, "1:8080"},
 		"no port name":    {[]*discoveryv1.EndpointSlice{good(), with(second(), func(s *discoveryv1.EndpointSlice) { s.Ports[0].Name = nil })}, "1:8080"},
@@ -44,7 +44,7 @@ func TestSlicesAreJoined(t *testing.T) {
 			[]*discoveryv1.EndpointSlice{with(second(), func(s *discoveryv1.EndpointSlice) { s.AddressType = "FQDN" }), good()}, "1:8080",
 		},
 		"other family": {
-			[]*discoveryv1.EndpointSlice{with(slice(discoveryv1.Endpoint{Addresses: []string{"fd00::2"}}), func(s *discoveryv1.EndpointSlice) {
+			[]*discoveryv1.EndpointSlice{with(webSlice(discoveryv1.Endpoint{Addresses: []string{"fd00::2"}}), func(s *discoveryv1.EndpointSlice) {
 				s.AddressType = discoveryv1.AddressTypeIPv6
 			}), good()}, "1:8080",
 		},
@@ -59,9 +59,9 @@ func TestSlicesAreJoined(t *testing.T) {
 }
 
 func TestDuplicateEndpointCountsOnce(t *testing.T) {
-	// With the round-robin scheduler, an endpoint that was counted twice would get two connections per round.
+	// If the duplicate endpoint were counted twice, the round-robin scheduler of ipvs mode would give it twice as many connections.
 	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs"}, webService(nil),
-		slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready)), slice(endpoint(1, "n1", ready)))
+		webSlice(endpoint(1, "n1", ready), endpoint(2, "n1", ready)), webSlice(endpoint(1, "n1", ready)))
 	counts := map[string]int{}
 	for range 10 {
 		counts[n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To.String()]++

@@ -25,7 +25,7 @@ func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules 
 type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(
-	serviceFaults, exposeFaults, healthCheckPortFaults, endpointFaults,
-	packetMatchingFaults, nodePortFaults, policyFaults, eligibilityFaults, hintFaults, affinityFaults, cornerCaseFaults, scheduleFaults, sourceAddressFaults, udpFlowFaults,
+	serviceFaults, exposedAddressFaults, healthCheckPortFaults, endpointFaults,
+	packetMatchingFaults, nodePortFaults, policyFaults, eligibilityFaults, hintFaults, affinityFaults, cornerCaseFaults, schedulerFaults, sourceAddressFaults, udpFlowFaults,
 	statefulFaults, updateFaults, lifecycleFaults, collisionFaults, startupFaults, syncFaults, healthCheckFaults, proxyHealthFaults, specialValueFaults,
 )

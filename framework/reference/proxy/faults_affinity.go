@@ -14,7 +14,7 @@ import (
 )
 
 var affinityFaults = []faultEdit{
-	// Faults in which traffic session affinity applies to.
+	// Faults that apply session affinity to the wrong traffic.
 	{rulebook.Fault("affinity-always", "Session affinity applies even when it is not enabled, and always for an hour.",
 		spec.ProxyAffinityNone, spec.ProxyClusterIPSpreads, spec.ProxyAffinityTimeout, spec.ProxyInternalClusterAllEndpoints), func(b *book) {
 		affinityEnabled.In(b).Replace(func(*destination) bool { return true })
@@ -31,7 +31,7 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityClientIP), disableAffinityIf(func(d *destination) bool { return d.port.service.Spec.PublishNotReadyAddresses })},
 	{rulebook.Fault("affinity-of-udp-never-expires", "Session affinity never expires for UDP.", spec.ProxyAffinityTimeout), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
-			if e := c.affinity[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
+			if e := c.affinitySessions[sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr())]; e != nil && c.Protocol == corev1.ProtocolUDP {
 				e.lastUsed = c.now
 			}
 			return true
@@ -45,7 +45,7 @@ var affinityFaults = []faultEdit{
 		spec.ProxyAffinityClientIP), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
 			if c.Unconnected {
-				delete(c.affinity, sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr()))
+				delete(c.affinitySessions, sessionKey.In(c.book).Do(c.dest.port, c.Source.Addr()))
 			}
 			return true
 		})
@@ -76,17 +76,17 @@ var affinityFaults = []faultEdit{
 		k.port += strconv.FormatBool(slices.ContainsFunc(sp.v4, func(e *Endpoint) bool { return e.Terminating }))
 	})},
 	{rulebook.Fault("affinity-overrides-local-policy", "A client stays pinned to a remote endpoint after a traffic policy becomes Local.",
-		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), keepSessionIf(func(s *corev1.ServiceSpec, e *Endpoint) bool {
+		spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints), keepStaleSessionIf(func(s *corev1.ServiceSpec, e *Endpoint) bool {
 		return e.Ready && (hasLocalPolicy(s, ClusterIP) || hasLocalPolicy(s, NodePort))
 	})},
 	{rulebook.Fault("affinity-to-terminating-endpoint", "A client stays pinned to a terminating endpoint that still serves, although another is ready.",
-		spec.ProxyAffinityBackendLost), keepSessionIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
+		spec.ProxyAffinityBackendLost), keepStaleSessionIf(func(_ *corev1.ServiceSpec, e *Endpoint) bool { return e.Terminating && e.Serving })},
 	{rulebook.Fault("affinity-from-second-connection", "A session begins only with the second connection of a client.", spec.ProxyAffinityClientIP), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
 			k := sessionKey.In(b).Do(c.dest.port, c.Source.Addr())
-			if first := (affinityKey{k.service, k.port + "/first", k.client}); c.affinity[k] != nil && c.affinity[first] == nil {
-				c.affinity[first] = c.affinity[k]
-				delete(c.affinity, k)
+			if first := (affinityKey{k.service, k.port + "/first", k.client}); c.affinitySessions[k] != nil && c.affinitySessions[first] == nil {
+				c.affinitySessions[first] = c.affinitySessions[k]
+				delete(c.affinitySessions, k)
 			}
 			return true
 		})
@@ -102,7 +102,7 @@ var affinityFaults = []faultEdit{
 					return e
 				}
 				all := sp.endpoints(was.Addr().Is6())
-				if i := indexByAddress(all, was); i >= 0 {
+				if i := indexOfEndpoint(all, was); i >= 0 {
 					return all[i]
 				}
 				return &Endpoint{Address: was}
@@ -137,8 +137,8 @@ func disableAffinityIf(matches func(*destination) bool) func(*book) {
 	}
 }
 
-// keepSessionIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
-func keepSessionIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
+// keepStaleSessionIf returns an edit that keeps clients on matching endpoints that are no longer eligible.
+func keepStaleSessionIf(kept func(*corev1.ServiceSpec, *Endpoint) bool) func(*book) {
 	return func(b *book) {
 		findSessionEndpoint.In(b).Wrap(func(right sessionEndpointRule) sessionEndpointRule {
 			return func(sp *servicePort, eligible []*Endpoint, was netip.AddrPort) *Endpoint {

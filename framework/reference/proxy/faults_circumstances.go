@@ -27,14 +27,14 @@ var cornerCaseFaults = []faultEdit{
 	{rulebook.Fault("affinity-of-ipv6-lost-with-new-service", "IPv6 clients lose their session affinity when any Service is created or deleted.", spec.ProxyAffinityClientIP), func(b *book) {
 		syncSteps.Append(b, func(n *Node, earlier, current *Objects) {
 			if earlier != nil && len(earlier.services) != len(current.services) {
-				maps.DeleteFunc(n.affinity, func(k affinityKey, _ *affinityEntry) bool { return k.client.Is6() })
+				maps.DeleteFunc(n.affinitySessions, func(k affinityKey, _ *affinityEntry) bool { return k.client.Is6() })
 			}
 		})
 	}},
 	{rulebook.Fault("affinity-drops-first-datagram", "The datagram that starts a session is dropped.", spec.ProxyAffinityFirstPacket), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
 			eligible, _ := c.eligibleEndpoints()
-			if c.Protocol != corev1.ProtocolUDP || len(eligible) == 0 || !affinityEnabled.In(b).Do(c.dest) || c.affinity[sessionKey.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
+			if c.Protocol != corev1.ProtocolUDP || len(eligible) == 0 || !affinityEnabled.In(b).Do(c.dest) || c.affinitySessions[sessionKey.In(b).Do(c.dest.port, c.Source.Addr())] != nil {
 				return true
 			}
 			c.startSession(c.chooseEndpoint(eligible))

@@ -41,16 +41,16 @@ var collisionFaults = []faultEdit{
 	}},
 }
 
-// dropOtherServicesIf makes a change to one Service break other Services in its namespace, until they are next updated. The callback reports
-// whether the change from its first argument to its second (nil for a deletion) breaks the Service in its third argument.
+// dropOtherServicesIf returns an edit under which a change to one Service breaks other Services in its namespace, until they are next updated.
+// The callback receives the changed Service before and after the change (nil if deleted), and reports whether its third argument breaks.
 func dropOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		var last []*corev1.Service
-		lost := map[types.UID]string{} // the resourceVersion at which each Service was dropped
+		lost := map[types.UID]string{} // the resourceVersion that each broken Service had when it broke
 		changeServiceList(func(_, now []*corev1.Service) []*corev1.Service {
 			for _, old := range last {
 				var next *corev1.Service
-				if i := indexByName(now, old); i >= 0 {
+				if i := indexOfService(now, old); i >= 0 {
 					next = now[i]
 				}
 				for _, other := range now {

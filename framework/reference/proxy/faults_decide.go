@@ -30,7 +30,7 @@ var packetMatchingFaults = []faultEdit{
 		spec.ProxyEqualPortsSeparate), func(b *book) {
 		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
-				if d := c.programmed.findByPortOnly(t); d != nil {
+				if d := c.programmed.findDestinationIgnoringIP(t); d != nil {
 					return d
 				}
 				return right(c, t)
@@ -41,7 +41,7 @@ var packetMatchingFaults = []faultEdit{
 		spec.ProxyEqualPortsSeparate), func(b *book) {
 		lookUpService.In(b).Wrap(func(right lookupRule) lookupRule {
 			return func(c *connection, t target) *destination {
-				if d := c.programmed.findByPortOnly(t); c.Host && d != nil {
+				if d := c.programmed.findDestinationIgnoringIP(t); c.Host && d != nil {
 					return d
 				}
 				return right(c, t)
@@ -139,7 +139,7 @@ var packetMatchingFaults = []faultEdit{
 	{rulebook.Fault("source-ranges-of-address", "One Service's loadBalancerSourceRanges applies to all Services that share its load balancer IP.",
 		spec.ProxyLoadBalancerAddressShared), func(b *book) {
 		clientFilterRules.Append(b, func(c *connection) bool {
-			for _, d := range c.programmed.otherServicesOnAddress(c, LoadBalancer) {
+			for _, d := range c.programmed.destinationsOfOtherServices(c, LoadBalancer) {
 				other := *c
 				other.dest = d
 				if !allowedBySourceRanges.Do(&other) {
@@ -157,8 +157,8 @@ var packetMatchingFaults = []faultEdit{
 	}},
 }
 
-// otherServicesOnAddress returns the destinations of other Services on the connection's address, if that address is of the given kind.
-func (o *Objects) otherServicesOnAddress(c *connection, kind Kind) (others []*destination) {
+// destinationsOfOtherServices returns the destinations of other Services on the connection's address, if that address is of the given kind.
+func (o *Objects) destinationsOfOtherServices(c *connection, kind Kind) (others []*destination) {
 	if c.dest.kind != kind {
 		return nil
 	}
@@ -170,8 +170,8 @@ func (o *Objects) otherServicesOnAddress(c *connection, kind Kind) (others []*de
 	return others
 }
 
-// findByPortOnly returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
-func (o *Objects) findByPortOnly(t target) *destination {
+// findDestinationIgnoringIP returns the first Service port with the target's number and protocol, whichever cluster IP the target has.
+func (o *Objects) findDestinationIgnoringIP(t target) *destination {
 	if !o.allocatedClusterIPs[t.address] {
 		return nil
 	}
@@ -190,7 +190,8 @@ func ignoreDestinationsIf(matches ignoreDestinationRule) func(*book) {
 	return func(b *book) { ignoreDestinationRules.Append(b, matches) }
 }
 
-// overrideInNFTablesMode returns a rule wrapper that forces the given action on nodes in nftables mode, and on shared nodes, which have no mode.
+// overrideInNFTablesMode returns a rule wrapper that forces the given action in nftables mode. It also forces the action on the nodes
+// that all checks share, because those have no configured proxy mode.
 func overrideInNFTablesMode(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
 	return func(right func(*Node) Answer) func(*Node) Answer {
 		return func(n *Node) Answer {
@@ -235,7 +236,7 @@ var nodePortFaults = []faultEdit{
 		spec.ProxyNftablesNodePortsPrimary), func(b *book) { servesNodePortsByDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
-// changeNodePortAddresses returns an edit in which the callback determines whether an address serves node ports, given the correct result.
+// changeNodePortAddresses returns an edit that lets the callback override the correct result (its bool argument) of servesNodePortsOn.
 func changeNodePortAddresses(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
 		servesNodePortsOn.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {
@@ -281,8 +282,8 @@ var sourceAddressFaults = []faultEdit{
 	}},
 }
 
-// keepFlowsIf returns an edit that keeps the matching UDP flows on their endpoint when they should move.
-func keepFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
+// keepStaleUDPFlowsIf returns an edit that keeps the matching UDP flows on their endpoint when they should move.
+func keepStaleUDPFlowsIf(matches func(Decision, []*Endpoint) bool) func(*book) {
 	return func(b *book) {
 		keepsUDPFlow.In(b).Wrap(func(right func(Decision, []*Endpoint) bool) func(Decision, []*Endpoint) bool {
 			return func(d Decision, es []*Endpoint) bool { return matches(d, es) || right(d, es) }
@@ -298,11 +299,11 @@ var udpFlowFaults = []faultEdit{
 		flowOutlivesService.In(b).Replace(func() bool { return true })
 	}},
 	{rulebook.Fault("udp-flow-outlives-last-endpoint", "A UDP flow stays pinned to a removed endpoint while the Service has no other endpoints.",
-		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepStaleUDPFlowsIf(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
 	{rulebook.Fault("stale-udp-flow-outside", "A UDP flow through a node port or an external address stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepStaleUDPFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind != ClusterIP })},
 	{rulebook.Fault("stale-udp-flow-at-load-balancer", "A UDP flow through a load balancer IP stays pinned to a removed endpoint.",
-		spec.ProxyUDPFlowFollowsEndpoints), keepFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
+		spec.ProxyUDPFlowFollowsEndpoints), keepStaleUDPFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
 	{rulebook.Fault("udp-flow-outlives-service", "A UDP flow keeps reaching its endpoint after the Service is deleted.",
 		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlivesService.In(b).Replace(func() bool { return true }) }},
 }

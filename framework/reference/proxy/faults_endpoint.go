@@ -12,7 +12,7 @@ import (
 )
 
 var endpointFaults = []faultEdit{
-	// Faults in which EndpointSlices and ports are used.
+	// Faults that use the wrong EndpointSlices or ports.
 	{rulebook.Fault("one-slice-only", "Only one EndpointSlice of a Service is used.", spec.ProxyEndpointSlicesJoined), func(b *book) {
 		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, of []*discoveryv1.EndpointSlice) { right(o, sp, of[:min(1, len(of))]) }
@@ -68,10 +68,12 @@ var endpointFaults = []faultEdit{
 	{rulebook.Fault("ready-unset-is-not", "An unset ready condition is treated as false.",
 		spec.ProxyReadyUnsetUsed), func(b *book) { defaultReadyCondition.In(b).Off() }},
 	{rulebook.Fault("terminating-twin-wins", "If two endpoints have the same address, the terminating one takes precedence.",
-		spec.ProxyEndpointAddressReused), func(b *book) { replacesDuplicate.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating }) }},
+		spec.ProxyEndpointAddressReused), func(b *book) {
+		isPreferredOverDuplicate.In(b).Replace(func(e, _ *Endpoint) bool { return e.Terminating })
+	}},
 	{rulebook.Fault("unready-twin-wins", "If two endpoints have the same address, the unready one takes precedence.",
 		spec.ProxyEndpointReadyInOneSlice), func(b *book) {
-		replacesDuplicate.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
+		isPreferredOverDuplicate.In(b).Wrap(func(right func(e, other *Endpoint) bool) func(e, other *Endpoint) bool {
 			return func(e, other *Endpoint) bool {
 				if e.Terminating || other.Terminating || e.Ready == other.Ready {
 					return right(e, other)
@@ -91,7 +93,7 @@ var endpointFaults = []faultEdit{
 					snapshot, endpoints = o, 0
 				}
 				endpoints += len(sp.v4)
-				if endpoints > endpointLimit {
+				if endpoints > lostEndpointThreshold {
 					sp.v4 = sp.v4[:min(1, len(sp.v4))]
 				}
 			}
@@ -116,7 +118,7 @@ var endpointFaults = []faultEdit{
 		spec.ProxyEndpointRemoved, spec.ProxyBackendChangeTransparent, spec.ProxyAffinityBackendLost, spec.ProxyClusterIPOutlivesBackends,
 		spec.ProxyEndpointSlicesJoined, spec.ProxyIPVSWatches, spec.ProxySelectorAllLabels, spec.ProxyHealthCheckLocalEndpoints), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range before {
-			if indexByAddress(now, e.Address) < 0 {
+			if indexOfEndpoint(now, e.Address) < 0 {
 				now = append(now, e)
 			}
 		}
@@ -133,7 +135,7 @@ var endpointFaults = []faultEdit{
 	})},
 	{rulebook.Fault("middle-endpoint-lost", "An endpoint that is inserted between two others receives no connections.",
 		spec.ProxyEndpointAdded), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
-		old := func(e *Endpoint) bool { return indexByAddress(before, e.Address) >= 0 }
+		old := func(e *Endpoint) bool { return indexOfEndpoint(before, e.Address) >= 0 }
 		for i, e := range now {
 			if !old(e) && slices.ContainsFunc(now[:i], old) && slices.ContainsFunc(now[i:], old) {
 				return slices.Delete(now, i, i+1)
@@ -146,7 +148,7 @@ var endpointFaults = []faultEdit{
 	{rulebook.Fault("readiness-latched", "An endpoint keeps its initial readiness.",
 		spec.ProxyUnreadyEndpointAvoided, spec.ProxyPolicyReadyBackends, spec.ProxyAffinityBackendLost), changeEndpoints(func(now, before []*Endpoint) []*Endpoint {
 		for _, e := range now {
-			if i := indexByAddress(before, e.Address); i >= 0 {
+			if i := indexOfEndpoint(before, e.Address); i >= 0 {
 				e.Ready, e.Serving = before[i].Ready, before[i].Serving
 			}
 		}
@@ -172,8 +174,8 @@ func keepUnreadyAfterTerminating(b *book) {
 	})
 }
 
-// endpointLimit is the total number of endpoints after which the fault endpoints-beyond-5000-lost starts to ignore endpoints.
-const endpointLimit = 5000
+// lostEndpointThreshold is the total number of endpoints after which the fault endpoints-beyond-5000-lost starts to ignore endpoints.
+const lostEndpointThreshold = 5000
 
 func matchesPortNameOnly(sp *servicePort, p *discoveryv1.EndpointPort) bool {
 	return ptr.Deref(p.Name, "") == sp.port.Name
@@ -205,7 +207,7 @@ func changeEndpoints(change func(now, before []*Endpoint) []*Endpoint) func(*boo
 	})
 }
 
-// withPreviousSnapshot gives the edit a function that returns the previous snapshot of Services and EndpointSlices.
+// withPreviousSnapshot wraps an edit, and passes it a function that returns the previous snapshot of Services and EndpointSlices.
 func withPreviousSnapshot(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}

@@ -17,7 +17,7 @@ var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("deleted-affinity-service-served", "A deleted Service keeps receiving traffic if it had session affinity.",
 		spec.ProxyServiceRemoved), changeServiceList(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
-			if old.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && indexByName(now, old) < 0 {
+			if old.Spec.SessionAffinity == corev1.ServiceAffinityClientIP && indexOfService(now, old) < 0 {
 				now = append(now, old)
 			}
 		}
@@ -30,7 +30,7 @@ var lifecycleFaults = []faultEdit{
 			for _, old := range before {
 				if policy := old.Spec.ExternalTrafficPolicy; policy == corev1.ServiceExternalTrafficPolicyLocal {
 					wasLocal[old.UID] = true
-				} else if policy != "" && wasLocal[old.UID] && indexByName(now, old) < 0 {
+				} else if policy != "" && wasLocal[old.UID] && indexOfService(now, old) < 0 {
 					now = append(now, old)
 				}
 			}
@@ -40,7 +40,7 @@ var lifecycleFaults = []faultEdit{
 	{rulebook.Fault("recreation-with-same-selector-ignored", "A Service that is deleted and created again at once with the same selector keeps its former addresses.",
 		spec.ProxyServiceRecreated, spec.ProxyServiceRemoved), changeServiceList(func(before, now []*corev1.Service) []*corev1.Service {
 		for _, old := range before {
-			if i := indexByName(now, old); i >= 0 && now[i].UID != old.UID && len(old.Spec.Selector) > 0 && maps.Equal(old.Spec.Selector, now[i].Spec.Selector) {
+			if i := indexOfService(now, old); i >= 0 && now[i].UID != old.UID && len(old.Spec.Selector) > 0 && maps.Equal(old.Spec.Selector, now[i].Spec.Selector) {
 				now[i] = old
 			}
 		}
@@ -81,12 +81,13 @@ var lifecycleFaults = []faultEdit{
 // firstNodePort is the start of the default node port range.
 const firstNodePort = 30000
 
-// indexByName returns the index of the Service with the same namespace and name, or -1.
-func indexByName(services []*corev1.Service, svc *corev1.Service) int {
+// indexOfService returns the index of the Service with the same namespace and name, or -1.
+func indexOfService(services []*corev1.Service, svc *corev1.Service) int {
 	return slices.IndexFunc(services, func(s *corev1.Service) bool { return s.Namespace == svc.Namespace && s.Name == svc.Name })
 }
 
-// changeServiceList makes the proxy see the Services that the callback returns. The callback gets its previous result and a copy of the real list.
+// changeServiceList replaces the Services that the proxy sees with the callback's result. The callback receives the list that it
+// returned last time, and a copy of the real list.
 func changeServiceList(distort func(before, now []*corev1.Service) []*corev1.Service) func(*book) {
 	return func(b *book) {
 		var seen []*corev1.Service

@@ -35,7 +35,7 @@ var serviceFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("external-name-proxied", "An ExternalName Service is proxied on any addresses that it lists.",
-		spec.ProxyExternalNameNotProxied), func(b *book) { // the Service is proxied even if its clusterIP is None
+		spec.ProxyExternalNameNotProxied), func(b *book) { // also bypass the headless rule, which would skip the Service if its clusterIP is None
 		skipServiceRules.Find(b, isExternalNameService).Off()
 		skipServiceRules.Find(b, isHeadlessService).Wrap(func(right func(*corev1.Service) bool) func(*corev1.Service) bool {
 			return func(svc *corev1.Service) bool { return svc.Spec.Type != corev1.ServiceTypeExternalName && right(svc) }
@@ -55,7 +55,7 @@ var serviceFaults = []faultEdit{
 			}
 		})
 	}},
-	// This fault is declared in package reference, where it changes a second rule.
+	// Package reference declares this fault, because it also edits a rule of that package.
 	{fault.HeadlessProxied, func(b *book) { skipServiceRules.Find(b, isHeadlessService).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
 		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
@@ -74,7 +74,7 @@ var serviceFaults = []faultEdit{
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {
 				var few []*corev1.Service
 				for _, svc := range services {
-					if len(few) < serviceLimit && !b.skipsService(svc) {
+					if len(few) < scalabilityFaultThreshold && !b.skipsService(svc) {
 						few = append(few, svc)
 					}
 				}
@@ -90,10 +90,11 @@ var serviceFaults = []faultEdit{
 	})},
 }
 
-// serviceLimit is the number of Services above which the faults that simulate scalability bugs take effect.
-const serviceLimit = 500
+// scalabilityFaultThreshold is the number of Services above which the faults that simulate scalability bugs take effect.
+const scalabilityFaultThreshold = 500
 
-// keepOldServiceIf returns an edit that also proxies a Service's previous version if the predicate accepts the current one (nil if deleted).
+// keepOldServiceIf returns an edit that keeps proxying the previous version of a Service if the predicate returns true.
+// The predicate receives the current version, or nil if the Service was deleted.
 func keepOldServiceIf(matches func(now *corev1.Service) bool) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {
@@ -114,8 +115,8 @@ func keepOldServiceIf(matches func(now *corev1.Service) bool) func(*book) {
 	})
 }
 
-// HeadlessTarget returns the targetPort address for a packet sent to a headless Service's endpoint on the Service port.
-// Only the fault headless-service-proxied uses it.
+// HeadlessTarget maps an endpoint IP of a headless Service plus the Service port to that IP plus the targetPort.
+// Only the fault (deliberate bug) headless-service-proxied uses it.
 func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (netip.AddrPort, bool) {
 	for _, s := range o.services {
 		if s.Spec.ClusterIP != corev1.ClusterIPNone {
@@ -135,8 +136,8 @@ func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (n
 	return netip.AddrPort{}, false
 }
 
-// exposeFaults affect the addresses and ports on which a Service is exposed.
-var exposeFaults = []faultEdit{
+// exposedAddressFaults affect the addresses and ports on which a Service is exposed.
+var exposedAddressFaults = []faultEdit{
 	{rulebook.Fault("tcp-not-served", "TCP ports are not proxied.",
 		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
 	{rulebook.Fault("udp-not-served", "UDP ports are not proxied.",
@@ -213,11 +214,11 @@ var exposeFaults = []faultEdit{
 	}},
 }
 
-// dropAddressesOfDeletedService returns an edit that stops proxying a deleted Service's external IPs and load balancer IPs for other Services too.
-// If takenOver is true, the edit affects a Service that takes over the IPs in the same sync. Otherwise it affects Services that shared the IPs.
+// dropAddressesOfDeletedService returns an edit under which deleting a Service breaks its external IPs and load balancer IPs for other Services.
+// If takenOver is true, it breaks a Service that takes over the IPs in the same sync. Otherwise it breaks Services that already shared the IPs.
 func dropAddressesOfDeletedService(takenOver bool) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
-		lost := map[target]types.UID{} // the Service that lost each target
+		lost := map[target]types.UID{} // maps each broken address and port to the UID of its Service
 		runAfterIndexing(b, func(o *Objects) {
 			gone := map[netip.Addr]bool{}
 			for t, ds := range earlier().destinationsByTarget {
@@ -263,14 +264,14 @@ func exposeOnlyIf(r rule.Rule[exposeRule], matches func(*servicePort) bool) func
 
 var healthCheckPortFaults = []faultEdit{
 	{rulebook.Fault("health-check-port-kept-by-deleted", "The health check node port of a deleted Service stays open.",
-		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(was, now *service) *service {
+		spec.ProxyHealthCheckPortCloses), keepObsoleteHealthCheckPorts(func(was, now *service) *service {
 		if now == nil {
 			return was
 		}
 		return nil
 	})},
 	{rulebook.Fault("health-check-port-kept-unneeded", "A health check node port stays open after its Service stops needing it.",
-		spec.ProxyHealthCheckPortCloses), keepHealthCheckPorts(func(_, now *service) *service {
+		spec.ProxyHealthCheckPortCloses), keepObsoleteHealthCheckPorts(func(_, now *service) *service {
 		if now != nil && now.Spec.HealthCheckNodePort == 0 {
 			return now
 		}
@@ -294,8 +295,9 @@ var healthCheckPortFaults = []faultEdit{
 	}},
 }
 
-// keepHealthCheckPorts returns an edit that leaves an obsolete health check node port open for the Service that the callback returns, if any.
-func keepHealthCheckPorts(keep func(was, now *service) *service) func(*book) {
+// keepObsoleteHealthCheckPorts returns an edit that leaves a health check node port open after its Service has given it up. The callback
+// returns the Service that the port then reports on, or nil to close the port.
+func keepObsoleteHealthCheckPorts(keep func(was, now *service) *service) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		indexServices.In(b).Wrap(func(right indexRule) indexRule {
 			return func(o *Objects, services []*corev1.Service, of []*discoveryv1.EndpointSlice) {

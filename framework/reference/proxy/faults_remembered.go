@@ -399,7 +399,7 @@ func (s *service) hasEndpoints() bool {
 }
 
 func (s *service) hasEndpointAt(at netip.AddrPort) bool {
-	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return indexByAddress(sp.v4, at) >= 0 || indexByAddress(sp.v6, at) >= 0 })
+	return slices.ContainsFunc(s.ports, func(sp *servicePort) bool { return indexOfEndpoint(sp.v4, at) >= 0 || indexOfEndpoint(sp.v6, at) >= 0 })
 }
 
 func (o *Objects) findService(uid types.UID) *service {
@@ -450,7 +450,8 @@ func runAfterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// collectMatchingServices returns a set to which each sync adds the UIDs of matching Services. A new Service's previous version is nil.
+// collectMatchingServices returns a set to which each sync adds the UIDs of matching Services. The predicate receives the previous
+// version of a Service (nil if the Service is new) and its current version.
 func collectMatchingServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
 	runAfterIndexing(b, func(o *Objects) {

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var scheduleFaults = []faultEdit{
+var schedulerFaults = []faultEdit{
 	{rulebook.Fault("balanced-unevenly", "One endpoint gets most of the connections.",
 		spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyIptablesRandom), func(b *book) {
 		defaultScheduler.In(b).Wrap(func(right schedulerRule) schedulerRule {

@@ -10,7 +10,7 @@ import (
 )
 
 var policyFaults = []faultEdit{
-	// Faults in which traffic policy applies to which traffic.
+	// Faults that apply a traffic policy to the wrong traffic.
 	{rulebook.Fault("policies-tied", "Setting either traffic policy to Local makes both Local.",
 		spec.ProxyPoliciesIndependent, spec.ProxyInternalPolicyScope, spec.ProxyExternalPolicyScope), func(b *book) {
 		either := func(c *connection) bool {
@@ -61,7 +61,7 @@ var policyFaults = []faultEdit{
 		spec.ProxyExternalIPShared), func(b *book) {
 		isExternalPolicyLocal.In(b).Wrap(func(right connectionPredicate) connectionPredicate {
 			return func(c *connection) bool {
-				return right(c) || slices.ContainsFunc(c.programmed.otherServicesOnAddress(c, ExternalIP), func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, ExternalIP) })
+				return right(c) || slices.ContainsFunc(c.programmed.destinationsOfOtherServices(c, ExternalIP), func(d *destination) bool { return hasLocalPolicy(&d.port.service.Spec, ExternalIP) })
 			}
 		})
 	}},
@@ -93,7 +93,7 @@ var policyFaults = []faultEdit{
 			}
 		})
 	}},
-	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropWithoutEndpoints},
+	{rulebook.Fault("no-endpoints-dropped", "A connection to a Service without endpoints times out.", spec.ProxyNoEndpointsRefused), dropTrafficWithoutEndpoints},
 	{rulebook.Fault("distribution-inside-only", "trafficDistribution is ignored for external traffic.",
 		spec.ProxyTrafficDistributionExternal, spec.ProxyTopologyHintsUsed), func(b *book) {
 		applyClusterPolicy.In(b).Wrap(func(right policyRule) policyRule {
@@ -142,7 +142,7 @@ func serveOnlyOnBackendNodes(kind Kind) func(*book) {
 	}
 }
 
-// overrideNoLocalEndpointsIf returns an edit that applies the given rule to matching connections if the policy is Local and all endpoints are remote.
+// overrideNoLocalEndpointsIf returns an edit that changes how a Local policy handles matching connections when all endpoints are on other nodes.
 func overrideNoLocalEndpointsIf(matches connectionPredicate, do policyRule) func(*book) {
 	return func(b *book) {
 		handleNoLocalEndpoints.In(b).Wrap(func(right policyRule) policyRule {
@@ -163,10 +163,10 @@ func useRemoteEndpoints(_ *connection, elsewhere []*Endpoint) ([]*Endpoint, Answ
 	return elsewhere, 0
 }
 
-// hideLocalEndpointsIf returns an edit that makes a Local policy ignore all of a node's endpoints if the given predicate is true for them.
+// hideLocalEndpointsIf returns an edit under which a Local policy finds no endpoints on a node if the predicate accepts that node's endpoints.
 func hideLocalEndpointsIf(when func(sameNode []*Endpoint) bool) func(*book) {
 	return func(b *book) {
-		nodeEndpoints.In(b).Wrap(func(right endpointFilter) endpointFilter {
+		filterSameNodeEndpoints.In(b).Wrap(func(right endpointFilter) endpointFilter {
 			return func(n *Node, all []*Endpoint) []*Endpoint {
 				sameNode := right(n, all)
 				if when(sameNode) {
@@ -214,7 +214,7 @@ var eligibilityFaults = []faultEdit{
 	{rulebook.Fault("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided),
 		func(b *book) {
-			isFallbackEndpoint.In(b).Wrap(orPredicate(func(e *Endpoint) bool { return !e.Serving }))
+			isFallbackEndpoint.In(b).Wrap(alsoAcceptEndpointsIf(func(e *Endpoint) bool { return !e.Serving }))
 		}},
 	{rulebook.Fault("terminating-unused-under-cluster", "With the Cluster traffic policy, terminating endpoints receive no traffic even if there are no others.",
 		spec.ProxyTerminatingClusterUsed), func(b *book) { clusterPolicyFallback.In(b).Off() }},
@@ -235,10 +235,10 @@ var eligibilityFaults = []faultEdit{
 }
 
 func treatAsReadyIf(other func(*Endpoint) bool) func(*book) {
-	return func(b *book) { isReadyEndpoint.In(b).Wrap(orPredicate(other)) }
+	return func(b *book) { isReadyEndpoint.In(b).Wrap(alsoAcceptEndpointsIf(other)) }
 }
 
-func orPredicate(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
+func alsoAcceptEndpointsIf(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
 	return func(right func(*Endpoint) bool) func(*Endpoint) bool {
 		return func(e *Endpoint) bool { return right(e) || other(e) }
 	}

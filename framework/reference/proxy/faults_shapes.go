@@ -19,7 +19,7 @@ var specialValueFaults = []faultEdit{
 	{rulebook.Fault("longest-port-name-unserved", "A port whose name has 63 characters is not proxied.", spec.ProxyEveryWay),
 		proxyAllPortsExcept(func(sp *servicePort) bool { return len(sp.port.Name) == 63 })},
 	{rulebook.Fault("highest-target-port-unserved", "Endpoints on port 65535 get no traffic.", spec.ProxyEveryWay),
-		omitEndpointsIfAnySlice(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
+		omitEndpointsIfAnySliceMatches(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool {
 			return slices.ContainsFunc(s.Ports, func(p discoveryv1.EndpointPort) bool { return p.Port != nil && *p.Port == 65535 })
 		})},
 	{rulebook.Fault("udp-lost-with-many-external-ips", "UDP is not proxied for a Service with four external IPs in one IP family.", spec.ProxyUDPForwarded, spec.ProxyExternalIPReachable),
@@ -33,9 +33,9 @@ var specialValueFaults = []faultEdit{
 			return c.dest.port.port.TargetPort.StrVal != "" && c.Protocol == corev1.ProtocolUDP
 		})},
 	{rulebook.Fault("placeholder-slice-clears", "An EndpointSlice without ports and endpoints hides the Service's other EndpointSlices.", spec.ProxyEndpointSlicesJoined),
-		omitEndpointsIfAnySlice(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool { return len(s.Ports)+len(s.Endpoints) == 0 })},
+		omitEndpointsIfAnySliceMatches(func(_ *servicePort, s *discoveryv1.EndpointSlice) bool { return len(s.Ports)+len(s.Endpoints) == 0 })},
 	{rulebook.Fault("mirrored-slices-not-for-node-ports", "Mirrored EndpointSlices are not used for a port that has a node port.", spec.ProxySelectorlessEndpointsMirrored),
-		omitEndpointsIfAnySlice(func(sp *servicePort, s *discoveryv1.EndpointSlice) bool {
+		omitEndpointsIfAnySliceMatches(func(sp *servicePort, s *discoveryv1.EndpointSlice) bool {
 			return sp.port.NodePort != 0 && strings.Contains(s.Labels[discoveryv1.LabelManagedBy], "mirroring")
 		})},
 }
@@ -58,8 +58,8 @@ func ignoreExternalLocalPolicyIf(where func(*connection) bool) func(*book) {
 	}
 }
 
-// omitEndpointsIfAnySlice leaves a port without endpoints if one of its EndpointSlices matches.
-func omitEndpointsIfAnySlice(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
+// omitEndpointsIfAnySliceMatches leaves a port without endpoints if one of its EndpointSlices matches.
+func omitEndpointsIfAnySliceMatches(match func(*servicePort, *discoveryv1.EndpointSlice) bool) func(*book) {
 	return func(b *book) {
 		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
 			return func(o *Objects, sp *servicePort, all []*discoveryv1.EndpointSlice) {

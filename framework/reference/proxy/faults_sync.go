@@ -206,11 +206,12 @@ var startupFaults = []faultEdit{
 	}},
 }
 
-// keepDeletedObjectsAfter returns an edit that keeps serving deleted objects if they were programmed when a hook ran. The argument selects the hook.
-func keepDeletedObjectsAfter(from func(*book) *rule.Rule[func(*Node)]) func(*book) {
+// keepDeletedObjectsAfter returns an edit that makes the proxy remember its programmed objects when an event occurs, and keep serving them
+// after they are deleted. selectHook returns the rule that runs on that event, such as onWatchExpired.
+func keepDeletedObjectsAfter(selectHook func(*book) *rule.Rule[func(*Node)]) func(*book) {
 	return func(b *book) {
 		before := map[*Node]*Objects{}
-		from(b).Replace(func(n *Node) { before[n] = n.programmed })
+		selectHook(b).Replace(func(n *Node) { before[n] = n.programmed })
 		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {
 				right(n, earlier, current)
@@ -258,7 +259,7 @@ func changeMinSyncPeriod(change func(config *candidate.ProxyConfiguration, right
 }
 
 var syncFaults = []faultEdit{
-	// Faults in when a sync runs.
+	// Faults that sync at the wrong time.
 	{rulebook.Fault("min-sync-period-ignored", "Every change is programmed separately, regardless of minSyncPeriod.",
 		spec.ProxySyncMinPeriod, spec.ProxySyncMergesChanges), func(b *book) {
 		isChangeSyncDue.In(b).Replace(func(n *Node, current *Objects, since time.Duration) bool { return n.needsSync(current) && since >= 0 })
@@ -287,7 +288,7 @@ var syncFaults = []faultEdit{
 	}},
 	{rulebook.SlowFault("changes-late-among-many", "With more than 500 Services, changes are programmed two minutes late.", spec.ProxyScale), func(b *book) {
 		isSharedNodeSyncDue.In(b).Replace(func(_ *Node, current *Objects, since time.Duration) bool {
-			return len(current.services) <= serviceLimit || since >= 2*time.Minute
+			return len(current.services) <= scalabilityFaultThreshold || since >= 2*time.Minute
 		})
 	}},
 	{rulebook.Fault("merged-changes-lost", "Changes that are batched into one sync are lost.",
@@ -295,7 +296,7 @@ var syncFaults = []faultEdit{
 		runSync.In(b).Wrap(func(right func(*Node, time.Time, *Objects)) func(*Node, time.Time, *Objects) {
 			return func(n *Node, now time.Time, current *Objects) {
 				if n.Own && n.programmed != nil && current.Version > n.programmed.Version+20 && now.Sub(n.lastSyncTime) >= n.minSyncInterval {
-					n.lastSyncTime, n.syncCount = now, n.syncCount+1 // records a burst of changes as programmed without applying it
+					n.lastSyncTime, n.syncCount = now, n.syncCount+1 // mark a burst of changes as programmed without applying them
 					n.programmed = n.programmed.withVersion(current.Version)
 					return
 				}
@@ -304,7 +305,7 @@ var syncFaults = []faultEdit{
 		})
 	}},
 
-	// Faults in what a sync programs.
+	// Faults that make a sync program the wrong rules.
 	{rulebook.Fault("partial-sync-loses-services", "A partial sync drops the rules of other Services.",
 		spec.ProxyPartialSyncComplete, spec.ProxyClusterIPReachable), func(b *book) {
 		syncSteps.Find(b, programServices).Wrap(func(right syncStep) syncStep {
@@ -384,15 +385,15 @@ func (o *Objects) withStaleEntriesFrom(before *Objects) *Objects {
 func unionOfEndpoints(now, before []*Endpoint) []*Endpoint {
 	all := slices.Clone(now)
 	for _, e := range before {
-		if indexByAddress(all, e.Address) < 0 {
+		if indexOfEndpoint(all, e.Address) < 0 {
 			all = append(all, e)
 		}
 	}
 	return all
 }
 
-// runSyncStepOnlyIf returns an edit that runs the sync step r only if the predicate holds. The predicate's bool is true on the first sync.
-func runSyncStepOnlyIf(r rule.Rule[syncStep], matches func(n *Node, first bool) bool) func(*book) {
+// runSyncStepOnlyIf returns an edit that runs the sync step r only if the predicate holds. Its argument isFirstSync is true on the first sync.
+func runSyncStepOnlyIf(r rule.Rule[syncStep], matches func(n *Node, isFirstSync bool) bool) func(*book) {
 	return func(b *book) {
 		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {
 			return func(n *Node, earlier, current *Objects) {

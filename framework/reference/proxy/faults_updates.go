@@ -120,7 +120,7 @@ var updateFaults = []faultEdit{
 	}},
 }
 
-// ignorePartOfUpdate lets the callback revert part of each Service update before the proxy sees it, given the version that the proxy saw last.
+// ignorePartOfUpdate hides part of each Service update from the proxy. The callback copies fields from old, which the proxy saw last, to next.
 func ignorePartOfUpdate(undo func(old, next *corev1.Service)) func(*book) {
 	return func(b *book) {
 		seen := map[types.UID]*corev1.Service{}

@@ -16,15 +16,16 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// HealthCheck serves a GET on a Service's health check node port, counting only endpoints in the address's IP family. Any path but
-// candidate.HealthCheckPath gets a 404. The result is nil if the proxy does not listen on the address. taken is true if a host process has the port.
-func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidate.HTTPAnswer {
+// HealthCheck serves a GET on a Service's health check node port, or returns nil if the proxy does not listen on the given address.
+// It counts only endpoints in that address's IP family. Any path but candidate.HealthCheckPath gets a 404.
+// isPortTaken is true if another process on the node listens on the port.
+func (n *Node) HealthCheck(at netip.AddrPort, path string, isPortTaken bool) *candidate.HTTPAnswer {
 	if n.programmed == nil {
 		return nil
 	}
 	ipv6 := at.Addr().Unmap().Is6()
 	s := n.programmed.healthCheckPorts[int(at.Port())]
-	if s == nil || !n.running || !servesHealthCheckOn.In(n.book).Do(n, at.Addr()) || !canOpenHealthCheckPort.In(n.book).Do(n, s, taken) {
+	if s == nil || !n.running || !servesHealthCheckOn.In(n.book).Do(n, at.Addr()) || !canOpenHealthCheckPort.In(n.book).Do(n, s, isPortTaken) {
 		return nil
 	}
 	if path != candidate.HealthCheckPath {
@@ -43,7 +44,6 @@ func (n *Node) HealthCheck(at netip.AddrPort, path string, taken bool) *candidat
 	return answer
 }
 
-// Rules for health check node ports.
 var (
 	countsForHealthCheck = rulebook.Rule(registry, "proxy-health-check-counts-ready", func(n *Node, e *Endpoint) bool {
 		return e.Ready && n.isLocal(e)
@@ -107,7 +107,6 @@ func (n *Node) proxyHealthResponse(now time.Time, healthy bool) *candidate.HTTPA
 	return &candidate.HTTPAnswer{Code: healthStatusCode(healthy), Body: string(body)}
 }
 
-// Rules for the health of the proxy.
 var (
 	servesHealthPort = rulebook.Rule(registry, "proxy-health-on-every-address", func(bool) bool { return true }, spec.ProxyHealthz)
 
@@ -156,7 +155,6 @@ var (
 	}, spec.ProxyNoLocalEndpointsMetric)
 )
 
-// The following functions use kube-proxy's metric names.
 func formatSyncDurationMetric(count int) string {
 	return formatHistogram("kubeproxy_sync_proxy_rules_duration_seconds", count)
 }
@@ -191,7 +189,7 @@ func (n *Node) countServicesWithoutLocalEndpoints() (internal, external int) {
 	for _, s := range n.programmed.services {
 		for _, sp := range s.ports {
 			all := append(append([]*Endpoint{}, sp.v4...), sp.v6...)
-			if len(n.clusterEndpoints(all)) == 0 || len(n.localEndpoints(all)) > 0 {
+			if len(n.clusterPolicyEndpoints(all)) == 0 || len(n.localEndpoints(all)) > 0 {
 				continue
 			}
 			if hasLocalPolicy(&s.Spec, ClusterIP) {

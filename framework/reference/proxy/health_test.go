@@ -27,7 +27,7 @@ func TestHealthCheckNodePort(t *testing.T) {
 		"unready here":            {[]discoveryv1.Endpoint{endpoint(1, "n1", unready)}, http.StatusServiceUnavailable, 0},
 		"terminating here":        {[]discoveryv1.Endpoint{endpoint(1, "n1", terminating)}, http.StatusServiceUnavailable, 0},
 	} {
-		n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, slice(c.endpoints...))
+		n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, webSlice(c.endpoints...))
 		answer := n.HealthCheck(at(port), candidate.HealthCheckPath, false)
 		if answer == nil {
 			t.Fatalf("%s: no answer", name)
@@ -43,7 +43,7 @@ func TestHealthCheckNodePort(t *testing.T) {
 			t.Errorf("%s: %d, %s; want %d and %d endpoints", name, answer.Code, answer.Body, c.code, c.count)
 		}
 	}
-	n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, slice(endpoint(1, "n1", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{}, withHealth, webSlice(endpoint(1, "n1", ready)))
 	if n.HealthCheck(at(port+1), candidate.HealthCheckPath, false) != nil {
 		t.Error("another port answers")
 	}

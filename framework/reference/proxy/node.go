@@ -43,17 +43,17 @@ type Node struct {
 	disconnected                bool
 	watchExpired                bool // the API server restarted while the proxy was disconnected, so its watches have expired
 	hasForeignRules             bool // another program has installed packet filter rules
-	realServers                 realServers
+	realServerState             realServerState
 	removedAddresses            []netip.Addr // secondary addresses that are currently removed
 	startCountAtAddressAdd      int          // the value of startCount when the node last gained an address
 
-	affinity           map[affinityKey]*affinityEntry
+	affinitySessions   map[affinityKey]*affinityEntry
 	roundRobinCounters map[*servicePort]int
 }
 
 // NewNode returns a node whose proxy is not running yet.
 func (r *Rules) NewNode(as candidate.Node, own bool) *Node {
-	return &Node{Node: as, Own: own, book: r.book, affinity: map[affinityKey]*affinityEntry{}, roundRobinCounters: map[*servicePort]int{}}
+	return &Node{Node: as, Own: own, book: r.book, affinitySessions: map[affinityKey]*affinityEntry{}, roundRobinCounters: map[*servicePort]int{}}
 }
 
 // hasAddress reports whether the address belongs to the node. Loopback addresses belong to every node.
@@ -81,7 +81,6 @@ func (n *Node) explicitlyListsLoopback(a netip.Addr) bool {
 	})
 }
 
-// Rules for the addresses of a node that serve node ports.
 var (
 	servesNodePortsOn = rulebook.Rule(registry, "proxy-node-ports-on-address", func(n *Node, a netip.Addr) bool {
 		allowed := n.config.NodePortAddresses
@@ -117,7 +116,7 @@ func (n *Node) Starts() int { return n.startCount }
 
 // IsFirst reports whether d forwards to the first endpoint of its Service port.
 func (n *Node) IsFirst(d Decision, ipv6 bool) bool {
-	return indexByAddress(n.EndpointsOf(d, ipv6), d.To) == 0
+	return indexOfEndpoint(n.EndpointsOf(d, ipv6), d.To) == 0
 }
 
 // EndpointsOf returns the currently programmed endpoints of the Service port that d forwards to.

@@ -29,14 +29,14 @@ type Objects struct {
 	*book
 	services             []*service
 	destinationsByTarget map[target][]*destination
-	allocatedClusterIPs  map[netip.Addr]bool // allocated cluster IPs
-	healthCheckPorts     map[int]*service    // keyed by port number
+	allocatedClusterIPs  map[netip.Addr]bool
+	healthCheckPorts     map[int]*service // maps a health check node port to its Service
 }
 
 const serviceNameLabel = discoveryv1.LabelServiceName
 
-// labelProxyName assigns a Service to another proxy (KEP-2447).
-const labelProxyName = "service.kubernetes.io/service-proxy-name"
+// serviceProxyNameLabel assigns a Service to another proxy (KEP-2447).
+const serviceProxyNameLabel = "service.kubernetes.io/service-proxy-name"
 
 // service is a Service with its endpoints.
 type service struct {
@@ -89,9 +89,9 @@ func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []
 	return o
 }
 
-// All ports of a Service are served as long as it exists, even while it is being deleted.
+// The proxy serves all ports of a Service as long as the Service exists, even while it is being deleted.
 var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	headless := map[string]bool{} // the slices of headless Services are indexed too, although nothing is proxied to them
+	headless := map[string]bool{} // the slices of these Services are kept despite their headless label, although nothing is proxied to them
 	for _, svc := range services {
 		if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 			headless[svc.Namespace+"/"+svc.Name] = true
@@ -144,7 +144,7 @@ var skipServiceRules = rulebook.List(registry, belongsToAnotherProxy, isExternal
 // Rules for Services that this proxy does not serve.
 var (
 	belongsToAnotherProxy = rule.New("proxy-name-of-another", func(svc *corev1.Service) bool {
-		return svc.Labels[labelProxyName] != ""
+		return svc.Labels[serviceProxyNameLabel] != ""
 	}, spec.ProxyServiceProxyName)
 
 	isExternalNameService = rule.New("proxy-not-for-external-name", func(svc *corev1.Service) bool {

@@ -47,10 +47,10 @@ var (
 		return eligible[c.roundRobinCounters[c.dest.port]%len(eligible)]
 	}, spec.ProxyIPVSSchedulerRr)
 
-	leastConnectionScheduler = rulebook.Rule(registry, "proxy-scheduler-lc", pickLeastConnected, spec.ProxyIPVSSchedulerLc)
+	leastConnectionScheduler = rulebook.Rule(registry, "proxy-scheduler-lc", pickLeastConnectedEndpoint, spec.ProxyIPVSSchedulerLc)
 
 	// All weights are equal, so the endpoint with the fewest connections has the shortest expected delay.
-	shortestDelayScheduler = rulebook.Rule(registry, "proxy-scheduler-sed", pickLeastConnected, spec.ProxyIPVSSchedulerSed)
+	shortestDelayScheduler = rulebook.Rule(registry, "proxy-scheduler-sed", pickLeastConnectedEndpoint, spec.ProxyIPVSSchedulerSed)
 
 	neverQueueScheduler = rulebook.Rule(registry, "proxy-scheduler-nq", func(c *connection, eligible []*Endpoint) *Endpoint {
 		for _, e := range eligible {
@@ -58,7 +58,7 @@ var (
 				return e
 			}
 		}
-		return pickLeastConnected(c, eligible)
+		return pickLeastConnectedEndpoint(c, eligible)
 	}, spec.ProxyIPVSSchedulerNq)
 
 	destinationHashScheduler = rulebook.Rule(registry, "proxy-scheduler-dh", func(c *connection, eligible []*Endpoint) *Endpoint {
@@ -70,7 +70,7 @@ var (
 	}, spec.ProxyIPVSSchedulerSh)
 )
 
-func pickLeastConnected(c *connection, eligible []*Endpoint) *Endpoint {
+func pickLeastConnectedEndpoint(c *connection, eligible []*Endpoint) *Endpoint {
 	best := eligible[0]
 	for _, e := range eligible[1:] {
 		if max(0, c.countConnections(e.Address)) < max(0, c.countConnections(best.Address)) {

@@ -12,7 +12,7 @@ import (
 func TestRoundRobinIsInStrictOrder(t *testing.T) {
 	for _, scheduler := range []string{"", "rr"} {
 		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, webService(nil),
-			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
+			webSlice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		var order []netip.AddrPort
 		for range 12 {
 			order = append(order, n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To)
@@ -40,7 +40,7 @@ func TestSchedulersThatLookAtConnections(t *testing.T) {
 		"lc": {"10.244.0.2:8080", "10.244.0.3:8080"}, "sed": {"10.244.0.2:8080", "10.244.0.3:8080"}, "nq": {"10.244.0.2:8080", "10.244.0.3:8080"},
 	} {
 		n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: scheduler}, webService(nil),
-			slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
+			webSlice(endpoint(1, "n1", ready), endpoint(2, "n2", ready), endpoint(3, "n2", ready)))
 		for i, connections := range []func(netip.AddrPort) int{open, idle} {
 			expectEqual(t, scheduler, n.Decide(testStartTime, packet(podIP, clusterIP), nil, connections).To.String(), want[i])
 		}
@@ -48,7 +48,7 @@ func TestSchedulersThatLookAtConnections(t *testing.T) {
 }
 
 func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
-	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "sh"}, webService(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "sh"}, webService(nil), webSlice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
 	chosen := map[string]bool{}
 	for i := range 16 {
 		p := packet(outsideIP, loadBalancerIP)
@@ -63,7 +63,7 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 	if len(chosen) != 2 {
 		t.Errorf("sh gives all clients %v", chosen)
 	}
-	n = newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, webService(nil), slice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
+	n = newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", Scheduler: "dh"}, webService(nil), webSlice(endpoint(1, "n1", ready), endpoint(2, "n2", ready)))
 	first := n.Decide(testStartTime, packet(podIP, clusterIP), nil, countZeroConnections).To
 	for _, client := range []string{nodeIP, "10.244.1.10", "10.244.1.11", "10.244.2.12", outsideIP} {
 		expectEqual(t, "dh, client "+client, n.Decide(testStartTime, packet(client, clusterIP), nil, countZeroConnections).To.String(), first.String())
@@ -71,7 +71,7 @@ func TestHashingSchedulersKeepTheirChoice(t *testing.T) {
 }
 
 func TestWithoutIPVSTheProxyEnds(t *testing.T) {
-	one := slice(endpoint(1, "n1", ready), endpoint(2, "n1", ready))
+	one := webSlice(endpoint(1, "n1", ready), endpoint(2, "n1", ready))
 	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs"}, webService(nil), one)
 	expectEqual(t, "mode with IPVS", n.Serve(testStartTime, true, candidate.ProxyMetricsPort, "/proxyMode").Body, "ipvs")
 	if newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", WithoutIPVS: true}, webService(nil), one).Running() {
@@ -83,7 +83,7 @@ func TestWithoutIPVSTheProxyEnds(t *testing.T) {
 }
 
 func TestRealServersAreRepairedInTime(t *testing.T) {
-	s, of := webService(func(s *corev1.Service) { s.Spec.ExternalIPs = nil }), slice(endpoint(1, "n1", ready))
+	s, of := webService(func(s *corev1.Service) { s.Spec.ExternalIPs = nil }), webSlice(endpoint(1, "n1", ready))
 	n := newProgrammedNode(candidate.ProxyConfiguration{Mode: "ipvs", SyncPeriod: "20s"}, s, of)
 	current := n.programmed
 	n.Interfere(candidate.DropRealServers)

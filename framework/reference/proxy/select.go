@@ -16,7 +16,7 @@ func (c *connection) eligibleEndpoints() (eligible []*Endpoint, ifNone Answer) {
 	all := c.dest.port.endpoints(c.To.Addr().Is6())
 	// EndpointSlices of an IP family that the Service does not have, or no longer has, do not count.
 	families := c.serviceSpec().IPFamilies
-	if c.isIPVSMode() && c.realServers == droppedRealServers || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
+	if c.isIPVSMode() && c.realServerState == realServersRemoved || len(families) > 0 && !slices.Contains(families, familyOf(c.To.Addr())) {
 		all = nil
 	}
 	if c.usesLocalPolicy() {
@@ -25,7 +25,7 @@ func (c *connection) eligibleEndpoints() (eligible []*Endpoint, ifNone Answer) {
 	return applyClusterPolicy.In(c.book).Do(c, all)
 }
 
-// usesLocalPolicy reports whether only this node's endpoints are eligible. trafficDistribution does not affect that.
+// usesLocalPolicy reports whether a Local traffic policy applies to the connection. Such a policy takes precedence over trafficDistribution.
 func (c *connection) usesLocalPolicy() bool {
 	if c.dest.kind == ClusterIP {
 		return isInternalPolicyLocal.In(c.book).Do(c)
@@ -49,7 +49,7 @@ var (
 
 	// Under the Cluster policy, every node serves the Service and may pick an endpoint on any node.
 	applyClusterPolicy = rulebook.Rule(registry, "proxy-policy-cluster", func(c *connection, all []*Endpoint) ([]*Endpoint, Answer) {
-		return c.clusterEndpoints(all), Refuse
+		return c.clusterPolicyEndpoints(all), Refuse
 	}, spec.ProxyInternalClusterAllEndpoints, spec.ProxyExternalClusterAllEndpoints, spec.ProxyNoEndpointsRefused,
 		spec.ProxyClusterIPSpreads, spec.ProxyClusterIPOnEveryNode, spec.ProxyNotAnsweredBySingleHost, spec.ProxyNodePortEveryNode, spec.ProxyTrafficDistributionExternal)
 
@@ -57,7 +57,7 @@ var (
 		if sameNode := c.localEndpoints(all); len(sameNode) > 0 {
 			return sameNode, 0
 		}
-		elsewhere := c.clusterEndpoints(all)
+		elsewhere := c.clusterPolicyEndpoints(all)
 		if len(elsewhere) == 0 {
 			return nil, Refuse // no endpoints anywhere: reject, as under the Cluster policy
 		}
@@ -69,9 +69,9 @@ var (
 	}, spec.ProxyInternalLocalDrops, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalSilent)
 )
 
-// clusterEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it
+// clusterPolicyEndpoints returns the endpoints for the Cluster policy: the ready ones, narrowed by hints. If none is ready, it
 // falls back to those that are terminating and still serving (KEP-1669, KEP-2433).
-func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
+func (n *Node) clusterPolicyEndpoints(all []*Endpoint) []*Endpoint {
 	ready := filterEndpoints(all, isReadyEndpoint.In(n.book).Do)
 	if len(ready) == 0 {
 		return clusterPolicyFallback.In(n.book).Do(n, all)
@@ -81,14 +81,13 @@ func (n *Node) clusterEndpoints(all []*Endpoint) []*Endpoint {
 
 // localEndpoints returns this node's ready endpoints or, if there are none, its endpoints that are terminating and still serving.
 func (n *Node) localEndpoints(all []*Endpoint) []*Endpoint {
-	sameNode := nodeEndpoints.In(n.book).Do(n, all)
+	sameNode := filterSameNodeEndpoints.In(n.book).Do(n, all)
 	if ready := filterEndpoints(sameNode, isReadyEndpoint.In(n.book).Do); len(ready) > 0 {
 		return ready
 	}
 	return localPolicyFallback.In(n.book).Do(n, sameNode)
 }
 
-// Rules for which endpoints are used.
 var (
 	isReadyEndpoint = rulebook.Rule(registry, "proxy-ready-endpoints", func(e *Endpoint) bool {
 		return e.Ready
@@ -102,7 +101,7 @@ var (
 
 	localPolicyFallback = rulebook.Rule(registry, "proxy-last-resort-of-policy-local", fallbackEndpoints, spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingDrains)
 
-	nodeEndpoints = rulebook.Rule(registry, "proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
+	filterSameNodeEndpoints = rulebook.Rule(registry, "proxy-endpoints-of-node", func(n *Node, all []*Endpoint) []*Endpoint {
 		return filterEndpoints(all, n.isLocal)
 	}, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalNodeEndpoints)
 
@@ -157,7 +156,7 @@ func (n *Node) allHaveHint(kind hintRule, es []*Endpoint) bool {
 	return true
 }
 
-// endpointsWithMatchingHint returns the endpoints whose hint matches the node. The hintRule selects node hints or zone hints.
+// endpointsWithMatchingHint returns the endpoints whose hint matches the node. The first argument selects node hints or zone hints.
 func (n *Node) endpointsWithMatchingHint(kind hintRule, es []*Endpoint) []*Endpoint {
 	return filterEndpoints(es, func(e *Endpoint) bool {
 		_, fits := kind(n, e)

@@ -25,10 +25,10 @@ func TestEndpointsThatAConnectionMayBeGiven(t *testing.T) {
 		"unready beside ready":           {one(endpoint(1, "n1", unready), endpoint(2, "n1", ready)), "2:8080", "2:8080"},
 		"terminating beside ready":       {one(endpoint(1, "n1", terminating), endpoint(2, "n1", ready)), "2:8080", "2:8080"},
 		"terminating alone":              {one(endpoint(1, "n1", terminating), endpoint(2, "n1", unready)), "1:8080", "1:8080"},
-		"finished alone":                 {one(endpoint(1, "n1", finished)), "refuse", "refuse"},
-		"terminating before finished":    {one(endpoint(1, "n1", finished), endpoint(2, "n1", terminating)), "2:8080", "2:8080"},
+		"finished alone":                 {one(endpoint(1, "n1", terminatingNotServing)), "refuse", "refuse"},
+		"terminating before finished":    {one(endpoint(1, "n1", terminatingNotServing), endpoint(2, "n1", terminating)), "2:8080", "2:8080"},
 		"terminating here, ready there":  {one(endpoint(1, "n1", terminating), endpoint(2, "n2", ready)), "2:8080", "1:8080"},
-		"finished here, ready there":     {one(endpoint(1, "n1", finished), endpoint(2, "n2", ready)), "2:8080", "drop"},
+		"finished here, ready there":     {one(endpoint(1, "n1", terminatingNotServing), endpoint(2, "n2", ready)), "2:8080", "drop"},
 		"unready here, ready there":      {one(endpoint(1, "n1", unready), endpoint(2, "n2", ready)), "2:8080", "drop"},
 		"unready here, terminating both": {one(endpoint(1, "n1", terminating), endpoint(2, "n2", terminating)), "1:8080 2:8080", "1:8080"},
 		"ready on another node only":     {one(endpoint(1, "n2", ready)), "1:8080", "drop"},
@@ -52,8 +52,8 @@ func TestEndpointsThatAConnectionMayBeGiven(t *testing.T) {
 		for _, mode := range []string{"iptables", "nftables", "ipvs"} {
 			config := candidate.ProxyConfiguration{Mode: mode}
 			what := name + " in mode " + mode
-			expectEqual(t, what+", Cluster", routingResults(newProgrammedNode(config, webService(nil), slice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
-			n := newProgrammedNode(config, webService(setBothPoliciesLocal), slice(c.endpoints...))
+			expectEqual(t, what+", Cluster", routingResults(newProgrammedNode(config, webService(nil), webSlice(c.endpoints...)), packet(podIP, clusterIP)), c.cluster)
+			n := newProgrammedNode(config, webService(setBothPoliciesLocal), webSlice(c.endpoints...))
 			expectEqual(t, what+", internal Local", routingResults(n, packet(podIP, clusterIP)), c.local)
 			expectEqual(t, what+", external Local", routingResults(n, packet(outsideIP, loadBalancerIP)), c.local)
 			expectEqual(t, what+", external Local from inside", routingResults(n, packet(podIP, loadBalancerIP)), c.cluster)
@@ -70,7 +70,7 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 		nodes := map[string]string{}
 		for i := range rapid.IntRange(0, 6).Draw(t, "endpoints") {
 			node := rapid.SampledFrom([]string{"n1", "n2", ""}).Draw(t, "node")
-			state := rapid.SampledFrom([]string{ready, unready, terminating, finished}).Draw(t, "state")
+			state := rapid.SampledFrom([]string{ready, unready, terminating, terminatingNotServing}).Draw(t, "state")
 			e := endpoint(i+1, node, state)
 			if rapid.Bool().Draw(t, "zone hint") {
 				e = withZoneHints(e, rapid.SampledFrom([]string{"z1", "z2"}).Draw(t, "zone"))
@@ -88,7 +88,7 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 			if isLocal {
 				setBothPoliciesLocal(service)
 			}
-			n := newProgrammedNode(config, service, slice(es...))
+			n := newProgrammedNode(config, service, webSlice(es...))
 			anyReady, anyTerminating := false, false // among the endpoints that the policy allows
 			for a, state := range states {
 				if !isLocal || nodes[a] == "n1" {
@@ -116,7 +116,7 @@ func TestNoConnectionGoesWhereItMustNot(t *testing.T) {
 }
 
 func TestWhatNoServiceClaims(t *testing.T) {
-	n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil), slice(endpoint(1, "n1", ready)))
+	n := newProgrammedNode(candidate.ProxyConfiguration{}, webService(nil), webSlice(endpoint(1, "n1", ready)))
 	for to, want := range map[string]string{
 		clusterIP + ":81": "refuse", // an unused port of a cluster IP
 		"10.96.0.11:80":   "drop",   // an unallocated address in the Service CIDR

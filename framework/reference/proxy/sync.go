@@ -42,7 +42,7 @@ var (
 		return !config.WithoutIPVS || config.Mode != "ipvs"
 	}, spec.ProxyIPVSModulesVerified, spec.ProxyIPVSExits)
 
-	// The configuration file overrides almost all flags.
+	// The proxy takes its settings from the configuration file, which overrides almost all flags.
 	onConfigure = rulebook.Rule(registry, "proxy-configured-by-file", func(n *Node, config *candidate.ProxyConfiguration) {
 		n.config = *config
 		n.minSyncInterval, n.syncPeriod = minSyncPeriod.In(n.book).Do(config), parseDurationOr(config.SyncPeriod, defaultSyncPeriod)
@@ -108,9 +108,9 @@ func (n *Node) Interfere(what candidate.Interference) {
 	case candidate.DropRules:
 		n.rulesDeleted = true
 	case candidate.DropRealServers:
-		n.realServers = droppedRealServers
+		n.realServerState = realServersRemoved
 	case candidate.AddRealServer:
-		n.realServers = addedRealServer
+		n.realServerState = foreignRealServerAdded
 	case candidate.AddVirtualServer:
 		n.hasForeignVirtualServers = true
 	case candidate.CutOff, candidate.Disconnect:
@@ -156,7 +156,6 @@ func (n *Node) Advance(now time.Time, current *Objects) {
 	}
 }
 
-// Rules for when the proxy programs the kernel.
 var (
 	// A change is programmed as soon as minSyncPeriod has passed since the last sync.
 	isChangeSyncDue = rulebook.Rule(registry, "proxy-sync-of-change", func(n *Node, current *Objects, since time.Duration) bool {
@@ -168,12 +167,12 @@ var (
 		return since >= n.syncPeriod
 	}, spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 
-	// The proxies of the shared nodes are always up to date.
+	// The nodes that all checks share ignore the sync periods, so that their proxies are always up to date.
 	isSharedNodeSyncDue = rulebook.Rule(registry, "proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
 		return true
 	}, spec.ProxyScale, spec.ProxyServiceAdded)
 
-	runSync = rulebook.Rule(registry, "proxy-sync", syncNode, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
+	runSync = rulebook.Rule(registry, "proxy-sync", syncProxy, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriodDelay)
 )
 
 // needsSync reports whether the current objects differ from the programmed ones.
@@ -181,10 +180,10 @@ func (n *Node) needsSync(current *Objects) bool {
 	return n.programmed == nil || n.programmed.Version != current.Version
 }
 
-// syncNode performs one sync of n's proxy. It programs nothing while n.updatesBlocked is set.
-func syncNode(n *Node, now time.Time, current *Objects) {
+// syncProxy performs one sync of n's proxy. It programs nothing while n.updatesBlocked is set.
+func syncProxy(n *Node, now time.Time, current *Objects) {
 	earlier := n.programmed
-	if earlier == current && !n.rulesFlushed && !n.rulesDeleted && !n.hasForeignVirtualServers && n.realServers == intactRealServers {
+	if earlier == current && !n.rulesFlushed && !n.rulesDeleted && !n.hasForeignVirtualServers && n.realServerState == realServersIntact {
 		if now.Sub(n.lastSyncTime) >= n.syncPeriod && n.Own {
 			n.lastSyncTime, n.syncCount = now, n.syncCount+1
 		}
@@ -201,7 +200,7 @@ func syncNode(n *Node, now time.Time, current *Objects) {
 	if update {
 		n.programmedChangeCount++
 		if n.rulesFlushed {
-			n.failedSyncCount++ // the partial update fails because it refers to flushed rules, and the proxy falls back to a full update
+			n.failedSyncCount++ // kube-proxy's partial update fails after a flush, and it then falls back to a full update
 		}
 	}
 	for i := range syncSteps.In(n.book) {
@@ -213,7 +212,6 @@ func syncNode(n *Node, now time.Time, current *Objects) {
 
 var syncSteps = rulebook.List(registry, programServices, restoreFlushedRules, restoreDeletedRules, removeForeignVirtualServers, restoreRealServers)
 
-// Rules for what a sync writes.
 var (
 	programServices = rule.New("proxy-sync-writes-every-service", func(n *Node, _, current *Objects) {
 		n.programmed = current
@@ -232,15 +230,15 @@ var (
 	}, spec.ProxyIPVSDesiredState)
 
 	restoreRealServers = rule.New("proxy-sync-repairs-real-servers", func(n *Node, _, _ *Objects) {
-		n.realServers = intactRealServers
+		n.realServerState = realServersIntact
 	}, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 )
 
-// realServers records how another program has changed the IPVS real servers.
-type realServers int
+// realServerState records how another program has changed the IPVS real servers.
+type realServerState int
 
 const (
-	intactRealServers realServers = iota
-	droppedRealServers
-	addedRealServer
+	realServersIntact realServerState = iota
+	realServersRemoved
+	foreignRealServerAdded
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Without returns the Services and EndpointSlices with the fields and ports removed that belong to features which the proxy lacks.
+// Without returns the Services and EndpointSlices as a proxy that lacks the given features sees them: those features' fields and ports are removed.
 func Without(without absent.Set, services []*corev1.Service, endpoints []*discoveryv1.EndpointSlice) ([]*corev1.Service, []*discoveryv1.EndpointSlice) {
 	lacks := func(feature string) bool { return without.In(absent.Proxy, feature) }
 	if !slices.ContainsFunc(without.Features(), lacks) {
