@@ -45,7 +45,7 @@ func collectEntries(v reflect.Value) (entries []Entry) {
 	return entries
 }
 
-// declaredType is the type of Declared. Code must rule out this slice type before it treats a slice as a list of rules.
+// declaredType is the reflect.Type of Declared. Test for it before testing for reflect.Slice, because Declared is a slice but not a list of rules.
 var declaredType = reflect.TypeFor[Declared]()
 
 // declaredElement returns the value that v[i] points to. v must be of type Declared.

@@ -13,7 +13,7 @@ type Place struct {
 	// List identifies the slice of rules that contains this rule, counting from 1. It is 0 if the rule is not in a slice.
 	List int
 
-	do reflect.Value
+	function reflect.Value // the rule's Do field
 }
 
 // Places returns a Place for each rule in book, in field order. book is a pointer to a struct of rules.
@@ -64,18 +64,18 @@ func settableAlias(v reflect.Value) reflect.Value {
 }
 
 // Kind returns the type of the rule's function.
-func (p *Place) Kind() reflect.Type { return p.do.Type() }
+func (p *Place) Kind() reflect.Type { return p.function.Type() }
 
 // Call applies the rule.
-func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.do.Call(arguments) }
+func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.function.Call(arguments) }
 
 // Identity returns a value that is equal for two rules only if they hold the same closure.
-func (p *Place) Identity() uintptr { return *(*uintptr)(p.do.Addr().UnsafePointer()) }
+func (p *Place) Identity() uintptr { return *(*uintptr)(p.function.Addr().UnsafePointer()) }
 
 // Watch intercepts calls to the rule. The callback receives the original function and the call's arguments.
 func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, arguments []reflect.Value) []reflect.Value) {
-	right := reflect.ValueOf(p.do.Interface()).Call
-	p.do.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))
+	right := reflect.ValueOf(p.function.Interface()).Call
+	p.function.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))
 }
 
 // Copy returns a copy of book (a struct of rules) with its slices cloned, so that editing the copy does not change the original.
