@@ -18,23 +18,23 @@ type (
 	portDefaultRule = func(svc *corev1.Service, i int)
 	// adjusting is a rule that modifies svc before it is stored, for example to keep a field of the stored Service or to clear a field.
 	adjusting = func(r *Rules, svc, old *corev1.Service)
-	// These rule types validate a Service or one part of it.
+	// checking is a rule that validates a Service, and portChecking one that validates spec.ports[i]. The next types validate single fields.
 	checking               = func(r *Rules, svc, old *corev1.Service) field.ErrorList
 	portChecking           = func(r *Rules, svc *corev1.Service, i int) field.ErrorList
-	validateNumberRule     = func(port int32, path *field.Path) field.ErrorList
+	validatePortNumberRule = func(port int32, path *field.Path) field.ErrorList
 	validateProtocolRule   = func(protocol corev1.Protocol, path *field.Path) field.ErrorList
 	validateExternalIPRule = func(r *Rules, svc *corev1.Service, i int, ip netip.Addr) field.ErrorList
 	validatePortErrorRule  = func(text string, path *field.Path) field.ErrorList
 	validateIngressRule    = func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList
 	// inferFamiliesRule infers ipFamilies from the requested cluster IPs, or rejects them.
 	inferFamiliesRule = func(r *Rules, svc *corev1.Service) field.ErrorList
-	// These rule types allocate and release cluster IPs and node ports.
+	// allocating is a rule that allocates or releases a Service's cluster IPs or node ports. The next types are single steps of that work.
 	allocating          = func(t *Transaction, svc, old *corev1.Service) error
 	assignNodePortRule  = func(t *Transaction, svc, old *corev1.Service, i int) error
 	takeClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
 	takeAddressRule     = func(t *Transaction, ip netip.Addr) error
 	takeFreeAddressRule = func(t *Transaction, family corev1.IPFamily) (netip.Addr, error)
-	addressHook         = func(t *Transaction, ip netip.Addr)
+	clusterIPHook       = func(t *Transaction, ip netip.Addr)
 	takeNodePortRule    = func(t *Transaction, port int) error
 	nodePortHook        = func(t *Transaction, port int)
 	rollbackRule        = func(t *Transaction)
@@ -66,13 +66,16 @@ var (
 		affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,
 		balancerNodePortsDefault, ipModeDefault)
 	createPreparations = rulebook.List(registry, newHasNoStatus, clusterIPsFromClusterIP)
-	keptOnUpdate       = rulebook.List(registry,
+	// keptOnUpdate lists the rules that carry fields of the stored Service over to an update.
+	keptOnUpdate = rulebook.List(registry,
 		updateKeepsStatus, clusterIPsKept, headlessFamiliesKept, nodePortsKept, healthCheckPortKept, clusterIPsFollowClusterIP)
 	clusterIPChecks = rulebook.List(registry, clusterIPsBeginWithClusterIP, familiesKnown, policyKnown)
-	portsTaken      = rulebook.List(registry,
+	// portsTaken lists the rules that allocate node ports.
+	portsTaken = rulebook.List(registry,
 		namedNodePortsTaken, namedHealthCheckPortTaken, missingNodePortsAssigned, missingHealthCheckPortAssigned)
 	// portsFreed lists the rules that release the node ports that an update stops using.
-	portsFreed      = rulebook.List(registry, droppedNodePortsFreed, uselessHealthCheckPortFreed)
+	portsFreed = rulebook.List(registry, droppedNodePortsFreed, uselessHealthCheckPortFreed)
+	// clearedOnUpdate lists the rules that clear the fields that no longer apply after an update.
 	clearedOnUpdate = rulebook.List(registry,
 		clusterIPsCleared, familiesCleared, nodePortsCleared, healthCheckPortCleared, balancerNodePortsCleared, balancerClassCleared,
 		externalPolicyCleared, balancerStatusCleared)
@@ -86,6 +89,7 @@ var (
 		sourceRangesSyntax, balancerNodePortsByType, balancerNodePortsSet, balancerClassByType, balancerClassSyntax,
 		externalPolicyForExternalTraffic, externalPolicyKnown, healthCheckPortByType, healthCheckPortValid, internalPolicySet,
 		internalPolicyKnown, distributionKnown)
+	// releasedOnDelete lists the rules that release the allocations of a deleted Service.
 	releasedOnDelete = rulebook.List(registry, deletedAddressesFreed, deletedNodePortsFreed, deletedHealthCheckPortFreed)
 )
 

@@ -17,8 +17,8 @@ var cacheLagByServer = [...]int{0, 3, 8}
 // maxReleaseLag limits how long a released address still appears allocated. The concurrency checks tolerate only this much lag.
 const maxReleaseLag = 5 * time.Millisecond
 
-// caches simulates the stale views that several API servers have of their shared allocations. They lag where kube-apiserver
-// does, in pkg/registry/core/service:
+// caches simulates the stale views that several API servers have of their shared allocations. The views are stale in the same cases as in
+// kube-apiserver (paths are relative to pkg/registry/core/service):
 //   - A server allocates only from the ServiceCIDRs in its informer (ipallocator/cidrallocator.go).
 //   - Dynamic allocation skips the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
 //   - A dry run consults the node ports as the server last wrote them (allocator/storage/storage.go).
@@ -62,6 +62,7 @@ func (c *caches) cacheIncludesWrite(writeNumber int) bool {
 	return writeNumber == 0 || c.writeCount-writeNumber > cacheLagByServer[c.currentServer]
 }
 
+// rangeAdded records when the named ServiceCIDR was added, so that lagging servers see it only later.
 func (c *caches) rangeAdded(name string) {
 	if c != nil {
 		c.writeCountAtCIDRAdd[name] = c.writeCount
@@ -73,6 +74,7 @@ func (c *caches) knows(r serviceRange) bool {
 	return c == nil || c.cacheIncludesWrite(c.writeCountAtCIDRAdd[r.name])
 }
 
+// addressReleased records the release of ip, which lagging servers still see as allocated for a short time.
 func (c *caches) addressReleased(ip netip.Addr) {
 	if c != nil {
 		c.releasedAddresses = append(c.releasedAddresses, releasedAddress{ip, c.writeCount, time.Now()})
@@ -94,7 +96,7 @@ func (c *caches) allocateNext(r serviceRange) (netip.Addr, error) {
 	return r.AllocateNext()
 }
 
-// portsChanged records that the current server allocated or released ports. Its cache is then up to date, and the other caches are stale.
+// portsChanged records that the current server allocated or released node ports. That server's cache becomes current, and the others' stale.
 func (c *caches) portsChanged(ports ...int) {
 	if c == nil || len(ports) == 0 {
 		return
@@ -107,6 +109,7 @@ func (c *caches) portsChanged(ports ...int) {
 	clear(c.stalePortsByServer[c.currentServer])
 }
 
+// serviceDeleted counts the deletion of svc as a write that releases its node ports.
 func (c *caches) serviceDeleted(svc *corev1.Service) {
 	if c != nil {
 		c.nextWrite()
@@ -117,7 +120,7 @@ func (c *caches) serviceDeleted(svc *corev1.Service) {
 	}
 }
 
-// dryRunPort returns the error that a dry run gets for a node port from the server's stale cache. err is the up-to-date result.
+// dryRunPort returns the error that a dry run gets when it requests port from a server with a stale cache. err is the error without staleness.
 func (c *caches) dryRunPort(port int, err error) error {
 	switch {
 	case c == nil || !c.stalePortsByServer[c.currentServer][port]:

@@ -16,7 +16,7 @@ type Faults = fault.Set
 type faultEdit fault.Edit[book]
 
 func allFaults() []faultEdit {
-	return slices.Concat(optionalFieldFaults, metadataAndSelectorFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, familyFaults, externalIPFaults,
+	return slices.Concat(optionalFieldFaults, metadataAndSelectorFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, ipFamilyFaults, externalIPFaults,
 		trafficPolicyFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, concurrencyFaults, narrowWriteFaults)
 }
 

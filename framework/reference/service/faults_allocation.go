@@ -21,7 +21,7 @@ const lateReservationDelay = 50 * time.Millisecond
 
 // allocationFaults affect which Service holds a cluster IP or node port, and for how long.
 var allocationFaults = []faultEdit{
-	// Faults that allocate something that the Service does not need.
+	// Faults that allocate a cluster IP or node port that the Service does not need.
 	{rulebook.Fault("hidden-address", "Services that need no cluster IP consume a hidden one.",
 		spec.AllocExhaustedOthersUnaffected), allocateExtraOnCreate(func(t *Transaction, svc *corev1.Service) error {
 		if isHeadless(svc) || !hasClusterIP(svc) {
@@ -71,7 +71,7 @@ var allocationFaults = []faultEdit{
 	// Faults in the handling of a request for an unavailable cluster IP.
 	{rulebook.Fault("refused-create-frees-taken", "A create that requests an allocated cluster IP is rejected, but releases that address.",
 		spec.AllocRefusedCreateLeaksNothing, spec.AllocDuplicateRefused), onClusterIPUnavailable(func(t *Transaction, ip netip.Addr, err error) error {
-		if isInUse(err) {
+		if isAlreadyAllocatedError(err) {
 			t.rules.ips.release(ip)
 		}
 		return err
@@ -91,19 +91,23 @@ var allocationFaults = []faultEdit{
 	{rulebook.Fault("duplicate-accepted", "A request for an already allocated cluster IP is accepted.",
 		spec.AllocDuplicateRefused, spec.AllocUnique, spec.AllocConcurrentStatic, spec.AllocFirstAddressKubernetes, spec.AllocDNSAddressConflict,
 		spec.AllocUpdateToClusterIP, spec.APIClusterIPInUse),
-		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressErrorIf(isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error {
+			return suppressErrorIf(isAlreadyAllocatedError(err), err)
+		})},
 	{rulebook.Fault("dry-run-duplicate-accepted", "A dry run accepts an already allocated cluster IP.",
 		spec.AllocDryRunDuplicateRefused),
 		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error {
-			return suppressErrorIf(t.dryRun && isInUse(err), err)
+			return suppressErrorIf(t.dryRun && isAlreadyAllocatedError(err), err)
 		})},
 	{rulebook.Fault("static-out-of-range", "A request for a cluster IP outside the Service CIDR is accepted.",
 		spec.AllocStaticOutOfRange, spec.AllocStaticNetworkOrBroadcast, spec.AllocRangeIPv43132),
-		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error { return suppressErrorIf(!isInUse(err), err) })},
+		onClusterIPUnavailable(func(_ *Transaction, _ netip.Addr, err error) error {
+			return suppressErrorIf(!isAlreadyAllocatedError(err), err)
+		})},
 	{rulebook.Fault("dry-run-out-of-range-accepted", "A dry run accepts a cluster IP outside the Service CIDR.",
 		spec.AllocDryRunOutOfRangeRefused),
 		onClusterIPUnavailable(func(t *Transaction, _ netip.Addr, err error) error {
-			return suppressErrorIf(t.dryRun && !isInUse(err), err)
+			return suppressErrorIf(t.dryRun && !isAlreadyAllocatedError(err), err)
 		})},
 
 	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
@@ -136,11 +140,11 @@ var allocationFaults = []faultEdit{
 
 	// Faults in the handling of a request for an unavailable node port.
 	{rulebook.Fault("node-port-duplicate-accepted", "A request for an already allocated node port is accepted.",
-		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignorePortErrorIf(func(_ *Transaction, err error) bool { return isInUse(err) })},
+		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignorePortErrorIf(func(_ *Transaction, err error) bool { return isAlreadyAllocatedError(err) })},
 	{rulebook.Fault("dry-run-node-port-in-use-accepted", "A dry run accepts an already allocated node port.",
-		spec.AllocDryRunNodePortInUseRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && isInUse(err) })},
+		spec.AllocDryRunNodePortInUseRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && isAlreadyAllocatedError(err) })},
 	{rulebook.Fault("dry-run-node-port-out-of-range-accepted", "A dry run accepts a node port outside the range.",
-		spec.AllocDryRunNodePortOutOfRangeRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isInUse(err) })},
+		spec.AllocDryRunNodePortOutOfRangeRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isAlreadyAllocatedError(err) })},
 
 	// Faults that make dynamic allocation fail.
 	{rulebook.Fault("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
@@ -176,7 +180,7 @@ var allocationFaults = []faultEdit{
 		time.AfterFunc(lateReservationDelay, func() {
 			t.rules.mu.Lock()
 			defer t.rules.mu.Unlock()
-			_ = t.rules.ips.allocate(ip) // fails if another Service has it by now
+			_ = t.rules.ips.allocate(ip) // fails if another Service has taken the address in the meantime
 		})
 	})},
 
@@ -334,7 +338,7 @@ func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 // afterAllocatingClusterIP returns an edit that runs the callback for each newly allocated cluster IP, except in a dry run.
 func afterAllocatingClusterIP(then func(t *Transaction, ip netip.Addr, isUpdate bool)) func(*book) {
 	return func(b *book) {
-		takenAddressHeld.In(b).Wrap(func(right addressHook) addressHook {
+		takenAddressHeld.In(b).Wrap(func(right clusterIPHook) clusterIPHook {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				if !t.dryRun {

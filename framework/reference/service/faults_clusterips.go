@@ -13,7 +13,7 @@ import (
 )
 
 var clusterIPFaults = []faultEdit{
-	// These faults silently fix the cluster IPs of a new Service that validation should reject.
+	// These faults silently correct a new Service's invalid cluster IPs instead of rejecting them.
 	{rulebook.Fault("family-without-range-ignored", "An IP family that has no Service CIDR is ignored.",
 		spec.AllocNoRangeNoAddress, spec.APIIPFamiliesNotConfigured), changeOnCreate(func(r *Rules, svc *corev1.Service) {
 		svc.Spec.IPFamilies = slices.DeleteFunc(slices.Clone(svc.Spec.IPFamilies), func(f corev1.IPFamily) bool { return !slices.Contains(r.families, f) })
@@ -217,8 +217,8 @@ func hideErrorCause(right allocating) allocating {
 	}
 }
 
-var familyFaults = []faultEdit{
-	// These faults silently fix ipFamilies that validation should reject.
+var ipFamilyFaults = []faultEdit{
+	// These faults silently correct invalid ipFamilies instead of rejecting them.
 	{rulebook.Fault("ip-families-ignored", "The requested IP family is ignored.",
 		spec.APIIPFamiliesChosen, spec.APISingleStack), changeBeforeFamilyDefaulting(func(_ *Rules, svc, old *corev1.Service) {
 		if old == nil {

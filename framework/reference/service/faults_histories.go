@@ -27,7 +27,7 @@ var concurrencyFaults = []faultEdit{
 				}
 				t.rules.ips.release(ip)
 				t.rules.yieldToNextWrite()
-				_ = t.rules.ips.allocate(ip) // another Service may have it by now
+				_ = t.rules.ips.allocate(ip) // another Service may have taken the address in the meantime
 				return nil
 			}
 		})
@@ -41,7 +41,7 @@ var concurrencyFaults = []faultEdit{
 					return allocator.ErrAllocated
 				}
 				err := right(t, ip)
-				if isInUse(err) {
+				if isAlreadyAllocatedError(err) {
 					found[ip] = time.Now()
 				}
 				return err
@@ -65,7 +65,7 @@ var concurrencyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("address-freed-twice", "An update releases a cluster IP twice, even if another Service has claimed it in between.",
 		spec.AllocUpdateFreesOwn), func(b *book) {
-		freedAddressReleased.In(b).Wrap(func(right addressHook) addressHook {
+		freedAddressReleased.In(b).Wrap(func(right clusterIPHook) clusterIPHook {
 			return func(t *Transaction, ip netip.Addr) {
 				right(t, ip)
 				t.rules.yieldToNextWrite()
@@ -107,7 +107,7 @@ var concurrencyFaults = []faultEdit{
 				}
 				t.rules.ports.Release(port)
 				t.rules.yieldToNextWrite()
-				_ = t.rules.ports.Allocate(port) // another Service may have it by now
+				_ = t.rules.ports.Allocate(port) // another Service may have taken the port in the meantime
 				return nil
 			}
 		})
@@ -125,7 +125,7 @@ var concurrencyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner), func(b *book) {
-		found := map[int]bool{} // ports that were in use at the last request
+		found := map[int]bool{} // node ports that were in use when they were last requested
 		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
 			return func(t *Transaction, port int) error {
 				if found[port] {
@@ -133,7 +133,7 @@ var concurrencyFaults = []faultEdit{
 					return allocator.ErrAllocated
 				}
 				err := right(t, port)
-				found[port] = isInUse(err)
+				found[port] = isAlreadyAllocatedError(err)
 				return err
 			}
 		})

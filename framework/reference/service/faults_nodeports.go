@@ -53,16 +53,16 @@ var nodePortFaults = []faultEdit{
 		spec.APINodePortOutOfRange), func(b *book) {
 		nodePortRefused.In(b).Wrap(func(right nodePortErrorRule) nodePortErrorRule {
 			return func(svc *corev1.Service, i int, err error) error {
-				if isOutOfPortRange(err) {
+				if isPortOutOfRangeError(err) {
 					return apierrors.NewInternalError(errors.New("runtime error: index out of range"))
 				}
 				return right(svc, i, err)
 			}
 		})
 	}},
-	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptUnavailableNodePortIf(isOutOfPortRange)},
+	{rulebook.Fault("node-port-any-number", "A node port outside the range is accepted.", spec.APINodePortOutOfRange), acceptUnavailableNodePortIf(isPortOutOfRangeError)},
 	{rulebook.Fault("node-port-twice", "A node port that belongs to another Service is accepted.",
-		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptUnavailableNodePortIf(isInUse)},
+		spec.APINodePortInUse, spec.AllocNodePortConcurrentStatic), acceptUnavailableNodePortIf(isAlreadyAllocatedError)},
 	{rulebook.Fault("node-port-not-shared", "Ports with the same number and different protocols cannot share a node port.",
 		spec.APINodePortShared), func(b *book) {
 		serviceChecks.Find(b, nodePortsDistinct).Replace(func(_ *Rules, svc, _ *corev1.Service) (errs field.ErrorList) {
@@ -169,14 +169,14 @@ func acceptUnavailableNodePortIf(reason func(error) bool) func(*book) {
 	}
 }
 
-// nodePortInternalError wraps err in a 500 Internal Error. The message is correct, but a correct server would return a 4xx status code.
+// nodePortInternalError wraps err in a 500 Internal Error, for faults that return this status where a 4xx status is required.
 func nodePortInternalError(err error) error {
 	return apierrors.NewInternalError(fmt.Errorf("failed to allocate the node port: %w", err))
 }
 
-func isInUse(err error) bool { return errors.Is(err, allocator.ErrAllocated) }
+func isAlreadyAllocatedError(err error) bool { return errors.Is(err, allocator.ErrAllocated) }
 
-func isOutOfPortRange(err error) bool {
+func isPortOutOfRangeError(err error) bool {
 	return errors.As(err, new(*allocator.PortNotInRangeError))
 }
 
@@ -197,7 +197,7 @@ var healthCheckFaults = []faultEdit{
 		spec.APIHealthCheckNodePortOutOfRange), func(b *book) {
 		healthCheckPortRefused.In(b).Wrap(func(right func(*corev1.Service, error) error) func(*corev1.Service, error) error {
 			return func(svc *corev1.Service, err error) error {
-				if isOutOfPortRange(err) {
+				if isPortOutOfRangeError(err) {
 					return nil
 				}
 				return right(svc, err)
@@ -242,12 +242,12 @@ var healthCheckFaults = []faultEdit{
 		spec.APIHealthCheckNodePortImmutable), func(b *book) { updateChecks.Find(b, healthCheckPortImmutable).Off() }},
 }
 
-// allocateNodePortsInListOrder makes updates allocate node ports in list order, instead of the requested ones first. If dryRuns is
+// allocateNodePortsInListOrder makes updates allocate node ports in list order, instead of the requested ports first. If onlyDryRuns is
 // true, only dry runs are affected. The callback assigns a node port to spec.ports[i], given the highest node port of the earlier entries.
-func allocateNodePortsInListOrder(dryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
+func allocateNodePortsInListOrder(onlyDryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {
-			if old == nil || dryRuns && !t.dryRun || !nodePortsWanted.In(t.rules.book).Do(svc) {
+			if old == nil || onlyDryRuns && !t.dryRun || !nodePortsWanted.In(t.rules.book).Do(svc) {
 				return right(t, svc, old)
 			}
 			held, highest := nodePortsHeld(old), int32(0)

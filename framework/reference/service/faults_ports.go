@@ -102,7 +102,7 @@ var portFaults = []faultEdit{
 		spec.APIPortNamesUnique), func(b *book) { portChecks.Find(b, portNamesUnique).Off() }},
 
 	{rulebook.Fault("port-number-below-65535", "Port 65535 is rejected.", spec.APIPortValues, spec.APITargetPortNumber), func(b *book) {
-		portNumber.In(b).Wrap(func(right validateNumberRule) validateNumberRule {
+		portNumber.In(b).Wrap(func(right validatePortNumberRule) validatePortNumberRule {
 			return func(port int32, path *field.Path) (errs field.ErrorList) {
 				if port == 65535 {
 					errs = append(errs, field.Invalid(path, port, "must be less than 65535"))

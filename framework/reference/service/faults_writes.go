@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Each fault in narrowWriteFaults affects one narrow kind of API write. These faults test the invariant checks and the generated checks.
+// narrowWriteFaults each affect only one specific kind of API write. They verify that the invariant checks and generated checks catch such bugs.
 var narrowWriteFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
@@ -72,7 +72,7 @@ var narrowWriteFaults = []faultEdit{
 	}},
 	{rulebook.Fault("namesake-shares-address", "A Service can have the cluster IP of one with the same name in another namespace.", spec.AllocUnique), func(b *book) {
 		names := map[netip.Addr]string{}
-		takenAddressHeld.In(b).Wrap(func(right addressHook) addressHook {
+		takenAddressHeld.In(b).Wrap(func(right clusterIPHook) clusterIPHook {
 			return func(t *Transaction, ip netip.Addr) {
 				names[ip] = t.owner.Name
 				right(t, ip)
@@ -80,7 +80,7 @@ var narrowWriteFaults = []faultEdit{
 		})
 		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
 			return func(t *Transaction, ip netip.Addr) error {
-				if err := right(t, ip); !isInUse(err) || names[ip] != t.owner.Name {
+				if err := right(t, ip); !isAlreadyAllocatedError(err) || names[ip] != t.owner.Name {
 					return err
 				}
 				return nil
