@@ -17,7 +17,7 @@ import (
 type Supervisor interface {
 	// Crashed describes a crash since the last Recover, or returns nil. It is cheap and safe for concurrent use.
 	Crashed() error
-	// Latency is how long it can take from storing an object until Crashed reports the crash that it caused.
+	// Latency is the longest time between storing an object that crashes a component and Crashed reporting that crash.
 	Latency() time.Duration
 	// Recover deletes the objects that a run's checks created, restarts what crashed, and waits until it is ready. No check may be running.
 	Recover(ctx context.Context, runID string) error
@@ -52,7 +52,7 @@ func (s *supervision) run(ctx context.Context) error {
 	err := s.runToCompletion(ctx, batch{})
 	unstable := errors.Is(err, errComponentKeepsCrashing)
 	for _, e := range s.crashingCheckResults {
-		if r := e.Result; unstable || s.unexplainedCrashCount > 0 { // the component also crashes without this check
+		if r := e.Result; unstable || s.unexplainedCrashCount > 0 { // the component also crashed without this check, so the check may not be to blame
 			outcomes := slices.Clone(r.Outcomes)
 			for i, o := range outcomes {
 				outcomes[i] = check.Outcome{Requirement: o.Requirement, State: verdict.Inconclusive, Evidence: r.Failure.Message}
@@ -91,7 +91,7 @@ func (s *supervision) runToCompletion(ctx context.Context, b batch) error {
 	}
 }
 
-// findCrashCause reruns, in halves, the checks that were running when the crash in r happened, so that each of those checks gets a result.
+// findCrashCause bisects the checks that were running when r crashed: it reruns each half, until every one of those checks has a result.
 func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) error {
 	suspects := slices.DeleteFunc(slices.Clone(r.startedChecks), func(name string) bool { return r.reportedChecks[name] })
 	if len(b.Only) == 1 && len(suspects) == 1 {
@@ -114,7 +114,7 @@ func (s *supervision) findCrashCause(ctx context.Context, b batch, r *batchRun) 
 
 // batchRun is one execution of a batch.
 type batchRun struct {
-	firstStartEvent check.Event     // the start event of its first check
+	firstStartEvent check.Event     // the event that announced the start of the batch's first check
 	startedChecks   []string        // names of the checks that began
 	pendingResults  []check.Event   // results that a crash may still invalidate
 	reportedChecks  map[string]bool // checks that finished well before any crash, and whose results went to the sink
@@ -165,7 +165,7 @@ func (s *supervision) runUntilCrash(ctx context.Context, b batch) (*batchRun, er
 	return r, err
 }
 
-// crashResult returns the result event for a check that crashed a component while running alone. Only its first requirement fails.
+// crashResult returns the result event for a check that crashed a component while running alone. Only the check's first requirement fails.
 func (r *batchRun) crashResult() check.Event {
 	e := r.firstStartEvent
 	e.Result = &check.Result{Check: e.Check, ServiceCIDR: e.ServiceCIDR}
@@ -183,8 +183,8 @@ func (r *batchRun) crashResult() check.Event {
 	return e
 }
 
-// recordCrash records in r that the check crashed a component in two attempts, which fails its first requirement. Other violations
-// are kept, and the remaining requirements count as not reached. The last argument lists the offending requests, if known.
+// recordCrash records in r that the check crashed a component twice. It fails the check's first requirement, keeps other violations,
+// and marks the remaining requirements as not reached. The last argument lists the offending requests, if known.
 func recordCrash(r *check.Result, component, how string, commands []string) {
 	message := "a component crashed during this check, and again when the check ran alone: " + how
 	c := verdict.Case{Subject: component, Expected: verdict.Observation{Text: "it stays up"}, Observed: verdict.Observation{Text: how}, Facts: bug.Facts{Observed: bug.Crash}}

@@ -16,14 +16,14 @@ import (
 // crashingComponent is a component that crashes a moment after certain checks have passed.
 type crashingComponent struct {
 	crashesOn func(name string, runs int) bool
-	runs      map[string]int
-	down      atomic.Bool
+	runCounts map[string]int
+	isDown    atomic.Bool
 }
 
 func (f *crashingComponent) Latency() time.Duration { return time.Second }
 
 func (f *crashingComponent) Crashed() error {
-	if f.down.Load() {
+	if f.isDown.Load() {
 		return errors.New("panic")
 	}
 	return nil
@@ -31,7 +31,7 @@ func (f *crashingComponent) Crashed() error {
 
 func (f *crashingComponent) Recover(context.Context, string) error {
 	<-time.After(time.Second)
-	f.down.Store(false)
+	f.isDown.Store(false)
 	return nil
 }
 
@@ -42,13 +42,13 @@ func (f *crashingComponent) execute(ctx context.Context, b batch, sink check.Sin
 		}
 		sink(check.Event{Check: name, Time: time.Now()})
 		sink(check.Event{Check: name, Time: time.Now(), Step: &check.Step{Total: 1}})
-		f.runs[name]++
-		if f.crashesOn(name, f.runs[name]) {
-			time.AfterFunc(500*time.Millisecond, func() { f.down.Store(true) })
+		f.runCounts[name]++
+		if f.crashesOn(name, f.runCounts[name]) {
+			time.AfterFunc(500*time.Millisecond, func() { f.isDown.Store(true) })
 		}
 		<-time.After(200 * time.Millisecond)
 		verdict := check.Conformant
-		if f.down.Load() {
+		if f.isDown.Load() {
 			verdict = check.NonConformant
 		}
 		sink(check.Event{Check: name, Time: time.Now(), Result: &check.Result{Check: name, Requirements: []spec.ID{spec.AllocUnique}, Verdict: verdict}})
@@ -71,7 +71,7 @@ func TestACrashFailsOnlyTheCheckThatReproducesIt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				f := &crashingComponent{crashesOn: c.crashesOn, runs: map[string]int{}}
+				f := &crashingComponent{crashesOn: c.crashesOn, runCounts: map[string]int{}}
 				by, unexplained := map[check.Verdict]string{}, 0
 				s := supervision{execute: f.execute, Options: Options{Supervisor: f, Unexplained: func(error) { unexplained++ }, Sink: func(e check.Event) {
 					if e.Result != nil {

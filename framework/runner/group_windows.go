@@ -1,4 +1,4 @@
 package runner
 
-// leaveGroup does nothing on Windows, where Ctrl-C interrupts a worker only once, because the parent sends it no second signal.
+// leaveGroup does nothing on Windows. Workers need no separate process group there, because the parent does not forward Ctrl-C to them.
 func leaveGroup() error { return nil }

@@ -35,8 +35,8 @@ type replicaMessage struct {
 	Leaked *candidate.Residue `json:"leaked,omitempty"`
 }
 
-// runReplicated shares the checks between this process and workers that each test their own copy of the candidate, so
-// that no request crosses a process boundary. If workers cannot be started, this process runs their share.
+// runReplicated divides the checks among this process and several workers. Each worker tests its own copy of the candidate, so that
+// no request crosses a process boundary. If workers cannot be started, this process runs their checks too.
 func runReplicated(ctx context.Context, o Options) error {
 	config, err := json.Marshal(replicaConfig[any]{o.Replica, o.Selection, o.RunID, o.Version, o.Seed, o.Candidate.Describe()})
 	if err != nil {
@@ -68,7 +68,7 @@ func runReplicated(ctx context.Context, o Options) error {
 	return errors.Join(failures...)
 }
 
-// startReplica starts a worker, which is killed when ctx ends. The worker hosts its candidate in-process, so nothing is left behind.
+// startReplica starts a worker, which is killed when ctx ends. Killing it leaks nothing, because its candidate runs inside the worker process.
 func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -148,7 +148,7 @@ func workOnReplica[T any](build func(T) (candidate.Candidate, error)) error {
 	return context.Cause(ctx)
 }
 
-// candidateWithDescription gives a replica the description of the parent's candidate, which includes what the user has declared.
+// candidateWithDescription overrides Describe, so that a worker's copy of the candidate reports the parent's description, with the user's declarations.
 type candidateWithDescription struct {
 	candidate.Candidate
 	description candidate.Description

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// maxUnexplainedRetries limits how many checks are retried without evidence of outside interference. Needing more suggests a broken environment.
+	// maxUnexplainedRetries limits how many checks are retried without evidence of outside interference. More would suggest a broken environment.
 	maxUnexplainedRetries = 10
 	// maxRetries is the maximum number of retries for one check.
 	maxRetries = 3
 )
 
-// FirstAttempt is the name of the evidence that describes each earlier attempt of a check.
+// FirstAttempt is the name under which a result's evidence lists the earlier attempts of a retried check.
 const FirstAttempt = check.EarlierAttempt
 
 // attempts tracks retries. It holds back the results that a retry may change: inconclusive results, and passes followed by an API server
@@ -84,8 +84,8 @@ func recordEarlierAttempts(r *check.Result, earlier []verdict.Attempt) {
 	r.Attempts, r.Evidence = earlier, append(evidence, r.Evidence...)
 }
 
-// failIfRequestCrashesServer fails the check, and returns true, if the API server went down after the same request in
-// two attempts. The server must have been up in between, or the later attempt would not have reached that request.
+// failIfRequestCrashesServer fails the check, and returns true, if the API server went down after the same request in two attempts.
+// These are two separate outages, because the later attempt could reach that request only with the server up again.
 func (a *attempts) failIfRequestCrashesServer(r *check.Result) bool {
 	for _, earlier := range r.Attempts {
 		requests := r.Outage.Repeats(earlier.Outage)
@@ -106,8 +106,8 @@ func (a *attempts) failIfRequestCrashesServer(r *check.Result) bool {
 	return false
 }
 
-// next starts another round of retries, and returns the batches of checks to run, by display name, or nil after
-// the last round. A check that may have caused an outage gets a batch to itself, so that no other check is blamed.
+// next starts another round of retries, and returns its batches of check display names. It returns nil after the last round.
+// A check that may have caused an API server outage runs alone in its batch, so that no other check is blamed.
 func (a *attempts) next() (batches [][]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

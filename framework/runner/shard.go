@@ -8,9 +8,9 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// Divide assigns each check, with all its Service CIDRs, to one of n shards, and returns a map from check name to shard number,
-// counting from 1. The result depends only on the checks and n, so all processes agree. For checks of similar cost
-// (check.Declaration.Alike), the numbers assigned to any two shards differ by at most one.
+// Divide assigns each check to one of n shards, and returns a map from check name to shard number, counting from 1. The result depends
+// only on the checks and n, so all processes agree. Checks of similar cost (check.Declaration.Alike) are spread evenly: no shard gets
+// more than one such check more than another shard. A check runs in the same shard for all its Service CIDRs.
 func Divide(declarations []check.Declaration, n int) map[string]int {
 	ordered := slices.Clone(declarations)
 	slices.SortStableFunc(ordered, func(a, b check.Declaration) int {
@@ -19,7 +19,7 @@ func Divide(declarations []check.Declaration, n int) map[string]int {
 	shards := map[string]int{}
 	load := make([]int, min(n, len(ordered))) // the number of results in each shard; surplus shards stay empty
 	for len(ordered) > 0 {
-		// Give each shard one check of this cost class. The check with the most results goes to the least loaded shard.
+		// Give each shard one of the next checks of similar cost. The check with the most results goes to the least loaded shard.
 		kind := ordered[0].Alike()
 		count := 0
 		for count < min(len(load), len(ordered)) && ordered[count].Alike() == kind {
@@ -68,8 +68,8 @@ func (s *Selection) selectedChecks(declarations []check.Declaration) []check.Dec
 	return slices.DeleteFunc(slices.Clone(declarations), func(d check.Declaration) bool { return !s.selects(d) })
 }
 
-// elsewhere returns the names of the checks that other shards run. It omits checks that no shard runs because
-// they need other Service CIDRs, so that every shard reports those checks as left out.
+// elsewhere returns the names of the checks that other shards run. It omits the checks that cannot run at all, because they need
+// Service CIDRs that the cluster lacks, so that every shard reports those checks as left out.
 func (s *Selection) elsewhere(whole check.Setup) map[string]bool {
 	all := s.selectedChecks(whole.Plan())
 	shards, names := Divide(all, s.Shard.Of), map[string]bool{}

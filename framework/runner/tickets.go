@@ -38,7 +38,7 @@ func newTicketPipe() (*os.File, error) {
 	return r, nil
 }
 
-// newTicketTaker returns a function for check.Setup.Take. Its nth call returns true if this process has read the number n from tickets.
+// newTicketTaker returns a function for check.Setup.Take, which is called once per check. Call n returns true if this process has read ticket n.
 func newTicketTaker(tickets io.Reader) func() bool {
 	position, held := int64(-1), int64(-1)
 	return func() bool {

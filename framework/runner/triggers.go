@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// triggers collects, from all processes, the conditions known to trigger failures. Checks use them to minimize failing cases faster.
+// triggers collects the input conditions that any worker has found to cause a failure. Checks use them to minimize failing cases faster.
 type triggers struct {
 	mu  sync.Mutex
 	all []verdict.Trigger
@@ -24,7 +24,7 @@ func (t *triggers) share(add []verdict.Trigger) []verdict.Trigger {
 	return slices.Clone(t.all)
 }
 
-// Share is the server side of remote.Client.Share: it adds a worker's triggers, and returns all known triggers.
+// Share handles a worker's call to remote.Client.Share. It stores the failure triggers in body, and returns those of all workers.
 func (s settings) Share(body io.Reader) (any, error) {
 	var add []verdict.Trigger
 	if err := json.NewDecoder(body).Decode(&add); err != nil {

@@ -10,14 +10,15 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unserved returns the optional features that the proxy ignores. It probes only features that the claim implies but does not list.
+// Unserved probes the proxy, and returns the optional features that it ignores. It probes only the features that the user claims
+// implicitly, without listing them by name.
 func (s *Selection) Unserved(ctx context.Context, c candidate.Candidate) ([]string, error) {
 	what := c.Describe()
 	var forbidden []string
 	if what.Admission != nil {
 		forbidden = slices.Collect(maps.Keys(what.Admission.Refused))
 	}
-	if what.Admission.Restricts(candidate.OverwrittenStatus) { // the probe sets a load balancer IP, which a controller would overwrite
+	if what.Admission.Restricts(candidate.OverwrittenStatus) { // probing this feature writes a load balancer IP to the status, which the cluster's controller would overwrite
 		forbidden = append(forbidden, spec.FeatureLoadBalancer)
 	}
 	implied := slices.DeleteFunc(spec.Default().FeaturesWithout(forbidden...), func(f string) bool { return !s.Claims(f) || s.claim().ListsFeature(f) })
