@@ -21,13 +21,13 @@ type Options struct {
 	runner.Selection
 	// ReportDir is the directory for junit_01.xml and the other reports; empty writes none.
 	ReportDir string
-	// Expectations is a file of known deviations; if empty, the published list for the implementation under test is used.
+	// Expectations is the path of a file of known deviations. If it is empty, the published list for the implementation under test is used.
 	Expectations string
 	// Seed makes random choices repeatable; 0 picks a seed, which is logged.
 	Seed int64
 	// FailFast stops at the first failed MUST requirement that is not a known deviation.
 	FailFast bool
-	// Probe, if true, detects before the run how admission control treats Services and how the network treats unused IPs, as the CLI does.
+	// Probe enables the CLI's preliminary probes, which detect how admission control treats Services and how the network treats unused IPs.
 	Probe bool
 }
 
@@ -59,8 +59,8 @@ func Run(t testing.TB, c candidate.Candidate, o Options) *report.Report {
 	return r
 }
 
-// Checks returns the checks that the options select, in order of declaration. It fails if the selection has an unknown name or is
-// empty, or if the checks have already run in this process (check.ErrRunTwice). It is not safe for concurrent use.
+// Checks returns the checks that the options select, in order of declaration. It fails if the selection contains an unknown name or matches
+// no check, or if the checks have already run in this process (check.ErrRunTwice). It is not safe for concurrent use.
 func (o *Options) Checks() (selected []check.Declaration, err error) {
 	if check.HasRun() {
 		return nil, check.ErrRunTwice
@@ -76,8 +76,8 @@ func (o *Options) Checks() (selected []check.Declaration, err error) {
 }
 
 // Judge is like Run, for callers that present the report themselves. It stops when ctx ends, and is not safe for concurrent use. If
-// onVerdict is not nil, it is called serially with the preliminary verdict of each check that ends. A failed check is not an error:
-// errors come from Options.Checks, the expectations file or the harness. If only writing the files failed, the report is returned too.
+// onVerdict is not nil, it is called serially with each check's preliminary verdict. A failed check is not an error: errors come from
+// Options.Checks, the expectations file or the harness. If writing the report files fails, Judge returns both the report and the error.
 func Judge(ctx context.Context, c candidate.Candidate, o Options, onVerdict func(*report.CheckVerdict)) (*report.Report, error) {
 	if _, err := o.Checks(); err != nil {
 		return nil, err

@@ -19,15 +19,15 @@ import (
 // recordingTB stands in for the testing.TB of a user's test.
 type recordingTB struct {
 	testing.TB
-	text                strings.Builder
+	output              strings.Builder
 	failed, calledFatal bool
 }
 
 func (*recordingTB) Helper()        {}
 func (r *recordingTB) Fail()        { r.failed = true }
-func (r *recordingTB) Log(a ...any) { fmt.Fprintln(&r.text, a...) }
+func (r *recordingTB) Log(a ...any) { fmt.Fprintln(&r.output, a...) }
 func (r *recordingTB) Fatalf(format string, a ...any) {
-	fmt.Fprintf(&r.text, format+"\n", a...)
+	fmt.Fprintf(&r.output, format+"\n", a...)
 	r.failed, r.calledFatal = true, true
 	runtime.Goexit()
 }
@@ -66,8 +66,8 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 		{Options{Selection: runner.Selection{Suites: []string{"proxy"}}}, `unknown suite "proxy"`},
 		{Options{Selection: selection, Expectations: filepath.Join(dir, "none.yaml")}, "none.yaml"},
 	} {
-		if r := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.calledFatal || !strings.Contains(r.text.String(), c.want) {
-			t.Errorf("want the end of the test and %q, got %v\n%s", c.want, r.calledFatal, &r.text)
+		if r := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, c.options) }); !r.calledFatal || !strings.Contains(r.output.String(), c.want) {
+			t.Errorf("want the end of the test and %q, got %v\n%s", c.want, r.calledFatal, &r.output)
 		}
 	}
 
@@ -77,7 +77,7 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 			t.Errorf("got %+v with seed %d", got.Summary, got.Seed)
 		}
 	})
-	text := r.text.String()
+	text := r.output.String()
 	if !r.failed || r.calledFatal {
 		t.Errorf("failed %v, ended %v", r.failed, r.calledFatal)
 	}
@@ -99,8 +99,8 @@ func TestRunTellsFailuresAsTheProgramDoes(t *testing.T) {
 	}
 
 	again := runRecorded(t, func(tb testing.TB) { Run(tb, candidate, Options{Selection: selection}) })
-	if !again.calledFatal || !strings.Contains(again.text.String(), check.ErrRunTwice.Error()) {
-		t.Errorf("a second run says %q", &again.text)
+	if !again.calledFatal || !strings.Contains(again.output.String(), check.ErrRunTwice.Error()) {
+		t.Errorf("a second run says %q", &again.output)
 	}
 	if second := runRecorded(t, func(tb testing.TB) { check.Run(tb.(*recordingTB), check.Setup{Candidate: candidate}) }); !second.failed {
 		t.Error("a second check.Run does not fail")
