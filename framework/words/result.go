@@ -13,7 +13,7 @@ var resultKeyByVerdict = map[string]string{
 }
 
 // Result returns the message to show for the verdict of a check, requirement, behavior or profile. "blocked" is shown as
-// inconclusive, although report.Report.Results may list it as failed. Any other text is passed to Named.
+// inconclusive, although report.Report.Results may list it as failed. An unknown verdict is translated by the function Named.
 func Result[V ~string](verdict V) Phrase {
 	if key, ok := resultKeyByVerdict[string(verdict)]; ok {
 		return Say(key)
@@ -21,7 +21,7 @@ func Result[V ~string](verdict V) Phrase {
 	return Named(string(verdict))
 }
 
-// runVerdictKeys maps the verdict of a whole run to its message key, where the wording differs from that for a single check.
+// runVerdictKeys maps the verdict of a whole run to its message key. It lists only the verdicts that are worded differently for a single check.
 var runVerdictKeys = map[string]string{
 	"conformant": "conformant", "conformant-in-part": "conformant-in-part", "non-conformant": "non-conformant", "fails-as-expected": "non-conformant-as-expected",
 }

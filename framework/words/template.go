@@ -40,11 +40,11 @@ func Fill(text string) (string, error) {
 	return text, err
 }
 
-// InAll renders a text in every language. The page shows the language in the data-language attribute of its root
-// element. The enclosing element must have the CSS class "t".
+// InAll renders a text as one HTML span per language. The page shows only the span of the language that the data-language attribute
+// of its root element selects. The enclosing element must have the CSS class "t".
 func InAll(text func(language string) string) template.HTML {
 	var b strings.Builder
-	hidden := "" // without a style sheet, only English shows
+	hidden := "" // every language but the first (English) is hidden until a style sheet shows it
 	for _, language := range spec.Languages {
 		fmt.Fprintf(&b, `<span lang="%s"%s>%s</span>`, language, hidden, template.HTMLEscapeString(text(language)))
 		hidden = ` hidden=""`

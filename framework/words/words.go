@@ -162,8 +162,8 @@ func Count(key string, n int) Phrase {
 	return Say(key, n)
 }
 
-// Named returns the translatable message for the verdict of a whole run, or for a kind of change between runs.
-// Any other text is left untranslated. For the verdict of a check, requirement, behavior or profile, use Result.
+// Named translates the English verdict of a whole run, or the name of a kind of change between runs. It leaves any other text
+// untranslated. For the verdict of a check, requirement, behavior or profile, use Result.
 func Named(english string) Phrase {
 	if key := cmp.Or(runVerdictKeys[english], resultKeyByVerdict[english]); key != "" {
 		return Say(key)
@@ -174,7 +174,7 @@ func Named(english string) Phrase {
 	return Phrase{Args: []any{english}}
 }
 
-// In renders the phrase in one of spec.Languages. A phrase without a key renders as its argument.
+// In renders the phrase in the given language, one of spec.Languages. If the phrase has no key, it returns Args as untranslated text.
 func (p Phrase) In(language string) string {
 	if p.Key == "" {
 		return fmt.Sprint(p.Args...)

@@ -23,7 +23,7 @@ func TestWordsAreThereInEveryLanguage(t *testing.T) {
 		wide := func(text string) bool { return strings.ContainsFunc(text, func(r rune) bool { return r > 0x2e80 }) }
 		for section, texts := range all[language] {
 			for key, text := range texts {
-				// Names, punctuation and, in Chinese, the word profile stay as they are.
+				// Product names and pure punctuation are not translated, nor is the word "Profile" in Chinese.
 				if !wide(text) && !slices.Contains([]string{"etcd", "Go", "URL", "Profile", "{1}: {2}", "{1}({2})"}, text) {
 					t.Errorf("%s: %s/%s is not translated: %q", language, section, key, text)
 				}
@@ -120,7 +120,7 @@ func TestEveryWordIsUsed(t *testing.T) {
 			if behavior, ok := strings.CutPrefix(key, "about-"); ok {
 				names = append(names, `"`+behavior+`"`)
 			}
-			if strings.HasPrefix(key, "bug-") { // see TestEveryBugClassHasItsWord
+			if strings.HasPrefix(key, "bug-") { // TestEveryBugClassHasItsWord covers these keys
 				continue
 			}
 			if !slices.ContainsFunc(names, func(name string) bool { return strings.Contains(source, name) }) {
