@@ -37,7 +37,7 @@ var balancerCIDRs = map[corev1.IPFamily]netip.Prefix{
 
 // syncBalancers creates, updates and deletes load balancers, and reports whether it wrote to the API.
 func (w *world) syncBalancers(services []*corev1.Service) (wrote bool) {
-	return !w.absent.Has(spec.FeatureLoadBalancer) && syncAllBalancers.In(w.book).Do(w, services)
+	return !w.disabledFeatures.Has(spec.FeatureLoadBalancer) && syncAllBalancers.In(w.book).Do(w, services)
 }
 
 // Rules for load balancers (Kubernetes docs, "Service", type LoadBalancer; KEP-980).
@@ -210,16 +210,16 @@ func (w *world) publishIngress(svc *corev1.Service, addresses []netip.Addr) bool
 	if same {
 		return false
 	}
-	return w.patch(svc, "/status", map[string]any{"status": map[string]any{"loadBalancer": map[string]any{"ingress": points}}})
+	return w.patchService(svc, "/status", map[string]any{"status": map[string]any{"loadBalancer": map[string]any{"ingress": points}}})
 }
 
 // patchFinalizers sets the finalizers, unless the Service has changed since it was read.
 func (w *world) patchFinalizers(svc *corev1.Service, finalizers []string) bool {
-	return w.patch(svc, "", map[string]any{"metadata": map[string]any{"finalizers": finalizers, "resourceVersion": svc.ResourceVersion}})
+	return w.patchService(svc, "", map[string]any{"metadata": map[string]any{"finalizers": finalizers, "resourceVersion": svc.ResourceVersion}})
 }
 
-// patch sends a merge patch for the Service, and reports whether the server accepted it. The next sync retries a rejected change.
-func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]any) bool {
+// patchService sends a merge patch for the Service, and reports whether the server accepted it. The next sync retries a rejected change.
+func (w *world) patchService(svc *corev1.Service, subresource string, patch map[string]any) bool {
 	body, _ := json.Marshal(patch) // plain values cannot fail to marshal
 	request, err := http.NewRequestWithContext(context.Background(), http.MethodPatch, w.server.URL()+"/api/v1/namespaces/"+svc.Namespace+"/services/"+svc.Name+subresource, bytes.NewReader(body))
 	if err != nil {
@@ -235,12 +235,12 @@ func (w *world) patch(svc *corev1.Service, subresource string, patch map[string]
 	return response.StatusCode == http.StatusOK
 }
 
-// chooseBalancerNode returns the node to which a load balancer forwards the k-th connection of p, and the new destination, which is
-// the node port if the Service has one. The node is nil if no load balancer accepts the connection. Traffic to an address outside
-// balancerCIDRs goes to the first node. Nodes added by other checks are never chosen.
+// chooseBalancerNode returns the node to which a load balancer forwards the k-th connection of p, or nil if no load balancer accepts it.
+// It also returns the new destination, which is the node port if the Service has one. Traffic to an address outside balancerCIDRs
+// goes to the first node. Nodes added by other checks are never chosen.
 func (d *dataPlane) chooseBalancerNode(p *candidate.Probe, k int) (by *host, to netip.AddrPort) {
 	if a := p.To.Addr(); !balancerCIDRs[corev1.IPv4Protocol].Contains(a) && !balancerCIDRs[corev1.IPv6Protocol].Contains(a) {
-		return d.world.shared[0], p.To
+		return d.world.sharedNodes[0], p.To
 	}
 	for _, b := range d.world.balancers.balancersByService {
 		port := slices.IndexFunc(b.ports, func(s corev1.ServicePort) bool { return uint16(s.Port) == p.To.Port() && s.Protocol == p.Protocol })
@@ -250,7 +250,7 @@ func (d *dataPlane) chooseBalancerNode(p *candidate.Probe, k int) (by *host, to 
 		var healthy []*host
 		for _, name := range b.nodes {
 			h := d.world.nodes[name]
-			if h == nil || d.nodes[name] != h && !slices.Contains(d.world.shared, h) {
+			if h == nil || d.nodes[name] != h && !slices.Contains(d.world.sharedNodes, h) {
 				continue
 			}
 			if b.healthCheckPort == 0 || passesHealthCheck.In(d.world.book).Do(h, b.healthCheckPort, p.To.Addr().Is6()) {
@@ -278,7 +278,7 @@ func (d *dataPlane) sendViaBalancer(p candidate.Probe, k int) (candidate.Outcome
 		}
 		return candidate.Outcome{Result: candidate.Unreachable, Error: "no route to host"}, nil
 	}
-	from, err := d.sender(candidate.Client{Gateway: node.Name})
+	from, err := d.senderFor(candidate.Client{Gateway: node.Name})
 	if err != nil {
 		return candidate.Outcome{}, err
 	}

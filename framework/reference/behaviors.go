@@ -25,7 +25,8 @@ func pinUDPSockets(b *book) {
 	isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
 }
 
-// applyBehaviors completes o.Behaviors from o.Variants and validates it. It disables hairpin or host access if declared "not-served".
+// applyBehaviors adds to o.Behaviors the declarations that o.Variants need, and validates the result. If hairpin traffic or host
+// access is declared "not-served", it adds that feature to o.Absent.
 func (o *Options) applyBehaviors() error {
 	for _, v := range o.Variants {
 		if declared := maps.Clone(declarationsByVariant[v]); declared != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Function types of rules.
 type (
 	// balancerWantedRule reports whether a Service should have a load balancer.
 	balancerWantedRule = func(w *world, svc *corev1.Service) bool
@@ -28,7 +27,6 @@ type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](rule.Pure{})
 
-// Rules for nodes and pods.
 var (
 	// A node that is being deleted counts as draining (KEP-3836).
 	isNodeBeingDeleted = rulebook.Rule(registry, "proxy-deleted-node-drains", func(n *corev1.Node) bool {
@@ -37,12 +35,11 @@ var (
 
 	readinessFromProbe = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
 
-	// A pod's connections survive when it terminates or becomes unready. To break them, a faulty rule returns a different epoch.
+	// A pod's connections survive when it terminates or becomes unready. Changing the epoch would break them, so both rules return it unchanged.
 	connectionEpochAfterTermination = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
 	connectionEpochAfterUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
 )
 
-// Rules for packets.
 var (
 	// A packet that matches no Service goes to its original destination.
 	passThroughDestination = rulebook.Rule(registry, "packet-of-headless-service-passed", func(_ *dataPlane, p *candidate.Probe) netip.AddrPort {
@@ -52,7 +49,7 @@ var (
 	// Replies come from the address that the client sent to.
 	replyComesFromServiceIP = rulebook.Rule(registry, "packet-reply-from-virtual-ip", func(_, _ netip.AddrPort) bool { return true }, spec.ProxyRedirectTransparent, spec.ProxyClusterIPReachable)
 
-	// A UDP flow is rerouted when its endpoint is removed, even if it is never idle. The flow argument is nil if no backend has replied yet.
+	// A UDP flow is rerouted when its endpoint is removed, even if the flow is never idle. The *flow argument is nil if no backend has replied yet.
 	reroutesUDPFlow = rulebook.Rule(registry, "packet-of-flow-looked-at-anew", func(*flow, bool) bool { return true }, spec.ProxyUDPFlowFollowsEndpoints)
 
 	// By default, connect() does not pin a UDP socket to one endpoint. A proxy that pins must abort the socket when the endpoint is removed.

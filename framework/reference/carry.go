@@ -11,8 +11,8 @@ import (
 
 // payloadTransfer describes a payload on its way between a client and a backend.
 type payloadTransfer struct {
-	protocol corev1.Protocol
-	payload  int
+	protocol    corev1.Protocol
+	payloadSize int
 	// kind is the kind of Service address that the client sent to.
 	kind proxy.Kind
 	ipv6 bool
@@ -20,8 +20,8 @@ type payloadTransfer struct {
 	fragmentsReversed bool
 	// viaService is true if a proxy forwards the payload. crossesNodes is true if the backend is not on that proxy's node.
 	viaService, crossesNodes bool
-	// isExternalClientToBalancer is true if an external client sent the payload to a load balancer IP.
-	isExternalClientToBalancer bool
+	// isFromOutsideToBalancer is true if an external client sent the payload to a load balancer IP.
+	isFromOutsideToBalancer bool
 	// These fields are true if the backend or the client, respectively, is behind a link with a reduced MTU.
 	backendHasSmallMTU, clientHasSmallMTU bool
 }
@@ -39,8 +39,8 @@ func (d *dataPlane) deliver(f *flow, p *candidate.Probe) candidate.Outcome {
 		return d.successOutcome(f, p)
 	}
 	c := payloadTransfer{
-		protocol: p.Protocol, payload: p.Payload, kind: f.decision.Kind, ipv6: p.To.Addr().Is6(), fragmentsReversed: p.Reversed,
-		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, isExternalClientToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
+		protocol: p.Protocol, payloadSize: p.Payload, kind: f.decision.Kind, ipv6: p.To.Addr().Is6(), fragmentsReversed: p.Reversed,
+		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, isFromOutsideToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
 		backendHasSmallMTU: f.backend.Narrow, clientHasSmallMTU: p.From.Gateway != "" && p.From.Address == candidate.NarrowAddress,
 	}
 	if sender := d.pods[p.From.Pod]; sender != nil {
@@ -50,6 +50,6 @@ func (d *dataPlane) deliver(f *flow, p *candidate.Probe) candidate.Outcome {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
 	o := d.successOutcome(f, p)
-	o.Wire, o.Mishap = p.Wire, d.packetTestFailure(c, p.Wire)
+	o.Wire, o.Mishap = p.Wire, d.simulatePacketTest(c, p.Wire)
 	return o
 }

@@ -47,9 +47,9 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 	}
 	d := &dataPlane{
 		controlPlane: &controlPlane{server: r.world.server, cidrs: r.serviceCIDRs(), ports: spec.DefaultNodePorts, release: release},
-		world:        r.world, now: r.world.epoch, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, connectionsWithHealthResponse: map[flowKey]bool{}, firstNXDOMAINTimes: map[string]time.Time{}, firstPTRAnswers: map[string]candidate.Resolution{},
+		world:        r.world, now: r.world.startTime, pods: map[candidate.PodName]*pod{}, borrowedPods: map[candidate.PodName]*pod{}, nodes: map[string]*host{}, flows: map[flowKey]*flow{}, flowsBySourcePort: map[flowKey]*flow{}, connectionsWithHealthResponse: map[flowKey]bool{}, firstNXDOMAINTimes: map[string]time.Time{}, firstPTRAnswers: map[string]candidate.Resolution{},
 	}
-	d.addresses, d.dnsCacheEntries = d.world.external.Take(), map[dnsCacheKey]dnsCacheEntry{}
+	d.externalAddresses, d.dnsCacheEntries = d.world.externalAddressPool.Take(), map[dnsCacheKey]dnsCacheEntry{}
 	if d.world.hasSyncLag {
 		d.world.mu.Lock()
 		defer d.world.mu.Unlock()
@@ -61,8 +61,8 @@ func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest)
 // dataPlane gives one check access to the simulated cluster, and tracks the pods, nodes and connections that the check creates.
 type dataPlane struct {
 	*controlPlane
-	world     *world
-	addresses []netip.Addr
+	world             *world
+	externalAddresses []netip.Addr
 
 	// The fields below are guarded by world.mu.
 	now                           time.Time
@@ -76,7 +76,7 @@ type dataPlane struct {
 	firstPTRAnswers               map[string]candidate.Resolution // the first PTR answer for each address
 	nodeLags                      []nodeLag
 	dnsCacheEntries               map[dnsCacheKey]dnsCacheEntry
-	sourcePortCounter             uint16 // counter for ephemeral source ports
+	sourcePortCounter             uint16
 	releaseOnce                   sync.Once
 }
 
@@ -84,14 +84,14 @@ var _ candidate.DataPlane = (*dataPlane)(nil)
 
 // Nodes implements candidate.DataPlane.
 func (d *dataPlane) Nodes() (out []candidate.Node) {
-	for _, h := range d.world.shared {
+	for _, h := range d.world.sharedNodes {
 		out = append(out, h.Node.Node)
 	}
 	return out
 }
 
 // ExternalAddresses implements candidate.DataPlane.
-func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
+func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.externalAddresses }
 
 // Release implements candidate.ControlPlane.
 func (d *dataPlane) Release() {
@@ -114,7 +114,7 @@ func (d *dataPlane) Release() {
 	})
 }
 
-// Pass implements candidate.DataPlane.
+// Pass implements candidate.DataPlane. It advances the simulated clock by t.
 func (d *dataPlane) Pass(_ context.Context, t time.Duration) error {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
@@ -139,14 +139,14 @@ func (d *dataPlane) advanceClock(t time.Duration) {
 	d.syncProxies()
 }
 
-// syncProxies runs any sync that is due in the proxies of the shared nodes and of the nodes that this check added.
+// syncProxies runs any due proxy syncs, both on the nodes that all checks share and on the nodes that this check added.
 func (d *dataPlane) syncProxies() {
 	current := d.world.currentObjects()
-	for _, h := range d.world.shared {
+	for _, h := range d.world.sharedNodes {
 		h.Advance(d.now, current)
 	}
 	for i := range d.nodeLags {
-		d.nodeLags[i].record(d.now)
+		d.nodeLags[i].recordSync(d.now)
 	}
 	for _, h := range d.nodes {
 		object := d.world.server.Node(h.Name)
@@ -165,7 +165,7 @@ var updateNodeZone = rulebook.Rule(registry, "node-zone-followed", func(h *host,
 	}
 }, spec.ProxyNodeZoneFollowed)
 
-// The proxy syncs even before its Node exists or has addresses, because the component that assigns them may depend on a Service.
+// The proxy syncs even before its Node exists or has addresses, because the component that assigns the addresses may itself need a Service.
 var proxyCanSync = rulebook.Rule(registry, "proxy-serves-before-node", func(*corev1.Node) bool { return true }, spec.ProxyStartBeforeNode)
 
 // isDraining reports whether a node is about to be removed (KEP-3836).
@@ -195,7 +195,7 @@ func (d *dataPlane) StartPod(_ context.Context, as candidate.Pod) (candidate.Pod
 }
 
 // LendPod implements candidate.DataPlane.
-func (d *dataPlane) LendPod(_ context.Context, node string, sourcePortCounter []candidate.PodPort) (candidate.Pod, error) {
+func (d *dataPlane) LendPod(_ context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	d.world.mu.Lock()
 	defer d.world.mu.Unlock()
 	if d.borrowedPods == nil {
@@ -205,7 +205,7 @@ func (d *dataPlane) LendPod(_ context.Context, node string, sourcePortCounter []
 	if !found {
 		name := candidate.PodName{Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("%s-client-%d", node, number)}
 		var err error
-		p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: sourcePortCounter})
+		p, err = d.world.startPod(candidate.Pod{PodName: name, Node: node, Ports: ports})
 		if err != nil {
 			return candidate.Pod{}, err
 		}

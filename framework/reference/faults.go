@@ -23,7 +23,7 @@ type Faults = fault.Set
 // faultEdit pairs a fault with the change that it makes to the rules.
 type faultEdit fault.Edit[book]
 
-var allFaults = slices.Concat(balancerFaults, podFaults, packetFaults, packetLevelFaults, pathFaults, dnsSearchListFaults, dnsReplicaFaults)
+var allFaults = slices.Concat(balancerFaults, podAndNodeFaults, packetFaults, packetLevelFaults, pathFaults, dnsSearchListFaults, dnsReplicaFaults)
 
 // newConfiguredBook returns the rules for one simulated cluster, with the declared behaviors and enabled faults applied.
 func newConfiguredBook(behaviors map[spec.Declarable]string, faults Faults) *book {
@@ -211,7 +211,7 @@ var balancerFaults = []faultEdit{
 		spec.ProxyLoadBalancerNodeExclusion), func(b *book) { isEligibleForBalancers.In(b).Replace(func(*corev1.Node) bool { return true }) }},
 }
 
-var podFaults = []faultEdit{
+var podAndNodeFaults = []faultEdit{
 	{rulebook.Fault("proxy-awaits-address", "The proxy programs nothing until its Node has an IP address.", spec.ProxyStartBeforeNode), func(b *book) {
 		proxyCanSync.In(b).Replace(func(n *corev1.Node) bool { return n != nil && len(n.Status.Addresses) > 0 })
 	}},
@@ -242,27 +242,27 @@ var packetFaults = []faultEdit{
 	}},
 	{rulebook.Fault("fragments-lost", "Fragmented datagrams sent through a Service are dropped.",
 		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool {
-		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmentedPayload
+		return c.protocol == corev1.ProtocolUDP && c.payloadSize > maxUnfragmentedPayload
 	})},
 	{rulebook.Fault("fragments-need-first", "Fragments sent through a Service are dropped if they arrive before the first fragment.",
 		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool { return c.fragmentsReversed && c.viaService })},
 	{rulebook.Fault("fragments-lost-between-nodes", "Fragmented datagrams are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams), dropTransfersIf(func(c *payloadTransfer) bool {
-		return c.protocol == corev1.ProtocolUDP && c.payload > maxUnfragmentedPayload && c.crossesNodes
+		return c.protocol == corev1.ProtocolUDP && c.payloadSize > maxUnfragmentedPayload && c.crossesNodes
 	})},
 	{rulebook.Fault("direct-return-too-big", "Full-size packets from external clients to a load balancer IP are dropped if the backend is on another node.",
 		spec.ProxyLargeDatagrams, spec.ProxyLargeStreams, spec.ProxyNarrowLinks),
 		dropTransfersIf(func(c *payloadTransfer) bool {
-			return c.isExternalClientToBalancer && c.crossesNodes && c.payload > maxUnfragmentedPayload
+			return c.isFromOutsideToBalancer && c.crossesNodes && c.payloadSize > maxUnfragmentedPayload
 		})},
 	{rulebook.Fault("streams-cut", "A stream through a Service stalls after 64 KiB.",
 		spec.ProxyLargeStreams), dropTransfersIf(func(c *payloadTransfer) bool {
-		return c.protocol == corev1.ProtocolTCP && c.payload > stalledStreamSize
+		return c.protocol == corev1.ProtocolTCP && c.payloadSize > stalledStreamSize
 	})},
 	{rulebook.Fault("too-big-untold-to-clients", "A client gets no ICMP error when its packets exceed the MTU of the backend's link.",
-		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.backendHasSmallMTU && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.backendHasSmallMTU && c.payloadSize > candidate.NarrowMTU })},
 	{rulebook.Fault("too-big-untold-to-backends", "A backend gets no ICMP error when its packets exceed the MTU of the client's link.",
-		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.clientHasSmallMTU && c.payload > candidate.NarrowMTU })},
+		spec.ProxyNarrowLinks), dropTransfersIf(func(c *payloadTransfer) bool { return c.clientHasSmallMTU && c.payloadSize > candidate.NarrowMTU })},
 	{rulebook.Fault("headless-service-proxied", "Traffic to the Pods of a headless Service is translated from port to targetPort.",
 		spec.ProxyHeadlessNotProxied), func(b *book) {
 		passThroughDestination.In(b).Replace(func(d *dataPlane, p *candidate.Probe) netip.AddrPort {

@@ -19,12 +19,12 @@ var packetLevelFaults = []faultEdit{
 	}},
 	{rulebook.Fault("no-room-for-tunnel", "Through a node port to another node, a single TCP segment within 50 bytes of the MTU is dropped.",
 		spec.ProxyPacketSizes), dropTransfersIf(func(c *payloadTransfer) bool {
-		size := c.payload + c.headerSize()
+		size := c.payloadSize + c.headerSize()
 		return c.kind == proxy.NodePort && c.crossesNodes && c.protocol == corev1.ProtocolTCP && size > 1450 && size <= 1500
 	})},
 	{rulebook.Fault("full-ipv6-datagram-lost", "An IPv6 datagram of exactly the MTU is dropped.",
 		spec.ProxyPacketSizes), dropTransfersIf(func(c *payloadTransfer) bool {
-		return c.ipv6 && c.protocol == corev1.ProtocolUDP && c.payload+c.headerSize() == 1500
+		return c.ipv6 && c.protocol == corev1.ProtocolUDP && c.payloadSize+c.headerSize() == 1500
 	})},
 	{rulebook.Fault("late-segment-resets", "A backend's segment from behind the window is not translated, and the client resets the connection.",
 		spec.ProxyLateSegment), resetOnStraySegment(candidate.SegmentBehind)},

@@ -38,6 +38,7 @@ var (
 	masqueradingTunnelVariant = variant.Register(variant.Variant{
 		Name: "masquerading-tunnel", Description: "Traffic from a host or an external client to a pod on another node gets the address of the tunnel.", Like: "Cilium with VXLAN",
 	})
+	// connectTime is the variant that translates Service addresses in connect() (socket load balancing).
 	connectTime = variant.Register(variant.Variant{
 		Name:        "connect-time-translation",
 		Description: "Sockets in the cluster get their backend when they connect. They are rejected with EHOSTUNREACH, keep their address, and reach no external IP.",
@@ -69,15 +70,15 @@ var declarationsByVariant = map[*variant.Variant]map[spec.Declarable]string{
 // maxSyncLag is the upper bound on each delay that a variant adds.
 const maxSyncLag = time.Second
 
-// applyVariants configures DNS and the shared nodes for the given variants. Nodes that a check adds still behave like kube-proxy.
+// applyVariants configures DNS, and the nodes that all checks share, for the given variants. Nodes that a check adds still behave like kube-proxy.
 func (w *world) applyVariants(variants variant.Set) {
 	w.variants = variants
 	if variants.Has(dnsCachesVariant) {
 		w.dnsTTL = 30 * time.Second
 	}
 	w.hasSyncLag = slices.ContainsFunc([]*variant.Variant{nodesLagVariant, familiesLagVariant, portsLagVariant, eventsMergedVariant}, variants.Has)
-	for _, h := range w.shared {
-		if variants.Has(wholeSecondAffinityVariant) { // simulate the worst case: each connection arrives just before the timer's next second
+	for _, h := range w.sharedNodes {
+		if variants.Has(wholeSecondAffinityVariant) { // a timer that counts whole seconds can expire this early in the worst case
 			h.AffinityShortfall = time.Second + time.Nanosecond
 		}
 		turns := map[string]int{}
@@ -99,7 +100,7 @@ func hashOf(values ...any) int {
 	return int(binary.BigEndian.Uint32(sum[:]) >> 1)
 }
 
-// chooseRandomLags gives each shared node random sync delays. Each check gets different delays, so that one run covers many combinations.
+// chooseRandomLags picks random sync delays for each of the nodes that all checks share. Each check picks anew, so a run covers many combinations.
 func (d *dataPlane) chooseRandomLags() {
 	w := d.world
 	draw := func(v *variant.Variant) time.Duration {
@@ -108,12 +109,12 @@ func (d *dataPlane) chooseRandomLags() {
 		}
 		return time.Duration(w.random.Int64N(int64(maxSyncLag)))
 	}
-	for _, h := range w.shared {
+	for _, h := range w.sharedNodes {
 		node := draw(nodesLagVariant)
 		d.nodeLags = append(d.nodeLags, nodeLag{host: h, delayByFamily: map[bool]time.Duration{false: node + draw(familiesLagVariant), true: node + draw(familiesLagVariant)}})
 	}
 	d.syncProxies()
-	d.now = d.now.Add(10 * maxSyncLag) // skip ahead, so that the changes of earlier checks have taken effect on every node
+	d.now = d.now.Add(10 * maxSyncLag) // advance the clock, so that the changes of earlier checks have taken effect on every node
 }
 
 // nodeLag simulates the delay between a sync of one node's proxy and its effect on traffic.
@@ -124,12 +125,12 @@ type nodeLag struct {
 }
 
 type syncRecord struct {
-	at      time.Time
-	objects *proxy.Objects
+	syncTime time.Time
+	objects  *proxy.Objects
 }
 
-// record appends the proxy's programmed objects to the history if they have changed.
-func (l *nodeLag) record(now time.Time) {
+// recordSync appends the proxy's programmed objects to the history if they have changed.
+func (l *nodeLag) recordSync(now time.Time) {
 	if n := len(l.history); n == 0 || l.history[n-1].objects != l.host.Programmed() {
 		l.history = append(l.history, syncRecord{now, l.host.Programmed()})
 	}
@@ -145,13 +146,13 @@ func (d *dataPlane) sendWithLaggingNodes(p *candidate.Probe, send func()) {
 			if variants.Has(eventsMergedVariant) {
 				period = maxSyncLag
 			}
-			if variants.Has(portsLagVariant) { // give each port an extra delay that is shorter than the sync period
+			if variants.Has(portsLagVariant) { // delay each Service port by a different fraction of the sync period
 				then = then.Add(-time.Duration(hashOf(p.To, p.Protocol)) % period)
 			}
 			then = then.Truncate(period).Add(-1)
 		}
 		i := len(l.history) - 1
-		for i > 0 && l.history[i].at.After(then) {
+		for i > 0 && l.history[i].syncTime.After(then) {
 			i--
 		}
 		defer l.host.Reprogram(l.host.Programmed())

@@ -27,10 +27,10 @@ func (r *Reference) CloseAndAccount(ctx context.Context, run string) (candidate.
 	own := map[string]bool{"ServiceCIDR kubernetes": true}
 	if r.world != nil {
 		r.world.mu.Lock()
-		r.world.currentObjects() // lets the load balancer controller finalize the last check's Services
+		r.world.currentObjects() // called for its side effect: the load balancer controller removes its finalizers from deleted Services
 		r.world.mu.Unlock()
 		servers = append(servers, r.world.server)
-		for _, h := range r.world.shared {
+		for _, h := range r.world.sharedNodes {
 			own["Node "+h.Node.Node.Name] = true
 		}
 	}

@@ -25,7 +25,7 @@ type dnsCacheEntry struct {
 	expires time.Time
 }
 
-// answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns the up-to-date answer that is passed in.
+// answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns the parameter current.
 func (d *dataPlane) answerFromRandomReplica(q candidate.Question, current candidate.Resolution) candidate.Resolution {
 	key := dnsCacheKey{d.world.random.IntN(dnsReplicaCount), q}
 	if cached := d.dnsCacheEntries[key]; d.now.Before(cached.expires) {

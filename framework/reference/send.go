@@ -17,17 +17,17 @@ import (
 
 // flowKey identifies a flow that outlives one request: a named connection, or datagrams from a fixed source port.
 type flowKey struct {
-	from     candidate.Client
-	protocol corev1.Protocol
-	name     string
-	port     int
-	to       netip.AddrPort
+	from           candidate.Client
+	protocol       corev1.Protocol
+	connectionName string
+	sourcePort     int
+	to             netip.AddrPort
 }
 
 // flow is the state that the network keeps for a connection or UDP flow, like a conntrack entry.
 type flow struct {
 	backend         *pod
-	connectionEpoch int
+	connectionEpoch int // the backend's connectionEpoch when the flow began; the connection breaks when they differ
 	backendAddress  netip.AddrPort
 	decision        proxy.Decision // decision.Answer is proxy.Pass if the client addressed the backend directly
 	node            *host
@@ -46,7 +46,7 @@ type sender struct {
 	inCluster bool
 }
 
-func (d *dataPlane) sender(c candidate.Client) (sender, error) {
+func (d *dataPlane) senderFor(c candidate.Client) (sender, error) {
 	switch {
 	case c.Node != "":
 		h := d.world.nodes[c.Node]
@@ -87,7 +87,7 @@ func (d *dataPlane) Send(ctx context.Context, probes []candidate.Probe) ([][]can
 		var from sender
 		var err error
 		if !p.From.Balanced {
-			from, err = d.sender(p.From)
+			from, err = d.senderFor(p.From)
 			if err != nil {
 				return nil, err
 			}
@@ -137,23 +137,23 @@ func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.O
 		d.sourcePortCounter++
 		source = netip.AddrPortFrom(source.Addr(), 32768+d.sourcePortCounter%28000)
 	}
-	key, persistent := flowKey{from: p.From, protocol: p.Protocol, name: p.Connection, to: p.To}, p.Connection != ""
+	key, persistent := flowKey{from: p.From, protocol: p.Protocol, connectionName: p.Connection, to: p.To}, p.Connection != ""
 	if p.Protocol == corev1.ProtocolUDP && p.SourcePort != 0 {
-		key.port, persistent = p.SourcePort, true
+		key.sourcePort, persistent = p.SourcePort, true
 	}
 	if persistent {
 		if f := d.flows[key]; f != nil {
 			if o, handled := d.sendOnFlow(f, p); handled {
 				return o
 			}
-			source = netip.AddrPortFrom(source.Addr(), f.source.Port()) // f.source may be a masqueraded address
+			source = netip.AddrPortFrom(source.Addr(), f.source.Port()) // reuse only the flow's source port, because its address may be masqueraded
 		}
 	}
-	ended := flowKey{from: p.From, protocol: p.Protocol, port: p.SourcePort, to: p.To}
+	ended := flowKey{from: p.From, protocol: p.Protocol, sourcePort: p.SourcePort, to: p.To}
 	if p.SourcePort != 0 && d.sourcePortConflicts(ended) {
 		return candidate.Outcome{Result: candidate.Dropped}
 	}
-	var opened flow // not allocated with new, because few flows have to be kept after their request
+	var opened flow // kept on the stack, and copied to the heap below only if the flow outlives this request
 	o, answered := d.openFlow(&opened, p, from, source)
 	if answered && p.Protocol == corev1.ProtocolTCP {
 		o.Local = source.Addr()
@@ -182,7 +182,7 @@ func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 		return !was.node.KeepsFlow(was.decision, k.to.Addr().Is6())
 	}
 	for other := range d.flowsBySourcePort {
-		if other.from == k.from && other.protocol == k.protocol && other.port == k.port && other.to != k.to && !sharedSourcePortAllowed.In(book).Do() {
+		if other.from == k.from && other.protocol == k.protocol && other.sourcePort == k.sourcePort && other.to != k.to && !sharedSourcePortAllowed.In(book).Do() {
 			return true
 		}
 	}
@@ -221,7 +221,7 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source netip.AddrPort) (candidate.Outcome, bool) {
 	w := d.world
 	node := from.entryNode
-	var addressed *host // set to the node that the client addressed, if the client's node translates the node port instead
+	var addressed *host // with socket load balancing: the node whose node port the client addressed
 	packet := proxy.Packet{Source: source, To: p.To, Protocol: p.Protocol, Inside: from.inCluster, Host: from.pod == nil && from.inCluster, Unconnected: p.Unconnected}
 	if from.pod != nil {
 		packet.Namespace = from.pod.Namespace
@@ -242,7 +242,7 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 		decision.Source = source.Addr()
 	}
 	if decision.Answer == proxy.Pass {
-		// The network delivers the packet to the node that has the address, whose proxy also processes it.
+		// The client's node did not proxy the packet, so it travels to the node that has the destination address, whose proxy may forward it.
 		if owner := w.nodeWithAddress(p.To.Addr()); owner != nil && owner != node {
 			node, packet.Host = owner, false
 			decision = node.Decide(d.now, &packet, w.random, d.countOpenConnections)
@@ -296,11 +296,10 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 	return d.deliver(f, p), true
 }
 
-// needsDisabledFeature reports whether the connection needs host access or hairpin traffic although that feature is disabled.
-// The parameter "to" is the address of the endpoint.
-func (d *dataPlane) needsDisabledFeature(from *sender, to, source netip.Addr) bool {
-	without := d.world.absent
-	return without.Has(absent.HostAccess) && from.inCluster && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && to == source
+// needsDisabledFeature reports whether the connection relies on a disabled feature: access from a node's host network, or hairpin traffic.
+func (d *dataPlane) needsDisabledFeature(from *sender, endpointIP, source netip.Addr) bool {
+	without := d.world.disabledFeatures
+	return without.Has(absent.HostAccess) && from.inCluster && from.pod == nil || without.Has(absent.Hairpin) && from.pod != nil && endpointIP == source
 }
 
 // serveNodeHTTP serves a node's own HTTP ports: health check node ports, the proxy's health port and, on loopback, its metrics port.
@@ -315,7 +314,7 @@ func (d *dataPlane) serveNodeHTTP(p *candidate.Probe, from *sender, entered *hos
 	}
 	program, _ := d.world.backendAt(p.To, p.Protocol)
 	answer := node.HealthCheck(p.To, p.Path, program != nil)
-	if key := (flowKey{from: p.From, name: p.Connection, to: p.To}); p.Connection != "" {
+	if key := (flowKey{from: p.From, connectionName: p.Connection, to: p.To}); p.Connection != "" {
 		d.connectionsWithHealthResponse[key] = d.connectionsWithHealthResponse[key] || answer != nil
 		if answer == nil && !reevaluatesHealthCheck.In(d.world.book).Do(d.connectionsWithHealthResponse[key]) {
 			answer = &candidate.HTTPAnswer{Code: http.StatusOK}
@@ -341,7 +340,7 @@ func (d *dataPlane) successOutcome(f *flow, p *candidate.Probe) candidate.Outcom
 	return o
 }
 
-// countOpenConnections counts this check's open connections to an endpoint. It returns -1 instead of 0 if no running pod has the address.
+// countOpenConnections counts this check's open connections to an endpoint. If there are none and no running pod has the address, it returns -1.
 func (d *dataPlane) countOpenConnections(to netip.AddrPort) int {
 	n := 0
 	for _, f := range d.flows {

@@ -15,7 +15,7 @@ type trafficPath struct {
 	serviceIP              netip.Addr
 	to                     *pod
 	kind                   proxy.Kind // the kind of Service address
-	hasLocalExternalPolicy bool       // externalTrafficPolicy is Local
+	hasLocalExternalPolicy bool
 }
 
 // Any client can reach any endpoint, whether each is on the pod network or the host network (Kubernetes docs, "Virtual IPs").

@@ -18,8 +18,8 @@ var (
 		spec.ProxyLateSegment, spec.ProxyIptablesInvalidSegment)
 )
 
-// packetTestFailure simulates the given kind of packet-level test. It returns a failure message, or "" if the test passes.
-func (d *dataPlane) packetTestFailure(c payloadTransfer, wire candidate.Wire) string {
+// simulatePacketTest simulates the given kind of packet-level test. It returns a failure message, or "" if the test passes.
+func (d *dataPlane) simulatePacketTest(c payloadTransfer, wire candidate.Wire) string {
 	book := d.world.book
 	var payloads []int
 	switch wire {
@@ -44,9 +44,9 @@ func (d *dataPlane) packetTestFailure(c payloadTransfer, wire candidate.Wire) st
 	case candidate.Stream:
 		payloads = []int{candidate.StreamSize}
 	}
-	for _, c.payload = range payloads {
+	for _, c.payloadSize = range payloads {
 		if !deliversPayload.In(book).Do(&c) {
-			return fmt.Sprintf("payload of %d bytes: dropped", c.payload)
+			return fmt.Sprintf("payload of %d bytes: dropped", c.payloadSize)
 		}
 	}
 	return ""

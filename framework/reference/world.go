@@ -29,29 +29,29 @@ import (
 // world is the simulated cluster behind the reference's data planes: a control plane with endpoint controllers, nodes with proxies,
 // and pods. Nothing runs in the background. Each packet is routed when it is sent, using the API objects as they are at that moment.
 type world struct {
-	server  *apiserver.Server
-	book    *book
-	absent  absent.Set
-	kubelet *kubelet.Rules
-	dns     *dns.Rules
-	proxy   *proxy.Rules
-	epoch   time.Time
+	server           *apiserver.Server
+	book             *book
+	disabledFeatures absent.Set
+	kubelet          *kubelet.Rules
+	dns              *dns.Rules
+	proxy            *proxy.Rules
+	startTime        time.Time
 	// dnsTTL is how long the DNS replicas cache their answers.
 	dnsTTL   time.Duration
 	variants variant.Set
-	// hasSyncLag is true if changes reach the shared nodes only after a simulated delay.
+	// hasSyncLag is true if changes reach the nodes that all checks share only after a simulated delay.
 	hasSyncLag bool
 
-	mu              sync.Mutex
-	random          *rand.Rand
-	nodes           map[string]*host
-	shared          []*host
-	objects         *proxy.Objects
-	pods            map[candidate.PodName]*pod
-	podsByAddress   map[netip.Addr]*pod
-	usedNodeIndexes map[int]bool
-	external        candidate.ExternalAddresses
-	idlePods        candidate.IdlePods[*pod]
+	mu                  sync.Mutex
+	random              *rand.Rand
+	nodes               map[string]*host
+	sharedNodes         []*host // the nodes that all checks use
+	latestObjects       *proxy.Objects
+	pods                map[candidate.PodName]*pod
+	podsByAddress       map[netip.Addr]*pod
+	usedNodeIndexes     map[int]bool
+	externalAddressPool candidate.ExternalAddresses
+	idlePods            candidate.IdlePods[*pod]
 
 	outsidePortCounter int // used to assign ports to backends outside the cluster
 
@@ -79,7 +79,7 @@ var sharedNodeZones = []string{"zone-a", "zone-a", "zone-b"}
 
 func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 	w := &world{
-		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), absent: o.Absent, epoch: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
+		server: server, book: newConfiguredBook(o.Behaviors, o.Faults), disabledFeatures: o.Absent, startTime: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), random: rand.New(rand.NewPCG(o.Seed, 2)), nodes: map[string]*host{},
 		pods: map[candidate.PodName]*pod{}, podsByAddress: map[netip.Addr]*pod{}, usedNodeIndexes: map[int]bool{}, kubelet: kubelet.New(o.Faults), dns: dns.New(o.Faults), proxy: proxy.NewBehaving(o.Behaviors, o.Faults),
 		balancers: balancerController{balancersByService: map[types.UID]*balancer{}},
 	}
@@ -90,7 +90,7 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 			return nil, err
 		}
 		h.Start(candidate.ProxyConfiguration{})
-		w.shared = append(w.shared, h)
+		w.sharedNodes = append(w.sharedNodes, h)
 	}
 	w.applyVariants(o.Variants)
 	return w, nil
@@ -99,9 +99,9 @@ func newWorld(server *apiserver.Server, o *Options) (*world, error) {
 // Nodes and external hosts have the addresses 172.30.<subnet>.<number> and fd00:172:30::<subnet><number>, with the subnets below.
 // Pods have 10.244.<node>.<number> and fd00:10:244:<node>::<number>.
 const (
-	nodeSubnet         = 1
-	secondarySubnet    = 2
-	externalSubnetBase = 3 // an external host's subnet is this base plus the index of its gateway node
+	nodeSubnet          = 1
+	secondaryNodeSubnet = 2
+	externalSubnetBase  = 3 // an external host's subnet is this base plus the index of its gateway node
 )
 
 func hostIPsInSubnet(third, last int) []netip.Addr {
@@ -117,7 +117,7 @@ func podAddresses(node int, number uint16) []netip.Addr {
 	return []netip.Addr{netip.AddrFrom4([4]byte{10, byte(244 + number>>8), byte(node), byte(number)}), netip.AddrFrom16(v6)}
 }
 
-// maxNodes is limited because a node's index is used as one byte of its IP addresses.
+// maxNodes is below 256 because a node's index is used as one byte of its IP addresses.
 const maxNodes = 250
 
 // routedCIDRs cover the addresses of all hosts and pods.
@@ -143,7 +143,7 @@ func (w *world) addNode(as candidate.Node, own bool) (*host, error) {
 	if index > maxNodes {
 		return nil, fmt.Errorf("the limit of %d nodes has been reached", maxNodes)
 	}
-	as.Addresses, as.SecondaryAddresses = hostIPsInSubnet(nodeSubnet, index), hostIPsInSubnet(secondarySubnet, index)
+	as.Addresses, as.SecondaryAddresses = hostIPsInSubnet(nodeSubnet, index), hostIPsInSubnet(secondaryNodeSubnet, index)
 	h := &host{Node: w.proxy.NewNode(as, own), index: index}
 	capacity := corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("4"), corev1.ResourceMemory: resource.MustParse("8Gi")}
 	object := &corev1.Node{
@@ -170,16 +170,16 @@ func (w *world) removeNode(h *host) error {
 
 // currentObjects returns the objects that proxies should program. If any object has changed, it first runs the load balancer controller.
 func (w *world) currentObjects() *proxy.Objects {
-	if w.objects != nil && w.objects.Version == w.server.Version() {
-		return w.objects
+	if w.latestObjects != nil && w.latestObjects.Version == w.server.Version() {
+		return w.latestObjects
 	}
 	version, services, slices := w.server.ProxySnapshot()
 	for tries := 0; tries < 3 && w.syncBalancers(services); tries++ {
 		version, services, slices = w.server.ProxySnapshot()
 	}
-	services, slices = proxy.Without(w.absent, services, slices)
-	w.objects = w.proxy.NewObjects(version, services, slices, serviceCIDRsForProxy.In(w.book).Do(w.server))
-	return w.objects
+	services, slices = proxy.Without(w.disabledFeatures, services, slices)
+	w.latestObjects = w.proxy.NewObjects(version, services, slices, serviceCIDRsForProxy.In(w.book).Do(w.server))
+	return w.latestObjects
 }
 
 // startPod starts a backend and creates its Pod object.
