@@ -138,8 +138,8 @@ func (o *Options) basePodCIDRs() []netip.Prefix {
 	return parseValidCIDRs(strings.Split(o.Base.Networking.PodSubnet, ","))
 }
 
-// spareNodeConfig returns the configuration of an extra node that resembles the workers of c. The extra node gets the mounts that
-// all workers have, except writable mounts that only one node has, because those may hold that node's state.
+// spareNodeConfig returns the configuration of an extra node that resembles the workers of c. The extra node gets the mounts that all workers
+// share. It does not get a writable mount that only one node uses, because that mount may hold the node's state.
 func spareNodeConfig(c *v1alpha4.Cluster) v1alpha4.Node {
 	workers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role != v1alpha4.WorkerRole })
 	if len(workers) == 0 {

@@ -42,7 +42,7 @@ func (k *Kind) installBinaries(ctx context.Context, binaries []nodebinaries.Bina
 
 // runningDigests returns the digest of a component's running binary on each node, or "" for a node that does not run it.
 func runningDigests(ctx context.Context, all []nodes.Node, component string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	return runOnNodes(ctx, all, func(int) string {
 		return nodeprocess.FindPID + `pid=$(find_pid ` + component + `)

@@ -1,6 +1,6 @@
-// Package kindcluster creates and deletes clusters with chosen Service CIDRs, with kind or with another Provider such as a user's command.
-// Start at Create. Package cluster then tests the result through its kubeconfig. This package also offers what needs access to kind's nodes:
-// extra API servers (Servers), spare nodes (Spares) and an external client (Outside).
+// Package kindcluster creates and deletes clusters with chosen Service CIDRs, using kind or another Provider such as a user's command. Start
+// at Create. Package cluster then runs the tests through the kubeconfig. This package also provides the features that need access to kind's
+// nodes: extra API servers (Servers), spare nodes (Spares) and an external client (Outside).
 package kindcluster
 
 import (
@@ -58,13 +58,13 @@ func Create(ctx context.Context, o Options, dir, logDir string) (*Cluster, error
 	}
 	k := NewKind(o.Name, kubeconfigPath(dir, o.Name))
 	if o.Isolated {
-		k.isolateOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), blocksAllEgress: o.SetUp == "", blockedQueryPatterns: testQueryPatterns})
+		k.installEgressFilterOnCreate(ctx, &egressFilter{services: o.ServiceCIDRs, pods: o.podCIDRs(), blocksAllEgress: o.SetUp == "", blockedQueryPatterns: testQueryPatterns})
 	}
 	if o.APIOnly && !o.Lasting {
-		k.stageLog.beforeStage(stageWritingConfiguration, func() { k.lowerCPUWeight(ctx) })
+		k.stageLog.onStageStart(stageWritingConfiguration, func() { k.lowerCPUWeight(ctx) })
 	}
-	if o.isUncustomized() && !o.APIOnly { // a user's pods may have CPU requests, and would then starve the control plane
-		k.stageLog.beforeStage(stageWritingConfiguration, func() { k.dropCPURequests(ctx) })
+	if o.isUncustomized() && !o.APIOnly { // keep the CPU requests on a customized cluster, where the user's pods could otherwise starve the control plane
+		k.stageLog.onStageStart(stageWritingConfiguration, func() { k.dropCPURequests(ctx) })
 	}
 	var mounts []v1alpha4.Mount
 	if o.Isolated && !o.Lasting { // a node that must survive a restart (Lasting) cannot mount temporary files
@@ -77,7 +77,7 @@ func Create(ctx context.Context, o Options, dir, logDir string) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	return createKind(ctx, k, config, 1+o.Workers+o.Spares, dir, logDir, &o)
+	return createKindCluster(ctx, k, config, 1+o.Workers+o.Spares, dir, logDir, &o)
 }
 
 // CreateFromFile is like Create, for a kind configuration file. name overrides the name in the file.
@@ -90,12 +90,13 @@ func CreateFromFile(ctx context.Context, name, file, dir, logDir string) (*Clust
 	if err := yaml.Unmarshal(config, &parsed); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return createKind(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logDir, &Options{})
+	return createKindCluster(ctx, NewKind(name, kubeconfigPath(dir, name)), config, max(1, len(parsed.Nodes)), dir, logDir, &Options{})
 }
 
-func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, logDir string, o *Options) (*Cluster, error) {
+func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, dir, logDir string, o *Options) (*Cluster, error) {
 	name := k.name
-	// Check for an existing cluster before writing the file: if this process is killed, the next run deletes every cluster with a file in dir.
+	// Check for an existing cluster before writing the configuration file. If this process is killed, the next run deletes every cluster
+	// that has a file in dir.
 	existing, err := k.listClusters()
 	if err != nil {
 		return nil, err
@@ -107,8 +108,8 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	var prepareErr error // a hook cannot abort kind, so its error is returned later, by install
-	k.stageLog.beforeStage(stageWritingConfiguration, func() {
+	var prepareErr error // a stage hook cannot abort kind, so the function install below returns this error later
+	k.stageLog.onStageStart(stageWritingConfiguration, func() {
 		prepareErr = k.installBinaries(ctx, o.Binaries)
 		if prepareErr == nil && !o.APIOnly {
 			prepareErr = k.runOnAllNodes(ctx, lowerMTUScript())
@@ -118,7 +119,7 @@ func createKind(ctx context.Context, k *Kind, config []byte, nodes int, dir, log
 		if prepareErr != nil || o.SetUp == "" {
 			return prepareErr
 		}
-		// Add the test addresses before installing the proxy, because some, such as Cilium, reload their data path when a node gains an address.
+		// Add the test addresses before installing the proxy, because some proxies, such as Cilium, reload their data path when a node gains an address.
 		if err := k.runOnAllNodes(ctx, addWitnessAddressesScript()); err != nil {
 			return err
 		}
@@ -178,7 +179,7 @@ func create(ctx context.Context, p Provider, name, config, logDir string, instal
 		}
 	}
 	deleteErr := cluster.Delete(context.WithoutCancel(ctx))
-	if ctx.Err() != nil && deleteErr != nil { // the caller already knows of the cancellation
+	if ctx.Err() != nil && deleteErr != nil { // report only the failed deletion, because the caller already knows that ctx was canceled
 		return nil, deleteErr
 	}
 	return nil, errors.Join(err, deleteErr)

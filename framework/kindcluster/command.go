@@ -83,7 +83,7 @@ func (c *Command) CreateWithConfig(ctx context.Context, _ string) (string, error
 		}
 		return "", fmt.Errorf("cluster command: %w%s", err, c.logTail())
 	}
-	// The output goes to a file, because a background process of the command could hold a pipe open.
+	// out is a file instead of a pipe, because a background process of the command could hold a pipe open. Rewind it to read the output.
 	if _, err := out.Seek(0, io.SeekStart); err != nil {
 		return "", err
 	}
@@ -206,7 +206,7 @@ func runShellCommand(ctx context.Context, line, dir, kubeconfig string, log, out
 // logTail returns the end of the commands' log, as a suffix for an error.
 func (c *Command) logTail() string {
 	text, _ := os.ReadFile(c.filePath(".log")) // a missing log counts as empty
-	if last := failureLines(string(text)); last != "" {
+	if last := lastErrorLines(string(text)); last != "" {
 		return ": " + last
 	}
 	return ""

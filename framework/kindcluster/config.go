@@ -35,8 +35,8 @@ type Options struct {
 	SetUp string
 	// Binaries replace the Kubernetes binaries of the same names in the node image.
 	Binaries []nodebinaries.Binary
-	// Lasting means that the cluster must survive a restart of its nodes. Otherwise etcd keeps its data in memory, so that the disk does not
-	// slow down checks that allocate every address or port of a range.
+	// Lasting is set if the cluster must survive a restart of its nodes. If it is false, etcd keeps its data in memory, which speeds up the
+	// checks that allocate every address or port of a range.
 	Lasting bool
 	// Workers is the number of nodes besides the control-plane node. Without workers, test pods run on that node.
 	Workers int
@@ -44,8 +44,8 @@ type Options struct {
 	Spares int
 	// APIOnly says that no check will send traffic or start pods. The nodes then get a lower CPU weight than those of other clusters.
 	APIOnly bool
-	// Isolated blocks traffic from leaving the cluster, including the upstream DNS queries of pods. Nodes can still pull images. If
-	// SetUp is set, its pods may need the network, so only Service, pod and test addresses and the DNS names that tests use are blocked.
+	// Isolated blocks traffic from leaving the cluster, including the upstream DNS queries of pods. Nodes can still pull images. Pods that the
+	// SetUp command installs may need the network, so with SetUp only the addresses and DNS names that tests use are blocked.
 	Isolated bool
 	// Base is the user's kind configuration (see FromConfig). The cluster gets the nodes of Base, and all settings of Base that
 	// the other options do not override. Workers must then be len(Base.Nodes)-1.

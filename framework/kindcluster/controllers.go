@@ -33,7 +33,7 @@ func OpenControllers(ctx context.Context, cluster string) (*Controllers, error) 
 	if len(control) != 1 {
 		return nil, candidate.Unavailable("stopping kube-controller-manager requires exactly one control-plane node, but the cluster has %d", len(control))
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	c := &Controllers{controlPlaneNodes: control}
 	if _, err := runOnNodes(ctx, c.controlPlaneNodes, func(int) string { return killSuspendedManagerScript }); err != nil {

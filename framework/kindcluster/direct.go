@@ -43,7 +43,7 @@ func (c *Cluster) soleControlPlaneAddress() (netip.Addr, bool) {
 	if err != nil || len(all) != 1 {
 		return netip.Addr{}, false
 	}
-	four, _, _ := all[0].IP() // empty after an error
+	four, _, _ := all[0].IP() // after an error the address is empty, and ParseAddr fails
 	address, err := netip.ParseAddr(four)
 	return address, err == nil
 }
@@ -52,7 +52,7 @@ func (c *Cluster) soleControlPlaneAddress() (netip.Addr, bool) {
 func redirectKubeconfig(ctx context.Context, from, to, server string) error {
 	config, err := os.ReadFile(from)
 	if err == nil {
-		config, err = withServer(config, server)
+		config, err = kubeconfigWithServer(config, server)
 	}
 	if err == nil {
 		err = os.WriteFile(to, config, 0o600)
@@ -70,9 +70,9 @@ func redirectKubeconfig(ctx context.Context, from, to, server string) error {
 	return client.Get(ctx, "/livez/ping", nil)
 }
 
-// withServer returns the kubeconfig with its server replaced by url. The result verifies the certificate against
-// the name "kubernetes", because kubeadm puts only the node's address of the primary IP family in the certificate.
-func withServer(kubeconfig []byte, url string) ([]byte, error) {
+// kubeconfigWithServer returns the kubeconfig with its server replaced by url. The new kubeconfig expects the TLS server name "kubernetes", because
+// kubeadm's certificate lists the node's address only for the primary IP family.
+func kubeconfigWithServer(kubeconfig []byte, url string) ([]byte, error) {
 	config, err := clientcmd.Load(kubeconfig)
 	if err != nil {
 		return nil, err

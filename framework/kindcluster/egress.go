@@ -15,20 +15,20 @@ import (
 	"github.com/service-conformance/conformance/internal/util/containerengine"
 )
 
-// egressFilter stops packets that a node would send to its default gateway, and so out of the cluster. It matches the next hop after every
-// proxy has seen the packet, so it never affects traffic that has a route within the cluster.
+// egressFilter stops packets that a node would send to its default gateway, and so out of the cluster. Its rules run after those of any proxy
+// and match only that next hop, so they never affect traffic within the cluster.
 type egressFilter struct {
 	services, pods []netip.Prefix
 	// blocksAllEgress blocks every destination and all upstream DNS, not only the CIDRs above. Root processes on the node are exempt, to pull images.
 	blocksAllEgress bool
-	// blockedQueryPatterns are byte strings. A pod's DNS query that contains any of them is not sent upstream, even if the filter is not strict.
+	// blockedQueryPatterns are byte strings. A pod's DNS query that contains any of them is blocked, even if blocksAllEgress is false.
 	blockedQueryPatterns []string
 }
 
 const (
 	egressTable        = "inet conformance-egress"
 	removeEgressScript = "nft delete table " + egressTable + " 2>/dev/null || true\n"
-	// adminProhibitedVerdict is an nftables verdict with an ICMP error that no proxy sends, so checks cannot mistake the filter for the proxy.
+	// adminProhibitedVerdict rejects a packet with an ICMP error that no proxy sends, so checks can tell the filter from the proxy.
 	adminProhibitedVerdict = "reject with icmpx type admin-prohibited"
 )
 
@@ -43,9 +43,9 @@ var testQueryPatterns = []string{
 	"\x00\x00" + "\x00" + "\x00\x02" + "\x00\x01",
 }
 
-// dnsRejectRules returns the nftables rules that reject DNS queries from pods to the container engine's
-// resolver. nftables cannot search a packet, so each pattern gets a rule for every possible offset. The offsets
-// run from the last field of the DNS header over UDP to the end of a 32-label IPv6 reverse name over TCP.
+// dnsRejectRules returns the nftables rules that reject DNS queries from pods to the container engine's resolver. nftables matches bytes only
+// at a fixed offset, so each pattern gets one rule per offset. The lowest offset is the last DNS header field in a UDP query. The highest is
+// the end of an IPv6 reverse name in a TCP query.
 func (f *egressFilter) dnsRejectRules() string {
 	const first, last = 18, 140
 	if f.blocksAllEgress {
@@ -63,7 +63,7 @@ func (f *egressFilter) dnsRejectRules() string {
 // script returns a shell script that installs the filter on a node.
 func (f *egressFilter) script() string {
 	var leaving strings.Builder
-	for _, p := range f.pods { // drop silently, as a pod network would, so that TCP survives a briefly missing route
+	for _, p := range f.pods { // drop instead of rejecting, so that a TCP connection survives if a pod route is briefly missing
 		fmt.Fprintf(&leaving, "%s daddr %s drop\n", nftFamily(p), p)
 	}
 	for _, p := range slices.Concat(f.services, testNetworks, externalClientNetworks) {
@@ -73,7 +73,7 @@ func (f *egressFilter) script() string {
 		// Allow replies: the container engine forwards connections to published ports from its own addresses, outside the cluster.
 		fmt.Fprintf(&leaving, "ct direction reply return\nmeta skuid 0 return\n%s\n", adminProhibitedVerdict)
 	}
-	// Docker's resolver listens in the node's network namespace, and Podman's on the gateway.
+	// The input chain catches DNS queries to Docker's resolver, 127.0.0.11. The forward chain catches queries to Podman's, on the gateway.
 	return `gateways() { ip -$1 route show default 2>/dev/null | sed -n 's/^default via \([^ ]*\).*/\1/p'; }
 ` + removeEgressScript + `nft -f - <<END
 table ` + egressTable + ` {
@@ -108,16 +108,16 @@ func (k *Kind) runOnAllNodes(ctx context.Context, script string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	_, err = runOnNodes(ctx, all, func(int) string { return script })
 	return err
 }
 
-// isolateOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. The kind library has no hook at that point,
-// but it logs each stage synchronously. A failure is not fatal: Cluster.Fence installs a filter later, and reports any error.
-func (k *Kind) isolateOnCreate(ctx context.Context, f *egressFilter) {
-	k.stageLog.beforeStage(stageWritingConfiguration, func() { k.hasEgressFilter.Store(k.runOnAllNodes(ctx, f.script()) == nil) })
+// installEgressFilterOnCreate installs the filter once the node containers run, before kubeadm starts anything in them. kind has no hook
+// at that point, but it logs each stage synchronously. A failure is not fatal: Cluster.Fence installs a filter later, and reports any error.
+func (k *Kind) installEgressFilterOnCreate(ctx context.Context, f *egressFilter) {
+	k.stageLog.onStageStart(stageWritingConfiguration, func() { k.hasEgressFilter.Store(k.runOnAllNodes(ctx, f.script()) == nil) })
 }
 
 // AllowEgress removes the filter of Options.Isolated, for a cluster that is kept after a run. It does nothing on other clusters.
@@ -140,8 +140,8 @@ if [ "$2" = host.docker.internal ]; then exec /usr/bin/getent -s files "$@"; fi
 exec /usr/bin/getent "$@"
 `
 
-// bootMounts writes the given files, keyed by their path on a node, to dir, and returns the mounts for them. If the engine cannot see dir, Docker
-// mounts empty directories, which the shell and systemd skip.
+// bootMounts writes the given files, keyed by their path on a node, to dir, and returns the mounts for them. If Docker cannot see dir, it
+// mounts empty directories instead. That is harmless, because the shell and systemd skip them.
 func bootMounts(ctx context.Context, engine containerengine.Engine, dir string, files map[string]string) (mounts []v1alpha4.Mount, err error) {
 	if engine != containerengine.Docker {
 		return nil, nil

@@ -99,7 +99,7 @@ func TestServersOnAnIPv6Cluster(t *testing.T) {
 	if err := s.readFlags([]string{"--etcd-servers=https://[::1]:2379"}); err != nil || s.etcdURL != "https://[::1]:2379" {
 		t.Errorf("etcd is at %q: %v", s.etcdURL, err)
 	}
-	data, _ := withServer(s.adminKubeconfig, "new")
+	data, _ := kubeconfigWithServer(s.adminKubeconfig, "new")
 	if config, err := clientcmd.Load(data); err != nil || config.Clusters["c"].Server != "new" || config.Clusters["c"].TLSServerName != "kubernetes" {
 		t.Errorf("%v:\n%s", err, data)
 	}

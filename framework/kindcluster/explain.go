@@ -25,15 +25,15 @@ func withCommandOutput(err error, stageLog *stageLogger) error {
 		return fmt.Errorf("kind failed%s: %w", text, err)
 	}
 	output := string(run.Output)
-	image := missingImage(output)
+	image := imageThatFailedToPull(output)
 	if len(run.Command) > 2 && run.Command[1] == "pull" {
 		image = run.Command[len(run.Command)-1]
 	}
 	if image != "" {
 		return fmt.Errorf("node image %s is not on this machine and cannot be pulled (%s): load it, or choose another with --node-image",
-			image, failureLines(output))
+			image, lastErrorLines(output))
 	}
-	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, truncateText(run.PrettyCommand()), failureLines(output), inotifyHint(inotifyInstanceLimit()))
+	return fmt.Errorf("kind failed%s: `%s`: %s%s", text, truncateText(run.PrettyCommand()), lastErrorLines(output), inotifyHint(inotifyInstanceLimit()))
 }
 
 var (
@@ -41,8 +41,8 @@ var (
 	errorLinePattern   = regexp.MustCompile(`(?i)error|fail|cannot|denied|refused|no such|not found|unable|timed out|invalid`)
 )
 
-// missingImage returns the image that a failed command could not pull, according to its output, or "".
-func missingImage(output string) string {
+// imageThatFailedToPull returns the image that a failed command could not pull, according to its output, or "".
+func imageThatFailedToPull(output string) string {
 	found := pullFailurePattern.FindStringSubmatch(output)
 	for i := 1; i < len(found); i++ {
 		if found[i] != "" {
@@ -52,8 +52,8 @@ func missingImage(output string) string {
 	return ""
 }
 
-// failureLines returns the last three lines of a command's output that look like errors, or else its last line.
-func failureLines(output string) string {
+// lastErrorLines returns the last three lines of a command's output that look like errors, or else its last line.
+func lastErrorLines(output string) string {
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	var chosen []string
 	for i := len(lines) - 1; i >= 0 && len(chosen) < 3; i-- {

@@ -19,9 +19,9 @@ import (
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
 // which may even respond to them. While the fence is installed, each node also has the candidate.Witness addresses on its loopback interface.
 type Fence struct {
-	nodes         []nodes.Node
-	installOutput []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
-	undoScript    string   // a script that removes the egress filter, or "" if the fence installed no filter
+	nodes              []nodes.Node
+	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
+	removeFilterScript string   // a script that removes the egress filter, or "" if the fence installed no filter
 }
 
 // testNetworks are the documentation and benchmark networks (RFC 5737, RFC 2544, RFC 3849) from which Services get external addresses.
@@ -38,7 +38,7 @@ var externalClientNetworks = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16
 // all network namespaces share before Linux 6.12. The IPv6 mask is a list of ICMP types, in which type 0 is unused.
 const icmpLimitSysctls = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
 
-// Fence installs a Fence on a kind cluster with the given Service CIDRs.
+// Fence installs the packet filter that keeps test traffic inside a kind cluster. ranges are the cluster's Service CIDRs.
 func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, err error) {
 	k, is := c.provider.(*Kind)
 	if !is {
@@ -48,7 +48,7 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	f, script := &Fence{nodes: all}, fenceScript(ranges)
 	if !k.hasEgressFilter.Load() { // add an egress filter, but block only cluster and test addresses, because other workloads may need the network
@@ -57,7 +57,7 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 			return nil, err
 		}
 		script += (&egressFilter{services: ranges, pods: pods}).script()
-		f.undoScript = removeEgressScript
+		f.removeFilterScript = removeEgressScript
 	}
 	if f.installOutput, err = runOnNodes(ctx, all, func(int) string { return script }); err != nil {
 		_, removing := f.Remove(context.WithoutCancel(ctx))
@@ -66,7 +66,6 @@ func (c *Cluster) Fence(ctx context.Context, ranges []netip.Prefix) (_ *Fence, e
 	return f, nil
 }
 
-// podCIDRsOf returns the pod CIDRs of all nodes of a cluster.
 func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, err error) {
 	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {
@@ -116,9 +115,9 @@ func addWitnessAddressesScript() string {
 	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
 }
 
-// restoreScript returns a script that undoes the changes listed in the output of fenceScript. Addresses that the node
+// undoFenceScript returns a script that undoes the changes listed in the output of fenceScript. Addresses that the node
 // had before the fence stay, because a proxy such as Cilium recompiles its programs whenever a node's addresses change.
-func restoreScript(printed string) (script string) {
+func undoFenceScript(printed string) (script string) {
 	for item := range strings.FieldsSeq(printed) {
 		if strings.Contains(item, "=") {
 			script += "sysctl -w " + item + " >/dev/null 2>&1 || true\n"
@@ -150,11 +149,11 @@ func sumPacketCounters(listing string) (packets int) {
 
 // Remove removes the fence, if it is installed. It returns the number of packets to fenced addresses that left a node anyway.
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	output, err := runOnNodes(ctx, f.nodes, func(i int) string { // use a single script, because an exec into a node takes a second on a loaded machine
-		return f.undoScript + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
-			restoreScript(f.installOutput[i])
+		return f.removeFilterScript + "nft list chain inet conformance left 2>/dev/null || true\nnft delete table inet conformance 2>/dev/null || true\n" +
+			undoFenceScript(f.installOutput[i])
 	})
 	for _, listing := range output {
 		left += sumPacketCounters(listing)

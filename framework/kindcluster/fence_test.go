@@ -49,7 +49,7 @@ func TestLeasesHaveNoWitness(t *testing.T) {
 }
 
 func TestOnlyAnAddressThatTheFenceAddedIsRemoved(t *testing.T) {
-	script := restoreScript("net.ipv4.icmp_ratelimit=1000\n" + candidate.Witness(true).String() + "\n")
+	script := undoFenceScript("net.ipv4.icmp_ratelimit=1000\n" + candidate.Witness(true).String() + "\n")
 	if !strings.Contains(script, "sysctl -w net.ipv4.icmp_ratelimit=1000 ") || !strings.Contains(script, "ip addr del "+candidate.Witness(true).String()) ||
 		strings.Contains(script, candidate.Witness(false).String()) {
 		t.Error(script)

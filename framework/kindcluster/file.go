@@ -19,7 +19,7 @@ type File struct {
 	ServiceCIDR string `json:"serviceCIDR"`
 	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode, and "none" that --kind-setup installs a proxy.
 	ProxyMode string `json:"proxyMode,omitempty"`
-	// Network is empty for kind's CNI plugin, or "none" if --kind-setup installs one.
+	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode. Use "none" if --kind-setup installs another proxy.
 	Network string `json:"network,omitempty"`
 	// NodeImage defaults to --node-image.
 	NodeImage string `json:"nodeImage,omitempty"`
@@ -32,8 +32,8 @@ const networkNone = "none"
 // NoNetwork reports whether kind's CNI plugin is disabled.
 func (f *File) NoNetwork() bool { return f.Network == networkNone }
 
-// Compatible returns an error if the clusters cannot share a report. A report covers one implementation, whose known deviations may depend
-// on version and mode, and it identifies clusters by their Service CIDRs.
+// Compatible returns an error if the clusters cannot share a report. They must have the same node image, proxy mode and network, because a
+// report covers one implementation. They must have different Service CIDRs, because a report identifies clusters by CIDR.
 func Compatible(files []File) error {
 	seen := map[string]bool{}
 	for _, f := range files {

@@ -43,7 +43,7 @@ func (s stageInfoLogger) Info(message string) {
 		return
 	}
 	text = strings.TrimSpace(strings.Map(func(r rune) rune {
-		if r > 0x7e { // emoji
+		if r > 0x7e { // drop emoji and all other non-ASCII characters
 			return -1
 		}
 		return r
@@ -62,8 +62,8 @@ const (
 	stageWritingConfiguration = "Writing configuration"
 )
 
-// beforeStage registers f to be called when kind starts the given stage.
-func (l *stageLogger) beforeStage(stage string, f func()) {
+// onStageStart registers f to be called when kind starts the given stage.
+func (l *stageLogger) onStageStart(stage string, f func()) {
 	l.hooks = append(l.hooks, func(begun string) {
 		if begun == stage {
 			f()

@@ -29,7 +29,7 @@ type Kind struct {
 	engine       containerengine.Engine
 	engineErr    error // the reason why no container engine was found
 
-	creationCanceled atomic.Bool // creation was canceled
+	creationCanceled atomic.Bool
 	hasEgressFilter  atomic.Bool // the nodes got an egress filter when they were created
 
 	nodesMu     sync.Mutex
@@ -69,7 +69,7 @@ func (k *Kind) listClusters() ([]string, error) {
 	return names, nil
 }
 
-// nodes returns the Kubernetes nodes. The result is cached, because kind calls the engine several times to list them.
+// nodes returns the Kubernetes nodes. The result is cached, because kind runs several Docker or Podman commands to list them.
 func (k *Kind) nodes() ([]nodes.Node, error) {
 	k.nodesMu.Lock()
 	defer k.nodesMu.Unlock()
@@ -90,8 +90,8 @@ func (k *Kind) nodes() ([]nodes.Node, error) {
 // pollInterval is the pause between attempts to delete a cluster or to reach an agent.
 const pollInterval = 300 * time.Millisecond
 
-// networkCreationLock lets one cluster at a time pull the node image and create kind's network. On Podman, kind
-// fails if the network appears after kind has looked for it.
+// networkCreationLock lets one cluster at a time pull the node image and create kind's container network. With Podman, kind fails if another
+// cluster creates that network at the same time.
 var networkCreationLock = make(chan struct{}, 1)
 
 // CreateWithConfig implements Provider. kind's library takes no context, so on cancellation this method keeps deleting the nodes until kind fails
@@ -107,7 +107,7 @@ func (k *Kind) CreateWithConfig(ctx context.Context, file string) (string, error
 	}
 	release := sync.OnceFunc(func() { <-networkCreationLock })
 	defer release()
-	k.stageLog.beforeStage(stagePreparingNodes, release)
+	k.stageLog.onStageStart(stagePreparingNodes, release)
 	done := make(chan error, 1)
 	go func() {
 		// Retain the nodes after a failure, so that their logs can be exported.
@@ -165,11 +165,11 @@ func (k *Kind) ExportLogs(ctx context.Context, folder string) error {
 	return runCancelable(ctx, func() error { return withCommandOutput(k.kindProvider.CollectLogs(k.name, folder), nil) })
 }
 
-// requiredEmptyListings is how many consecutive listings must show no node after creation was canceled. The engine finishes the requests that it
-// has already received, so a node can appear late.
+// requiredEmptyListings is how many times in a row the list of nodes must be empty after a canceled creation. The container engine still
+// finishes earlier requests, so a node can appear late.
 const requiredEmptyListings = 5
 
-// Destroy implements Provider. It retries until no node is left, because the engine refuses to remove a node that it is still creating.
+// Destroy implements Provider. It retries until no node is left, because Docker or Podman refuses to remove a container that is still being created.
 func (k *Kind) Destroy(ctx context.Context) error {
 	needed := 1
 	if k.creationCanceled.Load() {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// scratchCategory is the category name under which package scratch tracks the directories that hold cluster files.
+// scratchCategory is the name under which package scratch tracks the temporary directories that hold cluster files.
 const scratchCategory = "kind"
 
 const configSuffix = ".yaml"

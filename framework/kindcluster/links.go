@@ -49,8 +49,8 @@ func (l *Links) Narrow(ctx context.Context, node string, pod []netip.Addr, mtu i
 func routeMTUScript(pod []netip.Addr, mtu int) string {
 	var script strings.Builder
 	for _, a := range pod {
-		fmt.Fprintf(&script, "route=$(ip %s route show %s | head -n 1)\n", familyFlag(a), netip.PrefixFrom(a, a.BitLen()))
-		fmt.Fprintf(&script, "if [ -n \"$route\" ]; then ip %s route replace $route mtu %d; else echo '%s'; fi\n", familyFlag(a), mtu, noRouteMessage)
+		fmt.Fprintf(&script, "route=$(ip %s route show %s | head -n 1)\n", ipFamilyFlag(a), netip.PrefixFrom(a, a.BitLen()))
+		fmt.Fprintf(&script, "if [ -n \"$route\" ]; then ip %s route replace $route mtu %d; else echo '%s'; fi\n", ipFamilyFlag(a), mtu, noRouteMessage)
 	}
 	return script.String()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// A fake ip command knows a route only for the pod's IPv4 address.
+// The fake ip command has a route only for the pod's IPv4 address.
 func TestNarrowingChangesTheRouteOfThePod(t *testing.T) {
 	dir := t.TempDir()
 	ip := `#!/bin/sh

@@ -20,7 +20,7 @@ func NodeShell(cluster string) (func(ctx context.Context, node, script string) e
 		if i < 0 {
 			return errors.New("unknown node " + node)
 		}
-		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+		ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 		defer cancel()
 		_, err := runOnNodes(ctx, all[i:i+1], func(int) string { return script })
 		return err

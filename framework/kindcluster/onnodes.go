@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/kind/pkg/exec"
 )
 
-// commandTimeout bounds a short script on the nodes. Entering a node can take many seconds on a loaded machine.
-const commandTimeout = time.Minute
+// nodeScriptTimeout bounds a short script on the nodes. Entering a node can take many seconds on a loaded machine.
+const nodeScriptTimeout = time.Minute
 
 // runOnNodes runs script(i) on node i, on all nodes concurrently, and returns their standard outputs. The error joins all failures.
 func runOnNodes(ctx context.Context, all []nodes.Node, script func(i int) string) ([]string, error) {

@@ -61,7 +61,7 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	ctx, cancel := context.WithTimeout(ctx, externalClientTimeout)
 	defer cancel()
 	o := &Outside{Token: rand.Text(), engine: k.engine, name: k.name + "-outside-" + strings.ToLower(rand.Text()[:6])}
-	if err := o.loadGateways(all); err != nil {
+	if err := o.lookUpGatewayAddresses(all); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -84,8 +84,8 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	return o, o.waitForAgent(ctx)
 }
 
-// loadGateways looks up the addresses of all nodes concurrently.
-func (o *Outside) loadGateways(all []nodes.Node) error {
+// lookUpGatewayAddresses looks up the addresses of all nodes concurrently.
+func (o *Outside) lookUpGatewayAddresses(all []nodes.Node) error {
 	o.nodes, o.Gateways = make([]gatewayNode, len(all)), make([]string, len(all))
 	var lookups errgroup.Group
 	for i, n := range all {
@@ -127,7 +127,7 @@ func clientAddresses(ranges []netip.Prefix) []netip.Addr {
 	return out
 }
 
-// lowMTUClientAddress returns the client address in a range whose route has a low MTU (candidate.NarrowAddress).
+// lowMTUClientAddress returns the one address of a client range that is reached through a route with a low MTU.
 func lowMTUClientAddress(clients netip.Prefix) netip.Prefix {
 	a := clientAddresses([]netip.Prefix{clients})[candidate.NarrowAddress]
 	return netip.PrefixFrom(a, a.BitLen())
@@ -221,25 +221,25 @@ func (o *Outside) entrypointScript() string {
 	}
 	for i, n := range o.nodes {
 		for _, a := range n.addresses {
-			for _, client := range clientAddresses([]netip.Prefix{n.clientsInFamily(a)}) {
+			for _, client := range clientAddresses([]netip.Prefix{n.clientCIDRInFamilyOf(a)}) {
 				fmt.Fprintf(&s, "ip address add %s dev lo\n", netip.PrefixFrom(client, client.BitLen()))
 			}
-			fmt.Fprintf(&s, "ip %s route add default via %s table %d\n", familyFlag(a), a, 100+i)
-			fmt.Fprintf(&s, "ip %s rule add from %s lookup %d\n", familyFlag(a), n.clientsInFamily(a), 100+i)
+			fmt.Fprintf(&s, "ip %s route add default via %s table %d\n", ipFamilyFlag(a), a, 100+i)
+			fmt.Fprintf(&s, "ip %s rule add from %s lookup %d\n", ipFamilyFlag(a), n.clientCIDRInFamilyOf(a), 100+i)
 		}
 	}
 	return s.String() + "exec /conformance agent\n"
 }
 
-func familyFlag(a netip.Addr) string {
+func ipFamilyFlag(a netip.Addr) string {
 	if a.Is4() {
 		return "-4"
 	}
 	return "-6"
 }
 
-// clientsInFamily returns the node's client range in the IP family of a.
-func (n *gatewayNode) clientsInFamily(a netip.Addr) netip.Prefix {
+// clientCIDRInFamilyOf returns the node's client range in the IP family of a.
+func (n *gatewayNode) clientCIDRInFamilyOf(a netip.Addr) netip.Prefix {
 	return n.clientCIDRs[slices.IndexFunc(n.clientCIDRs, func(p netip.Prefix) bool { return p.Addr().Is4() == a.Is4() })]
 }
 
@@ -258,10 +258,10 @@ func (o *Outside) addReturnRoutes(ctx context.Context, containerIPs []netip.Addr
 					}
 					by = containerIPs[k]
 				}
-				clients := gateway.clientsInFamily(address)
-				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", familyFlag(by), clients, by)
+				clients := gateway.clientCIDRInFamilyOf(address)
+				fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s\n", ipFamilyFlag(by), clients, by)
 				if i == g {
-					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", familyFlag(by), lowMTUClientAddress(clients), by, candidate.NarrowMTU)
+					fmt.Fprintf(&scripts[i], "ip %s route replace %s via %s mtu %d\n", ipFamilyFlag(by), lowMTUClientAddress(clients), by, candidate.NarrowMTU)
 				}
 			}
 		}
@@ -311,8 +311,8 @@ func (o *Outside) Remove(ctx context.Context) error {
 	var script strings.Builder
 	for _, gateway := range o.nodes {
 		for _, a := range gateway.addresses {
-			clients := gateway.clientsInFamily(a)
-			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", familyFlag(a), clients, familyFlag(a), lowMTUClientAddress(clients))
+			clients := gateway.clientCIDRInFamilyOf(a)
+			fmt.Fprintf(&script, "ip %s route delete %s || true\nip %s route delete %s || true\n", ipFamilyFlag(a), clients, ipFamilyFlag(a), lowMTUClientAddress(clients))
 		}
 	}
 	var routes sync.WaitGroup

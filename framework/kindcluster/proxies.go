@@ -21,7 +21,7 @@ func OpenProxies(ctx context.Context, cluster string) (*Proxies, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
 	pids, err := runOnNodes(ctx, all, func(int) string {
 		return "for p in $(pidof kube-proxy); do\n echo $p\n if grep -q '^State:[[:space:]]*T' /proc/$p/status; then kill -KILL $p; fi\ndone\n"
@@ -41,7 +41,7 @@ func (p *Proxies) Stop(ctx context.Context, node string) error {
 	if i < 0 {
 		return errors.New("unknown node " + node)
 	}
-	// The first kill fails if pidof lists a child of the proxy that has just exited. The proxy is stopped by then, so the second kill succeeds.
+	// Try twice: kill fails if pidof lists a child of kube-proxy that has just exited. kube-proxy is suspended by then, and starts no more children.
 	_, err := runOnNodes(ctx, p.nodes[i:i+1], func(int) string { return "kill -STOP $(pidof kube-proxy) || kill -STOP $(pidof kube-proxy)\n" })
 	if err != nil {
 		return fmt.Errorf("stop kube-proxy: %w", err)

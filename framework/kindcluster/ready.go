@@ -49,8 +49,8 @@ func clientFromKubeconfig(kubeconfig string) (apiclient.Interface, error) {
 	return client, nil
 }
 
-// reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. kube-proxy before 1.38 can miss the zone that its node
-// has at startup, but sees a change (see the known deviations of proxy-topology-hints-used).
+// reapplyZoneLabels removes and restores the zone labels of a new cluster's nodes. Before 1.38, kube-proxy can miss a label that exists when
+// it starts, but it notices a label change (see the known deviations of the check proxy-topology-hints-used).
 func reapplyZoneLabels(ctx context.Context, kubeconfig string) error {
 	client, err := clientFromKubeconfig(kubeconfig)
 	if err != nil {

@@ -62,10 +62,10 @@ func TestMissingNamesWhatTheClusterLacks(t *testing.T) {
 }
 
 func TestPollTellsWhatWasMissingWhenTimeIsUp(t *testing.T) {
-	synctest.Test(t, testPoll)
+	synctest.Test(t, testPollUntilNil)
 }
 
-func testPoll(t *testing.T) {
+func testPollUntilNil(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(time.Hour))
 	defer cancel()
 	looks := 0

@@ -45,8 +45,8 @@ func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map
 	return secondary, nil
 }
 
-// secondaryAddresses picks a second address for the node in each network in the output of `ip -o addr`. Container engines assign addresses
-// in order, so it picks an address far from the node's address. It skips a small network, such as Podman's /24, if that address is taken.
+// secondaryAddresses picks a second address for the node in each network that `ip -o addr` printed. Container engines assign addresses in
+// order, so it picks an address far from the first. In a small network, such as Podman's /24, it picks none if that address is taken.
 func secondaryAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)
@@ -62,15 +62,15 @@ func secondaryAddresses(printed string, taken func() []string) (further []netip.
 			bytes[place] = 254
 			a, _ := netip.AddrFromSlice(bytes)
 			further = append(further, a)
-		} else if a := distantAddress(p.Addr()); p.Bits() <= a.BitLen()-8 && !slices.Contains(taken(), a.String()) {
+		} else if a := addressHalfRangeAway(p.Addr()); p.Bits() <= a.BitLen()-8 && !slices.Contains(taken(), a.String()) {
 			further = append(further, a)
 		}
 	}
 	return further
 }
 
-// distantAddress returns a with its last byte advanced by half of the usable range, 2 to 254, wrapping around.
-func distantAddress(a netip.Addr) netip.Addr {
+// addressHalfRangeAway returns a with its last byte advanced by half of the usable range, 2 to 254, wrapping around.
+func addressHalfRangeAway(a netip.Addr) netip.Addr {
 	const first, count = 2, 253
 	bytes := a.AsSlice()
 	last := &bytes[len(bytes)-1]

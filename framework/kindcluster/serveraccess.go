@@ -35,10 +35,10 @@ func (c *serverConnection) close() {
 	}
 }
 
-// chooseRoute decides whether to reach servers at the node's address or through tunnels, and verifies the choice against the cluster's API server.
-func (s *Servers) chooseRoute(ctx context.Context) error {
+// chooseDirectOrTunnel decides whether to reach servers at the node's IP or through tunnels, and tests that on the cluster's API server.
+func (s *Servers) chooseDirectOrTunnel(ctx context.Context) error {
 	probe := func(timeout time.Duration) error {
-		c, err := s.connect(s.prefix+"probe", apiServerPort)
+		c, err := s.connect(s.runPrefix+"probe", apiServerPort)
 		defer c.close()
 		if err != nil {
 			return err
@@ -51,7 +51,7 @@ func (s *Servers) chooseRoute(ctx context.Context) error {
 		return nil
 	}
 	s.usesTunnels = true
-	return probe(commandTimeout)
+	return probe(nodeScriptTimeout)
 }
 
 // connect creates a client and a kubeconfig for the server on a port of the node. The caller closes the connection, even after an error.
@@ -67,7 +67,7 @@ func (s *Servers) connect(name string, port int64) (c serverConnection, err erro
 		host = c.tunnel.listener.Addr().String()
 	}
 	c.access = candidate.Access{URL: "https://" + host, Kubeconfig: filepath.Join(s.kubeconfigDir, name+".kubeconfig")}
-	kubeconfig, err := withServer(s.adminKubeconfig, c.access.URL)
+	kubeconfig, err := kubeconfigWithServer(s.adminKubeconfig, c.access.URL)
 	if err == nil {
 		err = os.WriteFile(c.access.Kubeconfig, kubeconfig, 0o600)
 	}

@@ -16,7 +16,7 @@ import (
 
 // inspectClusterServer records the version, process snapshot and flags of the cluster's API server. The extra servers copy that server.
 func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
-	if s.version, err = s.originalVersion(ctx); err != nil {
+	if s.version, err = s.clusterServerVersion(ctx); err != nil {
 		return fmt.Errorf("read the version of the cluster's API server: %w", err)
 	}
 	if s.apiServerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.APIServer); err != nil {
@@ -29,25 +29,25 @@ func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
 }
 
 func (s *Servers) takeSnapshot(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
-	return nodeprocess.Take(ctx, s.runScript, component, snapshotDir+s.prefix+component)
+	return nodeprocess.Take(ctx, s.runScript, component, snapshotDir+s.runPrefix+component)
 }
 
-// controllerManager returns the snapshot of the cluster's kube-controller-manager.
-func (s *Servers) controllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
-	s.controllersMu.Lock()
-	defer s.controllersMu.Unlock()
+// snapshotControllerManager returns the snapshot of the cluster's kube-controller-manager.
+func (s *Servers) snapshotControllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
+	s.controllerManagerMu.Lock()
+	defer s.controllerManagerMu.Unlock()
 	if s.controllerManagerSnapshot == nil {
 		s.controllerManagerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.ControllerManager)
 	}
 	return s.controllerManagerSnapshot, err
 }
 
-// originalVersion returns the version that the cluster's API server reports, which may be newer than the node
+// clusterServerVersion returns the version that the cluster's API server reports, which may be newer than the node
 // image. If the server was built without a version, it returns the image's version.
-func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+func (s *Servers) clusterServerVersion(ctx context.Context) (spec.Version, error) {
+	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()
-	c, err := s.connect(s.prefix+"probe", apiServerPort)
+	c, err := s.connect(s.runPrefix+"probe", apiServerPort)
 	defer c.close()
 	var info struct{ GitVersion, Major, Minor string }
 	if err == nil {
@@ -66,7 +66,6 @@ func (s *Servers) originalVersion(ctx context.Context) (spec.Version, error) {
 	return spec.ParseVersion(strings.TrimSpace(text))
 }
 
-// argsBeforeFlags returns the arguments before the first flag.
 func argsBeforeFlags(args []string) []string {
 	if i := slices.IndexFunc(args, isFlag); i >= 0 {
 		args = args[:i]
@@ -76,7 +75,7 @@ func argsBeforeFlags(args []string) []string {
 
 func isFlag(arg string) bool { return strings.HasPrefix(arg, "-") }
 
-// readFlags stores in s.flags the arguments that the extra servers inherit, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
+// readFlags stores in s.inheritedFlags the flags for the extra servers, as --name=value. It also sets s.etcdURL and s.hasServiceCIDRAPI.
 func (s *Servers) readFlags(args []string) error {
 	for i := 0; i < len(args); i++ {
 		flag := args[i]
@@ -85,37 +84,36 @@ func (s *Servers) readFlags(args []string) error {
 			flag += "=" + args[i]
 		}
 		switch name, value, _ := strings.Cut(flag, "="); name {
-		case "--etcd-servers": // etcd's address varies: it is ::1 if the primary IP family is IPv6
+		case "--etcd-servers": // remember etcd's URL, which depends on the cluster's primary IP family
 			s.etcdURL, _, _ = strings.Cut(value, ",")
 		case "--advertise-address", "--secure-port", "--service-cluster-ip-range", "--service-node-port-range", "--etcd-prefix":
 			continue
-		case "--audit-log-path": // that file belongs to the cluster's own server, and our mounts are read-only
+		case "--audit-log-path": // the cluster's API server writes that file, and the copy's mounts are read-only
 			continue
 		}
-		s.flags = append(s.flags, flag)
+		s.inheritedFlags = append(s.inheritedFlags, flag)
 	}
-	if s.etcdURL == "" { // the process may be a proxy in front of the real server, so a copy would serve the cluster's objects
+	if s.etcdURL == "" { // the process may only forward to the real API server, and a copy would then serve the cluster's objects
 		return errors.New("it has no --etcd-servers flag, so a copy cannot get its own storage; test it with --tier lab --kube-apiserver-command")
 	}
-	s.hasServiceCIDRAPI = s.version.Minor >= 33 && !slices.ContainsFunc(s.flags, serviceCIDRAPIOffPattern.MatchString)
+	s.hasServiceCIDRAPI = s.version.Minor >= 33 && !slices.ContainsFunc(s.inheritedFlags, serviceCIDRAPIOffPattern.MatchString)
 	return nil
 }
 
-// serviceCIDRAPIOffPattern matches a flag that turns off the ServiceCIDR API.
 var serviceCIDRAPIOffPattern = regexp.MustCompile(`^--feature-gates=.*\bMultiCIDRServiceAllocator=false|^--runtime-config=.*\bnetworking\.k8s\.io/v1(/servicecidrs|/ipaddresses)?=false`)
 
-var customizingFlagPattern = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
+var featureOrAdmissionFlagPattern = regexp.MustCompile(`^--(feature-gates|disable-admission-plugins|admission-control-config-file|emulated-version)\b`)
 
 // withoutSlowFeatures returns the given flags, changed to turn off features that slow down an extra server and do not affect
 // Services. It returns the flags unchanged if the cluster has customized its API groups, authorization or admission.
 func withoutSlowFeatures(flags []string, version spec.Version) []string {
 	stock := []string{"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction", "--runtime-config="}
 	lean := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(stock, flag) })
-	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, customizingFlagPattern.MatchString) {
+	if len(lean) != len(flags)-len(stock) || slices.ContainsFunc(lean, featureOrAdmissionFlagPattern.MatchString) {
 		return flags
 	}
 	unqueued := []string{"--enable-priority-and-fairness=false", "--max-requests-inflight=3000", "--max-mutating-requests-inflight=1000"}
-	if _, newest := spec.SupportedRange(); version.Minor > newest.Minor { // a new admission plugin may wait for a disabled API group
+	if _, newest := spec.SupportedRange(); version.Minor > newest.Minor { // on an untested version keep all APIs, because a new admission plugin may wait for a disabled API
 		return slices.Concat(flags, unqueued)
 	}
 	return slices.Concat(lean, unqueued, apiservers.ServicesOnly(version.Minor))

@@ -34,13 +34,13 @@ type Servers struct {
 	hasServiceCIDRAPI bool
 
 	apiServerSnapshot *nodeprocess.Snapshot // the process of the cluster's API server, which the extra servers copy
-	flags             []string
+	inheritedFlags    []string
 	adminKubeconfig   []byte // kubeconfig with full rights on every server
 	kubeconfigDir     string // the local directory for kubeconfigs
-	prefix            string // the prefix of this run's container names and etcd keys
+	runPrefix         string // the prefix of this run's container names and etcd keys
 
 	hasControllerManager      bool
-	controllersMu             sync.Mutex
+	controllerManagerMu       sync.Mutex
 	controllerManagerSnapshot *nodeprocess.Snapshot // the process of kube-controller-manager; nil until a check needs it
 
 	pool     *apiservers.Pool
@@ -48,8 +48,8 @@ type Servers struct {
 }
 
 const (
-	// serverPrefix is the prefix of the names of the servers' containers.
-	serverPrefix = "conformance-server-"
+	// serverContainerPrefix is the prefix of the names of the servers' containers.
+	serverContainerPrefix = "conformance-server-"
 	// snapshotDir and logDir are the directories on the node for process snapshots and server logs.
 	snapshotDir, logDir = "/var/lib/", "/var/log/conformance-server"
 	// firstServerPort starts a range of ports that is unused on kind's nodes.
@@ -74,7 +74,7 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	if err := checkSameAPIServers(ctx, planes); err != nil {
 		return nil, err
 	}
-	s := &Servers{engine: k.engine, kubeconfigDir: dir, prefix: serverPrefix + run + "-"}
+	s := &Servers{engine: k.engine, kubeconfigDir: dir, runPrefix: serverContainerPrefix + run + "-"}
 	s.shells.node = planes[0]
 	four, six, err := s.shells.node.IP()
 	if err != nil {
@@ -85,7 +85,7 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 			s.address = a
 		}
 	}
-	// Since Kubernetes 1.29, admin.conf gets its permissions from a ClusterRoleBinding, which a new server does not have.
+	// Prefer super-admin.conf. Since Kubernetes 1.29, admin.conf depends on a ClusterRoleBinding, which an extra API server does not have.
 	credentials, err := s.runScript(ctx, "cat /etc/kubernetes/super-admin.conf 2>/dev/null || cat /etc/kubernetes/admin.conf")
 	if err != nil {
 		return nil, fmt.Errorf("read the credentials of cluster %s: %w", cluster, err)
@@ -93,14 +93,14 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	s.adminKubeconfig = []byte(credentials)
 	_, err = s.runScript(ctx, "test -e "+manifestDir+"/kube-controller-manager.yaml")
 	s.hasControllerManager = err == nil
-	if err := s.chooseRoute(ctx); err != nil {
+	if err := s.chooseDirectOrTunnel(ctx); err != nil {
 		return nil, fmt.Errorf("cannot reach node %s, either directly or through `%s exec`: %w", s.shells.node, s.engine, err)
 	}
-	if err := s.removeContainers(ctx, serverPrefix); err != nil {
+	if err := s.removeContainers(ctx, serverContainerPrefix); err != nil {
 		return nil, err
 	}
 	if err := s.inspectClusterServer(ctx); err != nil {
-		return nil, errors.Join(err, s.removeContainers(context.WithoutCancel(ctx), s.prefix))
+		return nil, errors.Join(err, s.removeContainers(context.WithoutCancel(ctx), s.runPrefix))
 	}
 	s.lastPort.Store(firstServerPort - 1)
 	s.pool = apiservers.NewPool(s.poolSize(ctx), func(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
@@ -113,7 +113,7 @@ func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error
 	return s, nil
 }
 
-// poolSize is how many servers fit in half of the available memory. It asks the node, which may run in a virtual machine.
+// poolSize returns how many API servers fit in half of the available memory. It reads the node's memory, because the node may run in a VM.
 func (s *Servers) poolSize(ctx context.Context) int {
 	var kib int64
 	line, _ := s.runScript(ctx, "grep MemAvailable /proc/meminfo")
@@ -152,14 +152,14 @@ func (s *Servers) Capabilities() []spec.Capability {
 	return all
 }
 
-// versionFeatures tells apiservers.ParseRanges whether a Kubernetes version supports large Service CIDRs.
-type versionFeatures struct{ spec.Version }
+// apiServerVersion tells apiservers.ParseRanges whether a Kubernetes version supports large Service CIDRs.
+type apiServerVersion struct{ spec.Version }
 
-func (v versionFeatures) LargeRanges() bool { return v.Minor >= 34 }
+func (v apiServerVersion) LargeRanges() bool { return v.Minor >= 34 }
 
 // ControlPlane leases a server with the ranges that q asks for. It returns the same kinds of error as Candidate.ControlPlane.
 func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candidate.ControlPlane, error) {
-	r, err := apiservers.ParseRanges(q, versionFeatures{s.version})
+	r, err := apiservers.ParseRanges(q, apiServerVersion{s.version})
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 	}
 	c := &serverLease{lease: lease, ranges: r, exclusive: q.Exclusive, server: lease.Server().(*extraServer)}
 	if q.ServiceCIDRController {
-		if c.controllerContainer, err = c.server.startController(ctx); err != nil {
+		if c.controllerContainer, err = c.server.startServiceCIDRController(ctx); err != nil {
 			lease.Release()
 			return nil, err
 		}
@@ -181,7 +181,7 @@ func (s *Servers) ControlPlane(ctx context.Context, q candidate.Request) (candid
 func (s *Servers) Close(ctx context.Context) error {
 	defer s.shells.close()
 	s.pool.Close()
-	return errors.Join(s.removeContainers(ctx, s.prefix), s.removeEtcdKeys(ctx))
+	return errors.Join(s.removeContainers(ctx, s.runPrefix), s.removeEtcdKeys(ctx))
 }
 
 // removeContainers kills and removes the containers whose names begin with prefix, and their files.
@@ -200,8 +200,8 @@ func removeContainerScript(name string) string {
 
 // removeEtcdKeys deletes the servers' keys from the cluster's etcd, through its JSON gateway.
 func (s *Servers) removeEtcdKeys(ctx context.Context) error {
-	first := "/" + s.prefix
-	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key after the prefix
+	first := "/" + s.runPrefix
+	last := first[:len(first)-1] + string(first[len(first)-1]+1) // the first key that sorts after all keys with the prefix
 	encode := base64.StdEncoding.EncodeToString
 	_, err := s.runScript(ctx, fmt.Sprintf(`cd /etc/kubernetes/pki/etcd
 curl -fsS --globoff --noproxy '*' --max-time 30 --cacert ca.crt --cert server.crt --key server.key -d '{"key": %q, "range_end": %q}' '%s/v3/kv/deleterange' >/dev/null`, encode([]byte(first)), encode([]byte(last)), s.etcdURL))
@@ -224,12 +224,12 @@ func (s *Servers) logTail(ctx context.Context, name string) string {
 
 // extraServer is an additional API server that checks lease. It implements apiservers.Server.
 type extraServer struct {
-	owner  *Servers
-	ranges apiservers.Ranges
-	port   int64
-	name   string // the prefix of its containers' names
-	prefix string // the prefix of its etcd keys
-	gates  map[string]bool
+	owner           *Servers
+	ranges          apiservers.Ranges
+	port            int64
+	containerPrefix string
+	etcdPrefix      string
+	featureGates    map[string]bool
 	serverConnection
 
 	mu         sync.Mutex
@@ -246,12 +246,12 @@ func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*extraServer,
 // startWithEtcdPrefix starts a server on the given etcd prefix, to share another server's data. If prefix is empty, it picks a new prefix.
 func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*extraServer, error) {
 	port := s.lastPort.Add(1)
-	v := &extraServer{owner: s, ranges: r, port: port, name: fmt.Sprintf("%s%d", s.prefix, port), prefix: prefix, gates: gates}
-	if v.prefix == "" {
-		v.prefix = "/" + v.name
+	v := &extraServer{owner: s, ranges: r, port: port, containerPrefix: fmt.Sprintf("%s%d", s.runPrefix, port), etcdPrefix: prefix, featureGates: gates}
+	if v.etcdPrefix == "" {
+		v.etcdPrefix = "/" + v.containerPrefix
 	}
 	var err error
-	if v.serverConnection, err = s.connect(v.name, port); err == nil {
+	if v.serverConnection, err = s.connect(v.containerPrefix, port); err == nil {
 		err = v.launch(ctx)
 	}
 	if err != nil {
@@ -266,22 +266,22 @@ func (v *extraServer) advertiseAddress() string {
 	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.owner.address.Is4() {
 		return v.owner.address.String()
 	} else if primary.Is6() {
-		return "2001:db8::1" // for documentation (RFC 3849)
+		return "2001:db8::1" // a placeholder from the documentation range (RFC 3849)
 	}
-	return "192.0.2.1" // for documentation (RFC 5737)
+	return "192.0.2.1" // a placeholder from the documentation range (RFC 5737)
 }
 
 // launch starts the server's container, and waits until the server can be used.
 func (v *extraServer) launch(ctx context.Context) error {
 	v.mu.Lock()
 	v.startCount++
-	v.container = fmt.Sprintf("%s-%d", v.name, v.startCount)
+	v.container = fmt.Sprintf("%s-%d", v.containerPrefix, v.startCount)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat(withoutSlowFeatures(v.owner.flags, v.owner.version), []string{
-		"--advertise-address=" + v.advertiseAddress(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.prefix,
+	command := slices.Concat(withoutSlowFeatures(v.owner.inheritedFlags, v.owner.version), []string{
+		"--advertise-address=" + v.advertiseAddress(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.etcdPrefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
-	}, apiservers.GateFlags(v.owner.version.Minor, v.gates, v.owner.flags))
+	}, apiservers.GateFlags(v.owner.version.Minor, v.featureGates, v.owner.inheritedFlags))
 	if err := v.owner.startContainer(ctx, container, v.owner.apiServerSnapshot, command); err != nil {
 		return err
 	}
@@ -366,18 +366,18 @@ func (v *extraServer) restart(ctx context.Context) error {
 	return nil
 }
 
-// startController starts the ServiceCIDR controller, and returns the name of its container.
-func (v *extraServer) startController(ctx context.Context) (string, error) {
-	name := v.name + "-controller"
+// startServiceCIDRController starts the ServiceCIDR controller, and returns the name of its container.
+func (v *extraServer) startServiceCIDRController(ctx context.Context) (string, error) {
+	name := v.containerPrefix + "-controller"
 	file := logDir + "/" + name + ".kubeconfig"
-	kubeconfig, err := withServer(v.owner.adminKubeconfig, fmt.Sprintf("https://127.0.0.1:%d", v.port))
+	kubeconfig, err := kubeconfigWithServer(v.owner.adminKubeconfig, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}
 	if _, err := v.owner.runScript(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
 		return "", err
 	}
-	manager, err := v.owner.controllerManager(ctx)
+	manager, err := v.owner.snapshotControllerManager(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -428,13 +428,13 @@ func (l *serverLease) NodePorts() (first, last int) {
 	return l.ranges.NodePorts.First, l.ranges.NodePorts.Last
 }
 
-// Restart implements candidate.ServerOwner. It needs an exclusive lease, because the requests of other checks would fail.
+// Restart implements candidate.ServerOwner. It needs an exclusive lease, because a restart would make the requests of other checks fail.
 func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error {
 	if !l.exclusive {
 		return errors.New("restarting a control plane requires an exclusive lease")
 	}
 	if len(serviceCIDRs) > 0 {
-		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, versionFeatures{l.server.owner.version})
+		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, apiServerVersion{l.server.owner.version})
 		if err != nil {
 			return err
 		}
@@ -442,7 +442,7 @@ func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix)
 		l.ranges, l.server.ranges = r, r
 		l.server.mu.Unlock()
 	}
-	l.restarted = true // even if the ranges are unchanged, because interrupted requests leak entries in the allocation bitmaps
+	l.restarted = true // do not reuse the server, because requests that the restart interrupts leak allocated IPs and ports
 	return l.server.restart(ctx)
 }
 
@@ -451,7 +451,7 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	if !l.exclusive {
 		return candidate.Access{}, errors.New("adding an API server requires an exclusive lease")
 	}
-	v, err := l.server.owner.startWithEtcdPrefix(ctx, l.ranges, l.server.prefix, gates)
+	v, err := l.server.owner.startWithEtcdPrefix(ctx, l.ranges, l.server.etcdPrefix, gates)
 	if errors.Is(err, errFeatureGatesRejected) {
 		return candidate.Access{}, apiservers.GatesRejected(l.server.owner.version.String(), gates)
 	}

@@ -22,8 +22,8 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 		{"--runtime-config=networking.k8s.io/v1/servicecidrs=false", "--runtime-config=networking.k8s.io/v1/servicecidrs=false", false},
 	} {
 		s := &Servers{version: spec.Version{Minor: 35}}
-		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.flags, " ") != c.want+" "+etcd || s.hasServiceCIDRAPI != c.hasServiceCIDRAPI {
-			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.flags, s.hasServiceCIDRAPI, err)
+		if err := s.readFlags(append(strings.Fields(c.args), etcd)); err != nil || strings.Join(s.inheritedFlags, " ") != c.want+" "+etcd || s.hasServiceCIDRAPI != c.hasServiceCIDRAPI {
+			t.Errorf("%s: flags %q, ServiceCIDR API %t, error %v", c.args, s.inheritedFlags, s.hasServiceCIDRAPI, err)
 		}
 		if slices.Contains(s.Capabilities(), spec.ServiceCIDRController) {
 			t.Error("a cluster without kube-controller-manager offers the ServiceCIDR controller")

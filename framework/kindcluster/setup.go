@@ -12,7 +12,7 @@ import (
 
 const (
 	setUpLogName = "kind-setup.log"
-	// setUpTimeout is long, because the command may load images.
+	// setUpTimeout limits the --kind-setup command. It is long, because that command may load images.
 	setUpTimeout = 15 * time.Minute
 )
 
@@ -40,7 +40,7 @@ func runSetupCommand(ctx context.Context, line, name, kubeconfig, logDir string)
 		err = fmt.Errorf("timed out after %s", setUpTimeout)
 	}
 	text, _ := os.ReadFile(path) // a missing log counts as empty
-	if last := failureLines(string(text)); last != "" {
+	if last := lastErrorLines(string(text)); last != "" {
 		return fmt.Errorf("setup command `%s`: %w: %s", line, err, last)
 	}
 	return fmt.Errorf("setup command `%s`: %w", line, err)

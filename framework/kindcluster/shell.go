@@ -27,7 +27,6 @@ type shellPool struct {
 	idleShells []*shell
 }
 
-// shellIdleTimeout is how long an unused shell stays open.
 const shellIdleTimeout = 30 * time.Second
 
 // run runs a script in a process of its own, and returns its standard output.
@@ -90,7 +89,7 @@ type shell struct {
 }
 
 func openShell(node nodes.Node) (*shell, error) {
-	commands, stdin, err := os.Pipe() // with a reader that is not a file, Run would block on stdin after the shell has exited
+	commands, stdin, err := os.Pipe() // not io.Pipe: if stdin is not a file, Cmd.Run keeps waiting for input after the shell has exited
 	if err != nil {
 		return nil, err
 	}

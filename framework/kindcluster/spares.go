@@ -34,7 +34,7 @@ type Spares struct {
 const (
 	// spareDir is the directory on a spare node for the kube-proxy binary and its files.
 	spareDir = "/var/lib/conformance"
-	// spareAPIServerPort is an extra port of the API server that only the proxies of spare nodes use, so that only those proxies get disconnected.
+	// spareAPIServerPort is a second port of the API server, used only by the proxies on spare nodes. Blocking it disconnects no other client.
 	spareAPIServerPort = "16443"
 	// prepareSparesTimeout is the timeout for preparing the nodes, which includes waiting for the DaemonSet to remove its pods.
 	prepareSparesTimeout = 3 * time.Minute
@@ -104,7 +104,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if _, err := onPlane(excludeSparesScript); err != nil {
 		return nil, fmt.Errorf("exclude the spare nodes from the kube-proxy DaemonSet: %w", err)
 	}
-	prepare := stopScript + awaitProxyPodGoneScript + resetScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareDir)
+	prepare := stopProxyScript + awaitProxyPodGoneScript + cleanUpProxyScript + fmt.Sprintf("echo %s | base64 -d >%s/kubeconfig\n", base64.StdEncoding.EncodeToString(s.kubeconfig), spareDir)
 	if s.mode != candidate.IPVS {
 		prepare = blockIPVSModuleScript + prepare
 	}
@@ -166,7 +166,7 @@ func fallbackRoutesScript(networks []netip.Prefix, four, six string) string {
 			via = six
 		}
 		if via != "" {
-			fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", familyFlag(p.Addr()), p, via)
+			fmt.Fprintf(&script, "ip %s route replace %s via %s metric 40000\n", ipFamilyFlag(p.Addr()), p, via)
 		}
 	}
 	return script.String()
@@ -236,7 +236,8 @@ if test -L image/dev/stdin && chroot image nft --version >/dev/null 2>&1; then
 fi
 if ! command -v ipset >/dev/null && chroot image ipset help >/dev/null 2>&1; then from_image ipset /usr/local/bin; fi
 `
-	// This script blocks `modprobe ip_vs`, which would change the user's kernel. kube-proxy runs it with --cleanup and in nftables mode.
+	// blockIPVSModuleScript makes `modprobe ip_vs` fail. Otherwise kube-proxy loads that module into the user's kernel, even in nftables
+	// mode or with --cleanup.
 	blockIPVSModuleScript = `cat >/usr/local/sbin/modprobe <<'END'
 #!/bin/sh
 case "$*" in *ip_vs*) exit 1 ;; esac
@@ -244,12 +245,13 @@ PATH=/usr/sbin:/sbin exec modprobe "$@"
 END
 chmod +x /usr/local/sbin/modprobe
 `
-	// Neither the node image nor kube-proxy's has ipvsadm. Reset falls back to kube-proxy --cleanup, and Interfere reports that ipvsadm is missing.
+	// kind's nodes and the kube-proxy image lack ipvsadm. These scripts define substitutes: the first runs kube-proxy --cleanup, and the
+	// second reports that ipvsadm is missing.
 	ipvsadmFallbackScript      = "command -v ipvsadm >/dev/null || ipvsadm() { " + spareDir + "/kube-proxy --cleanup >/dev/null 2>&1 || ! " + ownproxy.HasVirtualServers + "; }\n"
 	ipvsadmMissingMessage      = "ipvsadm is missing"
 	reportMissingIPVSAdmScript = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + ipvsadmMissingMessage + " >&3; }\n"
 
-	// This script takes the kube-proxy DaemonSet off the spare nodes. OnDelete keeps that change from restarting the other proxies.
+	// excludeSparesScript keeps the kube-proxy DaemonSet off the spare nodes. The OnDelete strategy avoids restarting its other pods.
 	excludeSparesScript = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
 nft -f - <<END
@@ -262,9 +264,9 @@ table inet conformance-api {
 END
 `
 
-	defineAliveScript = `alive() { pid=$(cat ` + spareDir + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareDir + `/kube-proxy; }
+	aliveFunctionScript = `alive() { pid=$(cat ` + spareDir + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareDir + `/kube-proxy; }
 `
-	stopScript = defineAliveScript + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
+	stopProxyScript = aliveFunctionScript + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
 rm -f ` + spareDir + `/pid
 `
 	// awaitProxyPodGoneScript waits until the DaemonSet's pod is gone, saves other programs' iptables rules, and prints whether IPVS and ipset exist.
@@ -278,8 +280,8 @@ fi
 if test -e /proc/net/ip_vs || PATH=/usr/sbin:/sbin modprobe --dry-run ip_vs 2>/dev/null; then echo ipvs; fi
 if command -v ipset >/dev/null; then echo ipset; fi
 `
-	reconnectScript = "nft delete table inet conformance-cut 2>/dev/null || true\n"
-	cutOffScript    = reconnectScript + `nft -f - <<END
+	unblockAPIServerScript = "nft delete table inet conformance-cut 2>/dev/null || true\n"
+	blockAPIServerScript   = unblockAPIServerScript + `nft -f - <<END
 table inet conformance-cut {
 	chain input {
 		type filter hook input priority -300;
@@ -290,7 +292,7 @@ END
 `
 	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. On such a kernel, the script rejects the proxy's next packet
 	// with a TCP reset instead. client-go sends a packet at least every 30 seconds.
-	disconnectScript = cutOffScript + `connected() { ss -Htn state established 'dport = :` + spareAPIServerPort + `' | grep -q .; }
+	disconnectAPIServerScript = blockAPIServerScript + `connected() { ss -Htn state established 'dport = :` + spareAPIServerPort + `' | grep -q .; }
 ss -K 'dport = :` + spareAPIServerPort + `' >/dev/null 2>&1 || true
 connected || exit 0
 nft -f - <<END
@@ -308,8 +310,8 @@ while connected; do tries=$((tries+1)); test $tries -lt 225 || { echo 'the conne
 `
 )
 
-// resetScript removes everything that a stopped proxy left behind: rules, addresses, sysctls and conntrack entries.
-var resetScript = ipvsadmFallbackScript + reconnectScript + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
+// cleanUpProxyScript removes everything that a stopped proxy left behind: rules, addresses, sysctls and conntrack entries.
+var cleanUpProxyScript = ipvsadmFallbackScript + unblockAPIServerScript + "nft delete table inet neighbour 2>/dev/null || true\n" + ownproxy.Script(candidate.FlushRules) + `
 iptables-restore -w <` + spareDir + `/iptables
 ip6tables-restore -w <` + spareDir + `/ip6tables
 ipset destroy neighbour 2>/dev/null || true
@@ -321,7 +323,7 @@ conntrack -F >/dev/null 2>&1 || true
 // Secondary returns the secondary addresses of each spare node.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 
-// IPVS reports whether spare nodes can run kube-proxy in ipvs mode. That mode loads kernel modules, so the cluster must already use it.
+// IPVS reports whether spare nodes can run kube-proxy in ipvs mode. The cluster must already use that mode, so that tests load no new kernel modules.
 func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.hasIPVS && s.hasIPSet }
 
 func (s *Spares) runScript(ctx context.Context, node, script string) (string, error) {
@@ -355,21 +357,21 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 	}
 	var script strings.Builder
 	if !p.Rewrite {
-		script.WriteString(stopScript)
+		script.WriteString(stopProxyScript)
 	}
 	// Overwrite the file in place, as an administrator would, because kube-proxy watches it.
 	fmt.Fprintf(&script, "echo %s | base64 -d >%s/config.yaml\n", base64.StdEncoding.EncodeToString(content), spareDir)
 	if !p.Rewrite {
-		script.WriteString(startScript(p.Flags))
+		script.WriteString(startProxyScript(p.Flags))
 	}
 	_, err = s.runScript(ctx, node, script.String())
 	return err
 }
 
-// startScript returns a script that starts kube-proxy in the background, and waits until it runs or has exited. Until
-// then the process is still a shell or setsid, which the shell function `alive` would mistake for a proxy that has exited.
-func startScript(flags []string) string {
-	return defineAliveScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
+// startProxyScript returns a script that starts kube-proxy in the background, and waits until the process has executed the kube-proxy binary or has
+// exited. Before the exec, the shell function `alive` would wrongly report that the proxy has exited.
+func startProxyScript(flags []string) string {
+	return aliveFunctionScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
 echo $! >%[1]s/pid
 while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
 `, spareDir, shellescape.QuoteCommand(flags))
@@ -379,7 +381,7 @@ while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, firstSyncTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", firstSyncTimeout))
 	defer cancel()
-	_, err := s.runScript(ctx, node, defineAliveScript+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareDir))
+	_, err := s.runScript(ctx, node, aliveFunctionScript+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareDir))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
@@ -388,20 +390,20 @@ func (s *Spares) Synchronised(ctx context.Context, node string) error {
 
 // Stop kills the proxy, as a crash would.
 func (s *Spares) Stop(ctx context.Context, node string) error {
-	_, err := s.runScript(ctx, node, stopScript)
+	_, err := s.runScript(ctx, node, stopProxyScript)
 	return err
 }
 
 // State returns whether the proxy is running, and the end of its log.
 func (s *Spares) State(ctx context.Context, node string) (candidate.ProxyState, error) {
-	output, err := s.runScript(ctx, node, defineAliveScript+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareDir+"/proxy.log 2>/dev/null || true\n")
+	output, err := s.runScript(ctx, node, aliveFunctionScript+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareDir+"/proxy.log 2>/dev/null || true\n")
 	running, log, _ := strings.Cut(output, "\n")
 	return candidate.ProxyState{Running: running == "yes", Log: log}, err
 }
 
 // Interfere changes the node's rules or its connection to the API server, without the proxy's knowledge.
 func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Interference) error {
-	script := map[candidate.Interference]string{candidate.CutOff: cutOffScript, candidate.Disconnect: disconnectScript, candidate.Reconnect: reconnectScript}[what]
+	script := map[candidate.Interference]string{candidate.CutOff: blockAPIServerScript, candidate.Disconnect: disconnectAPIServerScript, candidate.Reconnect: unblockAPIServerScript}[what]
 	if script == "" {
 		script = ownproxy.Script(what)
 	}
@@ -420,6 +422,6 @@ func (s *Spares) Interfere(ctx context.Context, node string, what candidate.Inte
 
 // Reset stops the proxy, and removes everything that it left on the node.
 func (s *Spares) Reset(ctx context.Context, node string) error {
-	_, err := s.runScript(ctx, node, stopScript+resetScript)
+	_, err := s.runScript(ctx, node, stopProxyScript+cleanUpProxyScript)
 	return err
 }

@@ -15,11 +15,11 @@ chmod +x bin/setsid
 `
 	for _, test := range []struct{ name, flag, then, want string }{
 		{"it runs", "60", "alive && echo running\n", "running"},
-		{"it can be stopped at once", "60", stopScript + "test -e /proc/$!/exe || echo stopped\n", "stopped"},
+		{"it can be stopped at once", "60", stopProxyScript + "test -e /proc/$!/exe || echo stopped\n", "stopped"},
 		{"it exits", "--no-such-flag", "wait; alive || cat proxy.log\n", "no-such-flag"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			script := prepare + startScript([]string{test.flag}) + test.then + stopScript
+			script := prepare + startProxyScript([]string{test.flag}) + test.then + stopProxyScript
 			cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, spareDir, `"$(pwd -P)"`))
 			cmd.Dir = t.TempDir()
 			if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), test.want) {

@@ -42,8 +42,8 @@ func (p *staticPod) readSpec(ctx context.Context) (corev1.PodSpec, error) {
 	return pod.Spec, nil
 }
 
-// startedSinceChangeScript prints "yes" if the component's process started no earlier than the last change to its manifest.
-const startedSinceChangeScript = nodeprocess.FindPID + `pid=$(find_pid $component)
+// startedSinceManifestChangeScript prints "yes" if the component's process started no earlier than the last change to its manifest.
+const startedSinceManifestChangeScript = nodeprocess.FindPID + `pid=$(find_pid $component)
 test -n "$pid" && age=$(ps -o etimes= -p $pid) || exit 0
 test -e $manifest || manifest=` + manifestDir + `
 if test $age -le $(($(date +%s) - $(stat -c %Z $manifest))); then printf yes; fi
@@ -84,7 +84,7 @@ func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, editManifests func()
 }
 
 func (p *staticPod) checkRestarted(ctx context.Context) error {
-	if out, err := p.runScript(ctx, startedSinceChangeScript); err != nil || out == "yes" {
+	if out, err := p.runScript(ctx, startedSinceManifestChangeScript); err != nil || out == "yes" {
 		return err
 	}
 	return fmt.Errorf("--kind-setup changed the %s manifest on node %s, but the new pod is not serving; check its log, and keep backups out of %s", p.component, p.node, manifestDir)

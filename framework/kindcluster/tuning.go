@@ -25,7 +25,7 @@ localStorageCapacityIsolation: false
 `
 )
 
-// rareHousekeepingPatch keeps the kubelet's cAdvisor from reading the statistics of every container and cgroup each ten seconds.
+// rareHousekeepingPatch makes the kubelet's cAdvisor read container statistics once an hour instead of every ten seconds.
 const rareHousekeepingPatch = `kind: InitConfiguration
 nodeRegistration:
   kubeletExtraArgs: {housekeeping-interval: 1h}
@@ -42,8 +42,8 @@ etcd:
     dataDir: /tmp/etcd
 `
 
-// noLeaderElectionPatch keeps the only controller manager and scheduler from exiting when a loaded machine delays their leases, and from waiting
-// for the old lease after a restart. kind converts extraArgs to the form of the node's kubeadm API.
+// noLeaderElectionPatch turns off leader election. Otherwise the controller manager and scheduler exit if a loaded machine delays their lease
+// renewal, and wait for the old lease after a restart. kind converts extraArgs to the form that the node's kubeadm expects.
 const noLeaderElectionPatch = `kind: ClusterConfiguration
 controllerManager:
   extraArgs: {leader-elect: "false"}
@@ -51,8 +51,8 @@ scheduler:
   extraArgs: {leader-elect: "false"}
 `
 
-// noEndpointControllersPatch turns off the Endpoints and EndpointSlice controllers. The patch is for clusters without test
-// pods, where no check reads what they write (spec.EndpointControllers).
+// noEndpointControllersPatch turns off the Endpoints and EndpointSlice controllers. It is for clusters without test pods, where no check needs
+// those controllers (the capability spec.EndpointControllers).
 const noEndpointControllersPatch = `kind: ClusterConfiguration
 controllerManager:
   extraArgs: {controllers: "-endpoint,-endpointslice,*,bootstrapsigner,tokencleaner"}
@@ -62,11 +62,11 @@ controllerManager:
 func (k *Kind) lowerCPUWeight(ctx context.Context) {
 	all, _ := k.nodes()
 	for _, n := range all {
-		_, _ = k.engine.Run(ctx, "update", "--cpu-shares", "512", n.String()) // a rootless engine may lack the CPU controller
+		_, _ = k.engine.Run(ctx, "update", "--cpu-shares", "512", n.String()) // ignore errors: rootless Docker or Podman may be unable to set CPU weights
 	}
 }
 
-// enablePatchDirectoryPatch makes kubeadm apply the patches that dropCPURequests writes to /kind. kubeadm ignores the other files there.
+// enablePatchDirectoryPatch makes kubeadm apply the patch files that dropCPURequests writes to /kind. kubeadm ignores the other files in /kind.
 const enablePatchDirectoryPatch = `kind: InitConfiguration
 patches: {directory: /kind}
 `
@@ -81,8 +81,8 @@ done
 `)
 }
 
-// lowCPUControlPlanePatch is a kubeadm patch that saves CPU time. It collects garbage less often, and avoids RSA because every extra API
-// server opens dozens of TLS connections to etcd. kind applies it from Kubernetes 1.36 on, where it uses this version of kubeadm's API.
+// lowCPUControlPlanePatch is a kubeadm patch that saves CPU time. It raises GOGC, and selects ECDSA keys because each extra API server opens
+// dozens of TLS connections to etcd. It takes effect from Kubernetes 1.36 on, for which kind uses kubeadm's v1beta4 API.
 const lowCPUControlPlanePatch = `apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 encryptionAlgorithm: ECDSA-P256
@@ -100,11 +100,11 @@ const lowCPUSystemdDropIn = `[Manager]
 DefaultEnvironment=GOGC=300 GOMAXPROCS=%d
 `
 
-// supportProcessGOMAXPROCS returns the GOMAXPROCS for etcd, the kubelet and containerd. They mostly wait, and on a busy
-// machine idle threads cost much of their CPU time. The components under test keep all cores, so that their race conditions can show up.
+// supportProcessGOMAXPROCS returns a reduced GOMAXPROCS for etcd, the kubelet and containerd, which waste CPU time on idle threads when the
+// machine is busy. The components under test keep all cores, so that their race conditions can show up.
 func supportProcessGOMAXPROCS() int { return max(1, runtime.NumCPU()/2) }
 
-// isUncustomized reports whether the user supplies no configuration and no setup command. Otherwise, tuning could break the user's setup.
+// isUncustomized reports whether the user supplies no kind configuration and no setup command. Only then is all performance tuning safe.
 func (o *Options) isUncustomized() bool { return o.Base == nil && o.SetUp == "" }
 
 // bootFiles returns the files that a node must have when it boots, keyed by path.

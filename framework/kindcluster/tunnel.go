@@ -48,11 +48,11 @@ func openTunnel(newRelay func(context.Context) *exec.Cmd) (*tunnel, error) {
 // forward serves one connection. The client sees any failure as a closed connection.
 func (t *tunnel) forward(conn net.Conn, relay *exec.Cmd) {
 	defer conn.Close()
-	stdin, err := relay.StdinPipe() // with Stdin = conn, Run would wait for the client to write
+	stdin, err := relay.StdinPipe() // not relay.Stdin = conn, because Run would then block on the client after the relay exits
 	if err != nil {
 		return
 	}
-	// Killing the engine's client would not stop the relay on the node; closing its input does.
+	// On cancellation, close stdin, because killing the local `docker exec` process would not stop the relay on the node.
 	relay.Stdout, relay.Cancel, relay.WaitDelay = conn, stdin.Close, 5*time.Second
 	t.goroutines.Go(func() {
 		_, _ = io.Copy(stdin, conn)
@@ -68,7 +68,7 @@ func (t *tunnel) close() {
 	t.goroutines.Wait()
 }
 
-// isOnLocalSubnet reports whether address is in the subnet of a local interface. Probes to other addresses would go to the default gateway.
+// isOnLocalSubnet reports whether address is in the subnet of a local interface, and so can be reached without the default gateway.
 func isOnLocalSubnet(address netip.Addr) bool {
 	localAddrs, _ := net.InterfaceAddrs() // after an error the result is false, so callers do not connect directly
 	return slices.ContainsFunc(localAddrs, func(a net.Addr) bool {

@@ -8,9 +8,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/scratch"
 )
 
-// TakeTurn locks an existing cluster against other runs of this user, and returns the function that unlocks it. Runs must not overlap, because
-// each changes the nodes (Fence, StartOutside) and undoes that at its end. onWait is called once if another run holds the lock. Without a user cache
-// directory there is no locking. The only error is the cancellation of ctx.
+// TakeTurn locks an existing cluster against this user's other test runs, and returns the function that unlocks it. Runs must not overlap,
+// because each run temporarily changes the nodes (see Fence and StartOutside). onWait is called once if another run holds the lock. Without a
+// user cache directory there is no locking. The only error is the cancellation of ctx.
 func TakeTurn(ctx context.Context, name string, onWait func()) (end func(), err error) {
 	var lock *scratch.Lock
 	dir, err := os.UserCacheDir()
