@@ -78,7 +78,7 @@ type agent struct {
 // error means that a port could not be opened or served. Signals are left to the caller, because a terminating pod gets
 // SIGTERM and must keep serving until it is killed.
 func Run(ctx context.Context, config Config) error {
-	a, err := start(config)
+	a, err := startAgent(config)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func Run(ctx context.Context, config Config) error {
 
 // Serve is like Run, but serves the control API on the given listener instead of the port Config.Control.
 func Serve(ctx context.Context, config Config, listener net.Listener) error {
-	a, err := start(config)
+	a, err := startAgent(config)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func Serve(ctx context.Context, config Config, listener net.Listener) error {
 	return a.serve(ctx, listener)
 }
 
-func start(config Config) (*agent, error) {
+func startAgent(config Config) (*agent, error) {
 	a := &agent{tokenDigest: config.TokenDigest, pod: config.Pod, clientAddressesByGateway: config.Outside, resolvConf: readPodResolvConf, exitRequested: make(chan struct{}), probers: map[string]*traffic.Prober{}, hostedBackends: map[string]map[candidate.PodName]*traffic.Server{}}
 	a.exit = sync.OnceFunc(func() { close(a.exitRequested) })
 	a.ready.Store(!config.Unready)
@@ -140,7 +140,7 @@ func (a *agent) serve(ctx context.Context, listener net.Listener) error {
 	case <-a.exitRequested:
 	case <-ctx.Done():
 	}
-	cancelRequests() // probes in flight end as Broken, but their responses are still written
+	cancelRequests() // running probes end with the result Broken, and the clients still get their HTTP responses
 	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if err := server.Shutdown(shutdownCtx); errors.Is(err, context.DeadlineExceeded) {

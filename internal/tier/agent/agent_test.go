@@ -41,7 +41,7 @@ func startTestAgent(t *testing.T, config Config, protocols ...corev1.Protocol) *
 	for _, p := range protocols {
 		config.Ports = append(config.Ports, candidate.PodPort{Protocol: p})
 	}
-	a, err := start(config)
+	a, err := startAgent(config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -307,7 +307,7 @@ func TestClientIsToldWhy(t *testing.T) {
 	}
 }
 
-// startFakeDNS starts a DNS server that resolves A queries and returns NXDOMAIN for others. It returns its address and the queried names.
+// startFakeDNS starts a DNS server that resolves A queries, and returns NXDOMAIN for all other types. The channel receives each queried name.
 func startFakeDNS(t *testing.T) (address string, asked chan string) {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -399,7 +399,7 @@ func TestProbesEndWithTheirRequest(t *testing.T) {
 	if _, err := r.client.Probe(ctx, "a", slow); !errors.Is(err, context.Canceled) {
 		t.Fatalf("the request ended with %v", err)
 	}
-	// The connection is free for the next request, which still gets a response when the agent exits.
+	// After the cancellation, a second request must be able to use connection "c". It must get a response even if the agent exits meanwhile.
 	go func() {
 		arrived()
 		if err := r.client.Exit(t.Context()); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// serveRequest is the body of PathServe.
-type serveRequest struct {
+// startBackendRequest is the body of PathServe.
+type startBackendRequest struct {
 	Pod     candidate.PodName   `json:"pod"`
 	Gateway string              `json:"gateway"`
 	Ports   []candidate.PodPort `json:"ports"`
@@ -19,14 +19,14 @@ type serveRequest struct {
 
 // Hosted holds the addresses and ports of a backend outside the cluster.
 type Hosted struct {
-	// Addresses holds one IP per family: the address at index candidate.OutsideBackend in the gateway's list in Config.Outside.
+	// Addresses holds one IP per family. Each is the gateway's client address (Config.Outside) with the index candidate.OutsideBackend.
 	Addresses []netip.Addr `json:"addresses"`
 	// Ports are the requested ports, with any number 0 replaced by the assigned number.
 	Ports []candidate.PodPort `json:"ports"`
 }
 
 // startHostedBackend starts an extra backend for a lease, in addition to the pod's own backend.
-func (a *agent) startHostedBackend(lease string, request serveRequest) (Hosted, error) {
+func (a *agent) startHostedBackend(lease string, request startBackendRequest) (Hosted, error) {
 	var hosted Hosted
 	countV4, countV6 := 0, 0
 	for _, address := range a.clientAddressesByGateway[request.Gateway] {
@@ -81,11 +81,11 @@ func (a *agent) closeHostedBackends(lease string) {
 // agent must have Config.Outside set. A port with the number 0 gets a free port.
 func (c *Client) Serve(ctx context.Context, lease, gateway string, pod candidate.PodName, ports []candidate.PodPort) (Hosted, error) {
 	var hosted Hosted
-	err := c.command(ctx, PathServe, url.Values{leaseParameter: {lease}}, serveRequest{pod, gateway, ports}, &hosted)
+	err := c.sendCommand(ctx, PathServe, url.Values{leaseParameter: {lease}}, startBackendRequest{pod, gateway, ports}, &hosted)
 	return hosted, err
 }
 
 // KillHosted closes a backend that Serve has started: its ports refuse connections, established ones are reset.
 func (c *Client) KillHosted(ctx context.Context, lease string, pod candidate.PodName) error {
-	return c.command(ctx, PathKillHosted, url.Values{leaseParameter: {lease}}, pod, nil)
+	return c.sendCommand(ctx, PathKillHosted, url.Values{leaseParameter: {lease}}, pod, nil)
 }

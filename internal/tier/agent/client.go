@@ -22,22 +22,22 @@ type Client struct {
 
 // Ready sets the result of the pod's readiness probe.
 func (c *Client) Ready(ctx context.Context, ready bool) error {
-	return c.command(ctx, PathReady, nil, readyRequest{&ready}, nil)
+	return c.sendCommand(ctx, PathReady, nil, setReadyRequest{&ready}, nil)
 }
 
-// Listen makes the pod listen on the given ports and no others. Established connections are reset.
+// Listen makes the pod listen on the given ports and closes all other ports. Established connections are reset.
 func (c *Client) Listen(ctx context.Context, ports []candidate.PodPort) error {
-	return c.command(ctx, PathListen, nil, ports, nil)
+	return c.sendCommand(ctx, PathListen, nil, ports, nil)
 }
 
 // Kill closes the backends: their ports refuse connections, established ones are reset.
-func (c *Client) Kill(ctx context.Context) error { return c.command(ctx, PathKill, nil, nil, nil) }
+func (c *Client) Kill(ctx context.Context) error { return c.sendCommand(ctx, PathKill, nil, nil, nil) }
 
 // Probe sends probes concurrently from the pod and returns the outcomes of each, in order, timed by the agent's clock. Named
 // connections stay open until End is called for the lease. The probes may have at most MaxShots attempts in total.
 func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Probe) ([][]candidate.Outcome, error) {
 	var outcomes [][]candidate.Outcome
-	if err := c.command(ctx, PathProbe, url.Values{leaseParameter: {lease}}, probes, &outcomes); err != nil {
+	if err := c.sendCommand(ctx, PathProbe, url.Values{leaseParameter: {lease}}, probes, &outcomes); err != nil {
 		return nil, err
 	}
 	if len(outcomes) != len(probes) {
@@ -55,7 +55,7 @@ func (c *Client) Probe(ctx context.Context, lease string, probes []candidate.Pro
 // If it is empty, it is taken from the pod's search list, or else defaults to "cluster.local".
 func (c *Client) Resolve(ctx context.Context, domain string, questions []candidate.Question) ([]candidate.Resolution, error) {
 	var results []candidate.Resolution
-	if err := c.command(ctx, PathResolve, nil, resolveRequest{domain, questions}, &results); err != nil {
+	if err := c.sendCommand(ctx, PathResolve, nil, resolveRequest{domain, questions}, &results); err != nil {
 		return nil, err
 	}
 	if len(results) != len(questions) {
@@ -66,13 +66,13 @@ func (c *Client) Resolve(ctx context.Context, domain string, questions []candida
 
 // End closes the connections and backends of a lease.
 func (c *Client) End(ctx context.Context, lease string) error {
-	return c.command(ctx, PathEnd, url.Values{leaseParameter: {lease}}, nil, nil)
+	return c.sendCommand(ctx, PathEnd, url.Values{leaseParameter: {lease}}, nil, nil)
 }
 
 // Exit makes the agent, and so the pod's container, exit with status 0.
-func (c *Client) Exit(ctx context.Context) error { return c.command(ctx, PathExit, nil, nil, nil) }
+func (c *Client) Exit(ctx context.Context) error { return c.sendCommand(ctx, PathExit, nil, nil, nil) }
 
-func (c *Client) command(ctx context.Context, path string, query url.Values, in, out any) error {
+func (c *Client) sendCommand(ctx context.Context, path string, query url.Values, in, out any) error {
 	var body []byte
 	var err error
 	if in != nil {
@@ -80,7 +80,7 @@ func (c *Client) command(ctx context.Context, path string, query url.Values, in,
 			return err
 		}
 	}
-	identified := url.Values{requestParameter: {newRequestID()}}
+	identified := url.Values{requestIDParameter: {newRequestID()}}
 	maps.Copy(identified, query)
 	responseBody, err := Repeat(ctx, func(again bool) ([]byte, error) {
 		if again {

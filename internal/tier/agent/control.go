@@ -36,7 +36,7 @@ const (
 	PathConnect    = "/connect"
 )
 
-// Protocol is the Upgrade header of PathConnect.
+// Protocol is the value of the Upgrade header for the endpoint PathConnect.
 const Protocol = "conformance-agent"
 
 const leaseParameter = "lease"
@@ -47,7 +47,7 @@ const (
 	MaxShots        = 200_000
 )
 
-type readyRequest struct {
+type setReadyRequest struct {
 	Ready *bool `json:"ready"`
 }
 
@@ -65,7 +65,7 @@ type errorResponse struct {
 // commandHandlers maps each path of the control server to its handler. A handler's result is sent as JSON.
 var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.Values, body []byte) (any, error){
 	PathReady: func(_ context.Context, a *agent, _ url.Values, body []byte) (any, error) {
-		var in readyRequest
+		var in setReadyRequest
 		if err := decodeStrict(body, &in); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
@@ -87,7 +87,7 @@ var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.V
 		return struct{}{}, a.listen(ports)
 	},
 	PathServe: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
-		var in serveRequest
+		var in startBackendRequest
 		lease, err := decodeLeaseRequest(query, body, &in)
 		if err != nil {
 			return nil, err
@@ -222,11 +222,11 @@ func (a *agent) handleRequest(w http.ResponseWriter, r *http.Request) (any, erro
 		return nil, err
 	}
 	ctx, query := r.Context(), r.URL.Query()
-	return a.replyCache.runOnce(ctx, query.Get(requestParameter), again, func() (any, error) { return command(ctx, a, query, body) })
+	return a.replyCache.runOnce(ctx, query.Get(requestIDParameter), again, func() (any, error) { return command(ctx, a, query, body) })
 }
 
 func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	// The deadline applies to the whole connection, so it is cleared below. Otherwise it would cancel a request with slow probes.
+	// The deadline is cleared after the body is read. Otherwise it would also cancel a request that is still waiting for slow probes.
 	connection := http.NewResponseController(w)
 	if err := connection.SetReadDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return nil, err

@@ -15,14 +15,14 @@ const EnvironmentFileVariable = "CONFORMANCE_AGENT_ENVIRONMENT"
 func containerEnvironment() ([]string, error) {
 	file := os.Getenv(EnvironmentFileVariable)
 	if file == "" {
-		return sortedWithoutConfig(os.Environ()), nil
+		return sortedEnvWithoutAgentConfig(os.Environ()), nil
 	}
 	data, err := os.ReadFile(file)
-	return sortedWithoutConfig(strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })), err
+	return sortedEnvWithoutAgentConfig(strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })), err
 }
 
-// sortedWithoutConfig returns the variables sorted, without ConfigVariable, which has nothing to do with Services.
-func sortedWithoutConfig(variables []string) []string {
+// sortedEnvWithoutAgentConfig returns the variables sorted, without ConfigVariable, which has nothing to do with Services.
+func sortedEnvWithoutAgentConfig(variables []string) []string {
 	sorted := slices.DeleteFunc(slices.Clone(variables), func(v string) bool { return strings.HasPrefix(v, ConfigVariable+"=") })
 	slices.Sort(sorted)
 	return sorted
@@ -30,6 +30,6 @@ func sortedWithoutConfig(variables []string) []string {
 
 // Environment returns the sorted "NAME=value" variables that the pod's container started with, except ConfigVariable.
 func (c *Client) Environment(ctx context.Context) (variables []string, err error) {
-	err = c.command(ctx, PathEnviron, nil, nil, &variables)
+	err = c.sendCommand(ctx, PathEnviron, nil, nil, &variables)
 	return variables, err
 }

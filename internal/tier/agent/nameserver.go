@@ -29,7 +29,7 @@ func readResolvConf(file string) (d resolvConf, err error) {
 		case len(f) >= 2 && f[0] == "search":
 			d.searchList = f[1:]
 			for _, name := range f[1:] {
-				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // the cluster's entries come first in the list
+				if domain, services := strings.CutPrefix(name, "svc."); services && d.domain == "" { // use the first match, because the cluster's search domains precede the node's
 					d.domain = domain
 				}
 			}

@@ -20,8 +20,8 @@ import (
 // PathAgain is the prefix of the path of a repeated request. An agent that is too old to recognize repeats returns 404.
 const PathAgain = "/again"
 
-// requestParameter carries the ID of a command: a name for the sending process, a dot, and a serial number.
-const requestParameter = "request"
+// requestIDParameter carries the ID of a command: a name for the sending process, a dot, and a serial number.
+const requestIDParameter = "request"
 
 var (
 	senderName = sync.OnceValue(rand.Text)
@@ -93,7 +93,7 @@ func (r *replyCache) runOnce(ctx context.Context, idText string, again bool, run
 	case idText == "" && !again:
 		return run()
 	case err != nil:
-		return nil, statusErrorf(http.StatusBadRequest, "identify the request in the query: ?%s=SENDER.NUMBER", requestParameter)
+		return nil, statusErrorf(http.StatusBadRequest, "identify the request in the query: ?%s=SENDER.NUMBER", requestIDParameter)
 	}
 	id := requestID{sender, serial}
 	e, isNew := r.find(id, again)

@@ -38,7 +38,7 @@ func TestALostCommandIsRepeatedAndRunsOnce(t *testing.T) {
 				}
 				responseBody, err := r.client.Do(ctx, method, path, query, body)
 				if err == nil {
-					answers[string(responseBody)] = true // each run of a probe has its own start time
+					answers[string(responseBody)] = true // responses include the start time, so a probe that ran twice would add a second key
 				}
 				if c.lostResponses > 0 {
 					c.lostResponses--

@@ -33,8 +33,8 @@ func Get(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	return Compile(ctx, dir, arch, out)
 }
 
-// Smallest is like Get, but prefers a small binary, to be copied into every pod. It returns the running program, which is several times larger,
-// only if compiling fails.
+// Smallest returns the path of an agent binary, as Get does, but prefers a small binary, because every pod gets a copy. It falls back to the
+// running program, which is several times larger, only if compiling fails.
 func Smallest(ctx context.Context, dir, arch string, out io.Writer) (string, error) {
 	if path, err := embedded.Write(dir, arch); !errors.Is(err, embedded.ErrNone) {
 		return path, err
@@ -78,7 +78,7 @@ func compile(ctx context.Context, source fs.FS, dir, arch string, out io.Writer)
 	fmt.Fprintf(out, "compiling the agent for linux/%s (first run only)\n", arch)
 	cmd := exec.CommandContext(ctx, tool, "build", "-ldflags=-s -w", "-o", "agent", "./cmd/conformance-agent")
 	cmd.Dir, cmd.WaitDelay = module, 5*time.Second
-	// The user's GOFLAGS, such as -mod=vendor or -buildmode=pie, are meant for other builds.
+	// Override the user's GOFLAGS, because flags such as -mod=vendor or -buildmode=pie would break this build.
 	cmd.Env = append(cmd.Environ(), "GOOS=linux", "GOARCH="+arch, "CGO_ENABLED=0", "GOWORK=off", "GO111MODULE=on", "GOFLAGS=-buildvcs=false")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w: %s", err, strings.TrimSpace(string(output)))

@@ -45,7 +45,7 @@ func Pack(binary []byte) (*Payload, error) {
 	return &Payload{Compressed: compressed.Bytes(), size: len(binary), digest: sha256.Sum256(binary)}, nil
 }
 
-// The scripts avoid $(…) and $$, which the kubelet would expand.
+// These scripts go into a container's command, so they avoid $(…) and $$, which the kubelet would expand.
 const (
 	serveScript = `set -e
 cd "$1"

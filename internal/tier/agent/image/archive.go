@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// WriteArchive writes the images, one per platform, as a tar archive tagged with reference. A single image is written in the format of `docker
-// save`, which `docker load`, `kind load image-archive` and `ctr images import` read. Several are written as an OCI image layout
-// (https://github.com/opencontainers/image-spec/blob/v1.1.1/image-layout.md), for containerd, or Docker with containerd's image store.
+// WriteArchive writes the images, one per platform, to a tar archive, and tags them with the given image name. A single image is written in
+// the format of `docker save`, which `docker load`, `kind load image-archive` and `ctr images import` read. Several images are written as an
+// OCI image layout (https://github.com/opencontainers/image-spec/blob/v1.1.1/image-layout.md), which needs containerd's image store.
 func WriteArchive(w io.Writer, reference string, images []v1.Image) error {
 	tag, err := name.NewTag(reference)
 	if err != nil {

@@ -24,7 +24,6 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// imageName is the default image name.
 const imageName = "conformance-agent"
 
 // sourceURL is the URL of the source repository, for the image's labels.
@@ -182,8 +181,8 @@ func (e *executable) openLayer() (io.ReadCloser, error) {
 		file.Close()
 		return nil, err
 	}
-	// Content is padded to 512-byte blocks, and two empty blocks end the archive. Writing the content with a tar.Writer
-	// would need a goroutine, or the whole binary in memory.
+	// Build the tar padding by hand: content is padded to 512-byte blocks, and two empty blocks end the archive. A tar.Writer would need a
+	// goroutine, or the whole binary in memory.
 	padding := make([]byte, (512-e.size%512)%512+1024)
 	return struct {
 		io.Reader
