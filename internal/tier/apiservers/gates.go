@@ -17,8 +17,9 @@ var lastMinorWithUnlockedGate = map[string]int{"StrictIPCIDRValidation": 37}
 // maxEmulatedMinorsBack is how many minor releases back kube-apiserver can emulate (k8s.io/apiserver, pkg/util/compatibility).
 const maxEmulatedMinorsBack = 3
 
-// bitmapAllocatorGate, when off, selects the old bitmap allocator for cluster IPs. It is left out of lastMinorWithUnlockedGate: once it
-// is locked, emulation is unsafe, because a server with the bitmap allocator must not run beside a server without that allocator.
+// bitmapAllocatorGate is the feature gate that selects the old bitmap allocator for cluster IPs when it is off. It is left out of
+// lastMinorWithUnlockedGate on purpose: after the gate is locked, a server that emulates the old allocator could run beside a server with
+// the new one, which is unsafe.
 const bitmapAllocatorGate = "MultiCIDRServiceAllocator"
 
 // GateFlags returns the flags that set the given feature gates on kube-apiserver 1.<minor>. otherFlags are the server's remaining flags.
@@ -30,16 +31,16 @@ func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []s
 			emulated = min(emulated, last)
 		}
 	}
-	// kube-apiserver rejects a second --emulated-version.
+	// Leave --emulated-version out if the other flags already set it, because kube-apiserver rejects a duplicate.
 	if emulated < minor && !slices.ContainsFunc(otherFlags, func(f string) bool { return strings.HasPrefix(f, "--emulated-version") }) {
 		flags = append(flags, fmt.Sprintf("--emulated-version=1.%d", emulated))
 	}
 	return flags
 }
 
-// GatesRejected returns the error for a kube-apiserver that refused to start with the given feature gates. The check is reported as not
-// tested: it still applies, because objects stored under the old setting of a gate outlive the gate. Only a check that
-// needs the bitmap allocator is reported as not applicable.
+// GatesRejected returns the error for a kube-apiserver that refused to start with the given feature gates. The error marks the check as not
+// tested. The check still applies, because objects that were stored under a gate's old setting remain after the gate is locked. Only a check
+// that needs the bitmap allocator is marked as not applicable.
 func GatesRejected(version string, gates map[string]bool) error {
 	const text = "kube-apiserver %s does not start with the feature gates %v"
 	if _, ok := gates[bitmapAllocatorGate]; ok {

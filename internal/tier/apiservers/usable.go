@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// DefaultServicesPath is the API path of the Services in the "default" namespace. Allocates sends its dry-run create there.
+	// DefaultServicesPath is the API path of the Services in the "default" namespace.
 	DefaultServicesPath = "/api/v1/namespaces/default/services"
-	// KubernetesServicePath is the API path of the "kubernetes" Service. Once it exists, a new server has allocated a cluster IP.
+	// KubernetesServicePath is the API path of the "kubernetes" Service. Its existence shows that a new server can allocate cluster IPs.
 	KubernetesServicePath = DefaultServicesPath + "/kubernetes"
 )
 
@@ -35,9 +35,9 @@ func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 	return c.Allocates(ctx)
 }
 
-// Allocates returns nil once the server can give a new Service an address of each family. That is all there is to wait
-// for after a restart, since the other conditions of Usable are already in storage. Allocation starts to work some time
-// after the server reports ready (MetaAllocator.run in kube-apiserver).
+// Allocates returns nil if the server can give a new Service a cluster IP of each IP family. Allocation starts to work some time after the
+// server reports ready (MetaAllocator.run in kube-apiserver). After a restart, this is the only condition to wait for, because the other
+// conditions of the method Usable depend on objects that are already stored.
 func (c *Client) Allocates(ctx context.Context) error {
 	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunServiceJSON), nil)
 }
