@@ -1,5 +1,5 @@
-// Package kindconfig reads kind's own configuration files, and works out what cluster they describe once kind has
-// appliedPatches its defaults and the kubeadm patches.
+// Package kindconfig reads kind's own configuration files, and works out what cluster they describe once kind has applied its defaults and the
+// kubeadm patches.
 package kindconfig
 
 import (
@@ -28,7 +28,7 @@ const NoProxy = "none"
 // Is reports whether data looks like a kind configuration, valid or not: it has a top-level kind or apiVersion field.
 func Is(data []byte) bool {
 	var meta v1alpha4.TypeMeta
-	if root, _ := yamlfile.Parse("", data); root != nil { // the caller's parser reports what is wrong
+	if root, _ := yamlfile.Parse("", data); root != nil { // ignore a syntax error, which the caller finds when it parses the file
 		_ = root.Decode(&meta)
 	}
 	return meta != v1alpha4.TypeMeta{}
@@ -50,7 +50,7 @@ func Parse(name string, data []byte, image string) (*v1alpha4.Cluster, error) {
 		}
 		address := c.Networking.APIServerAddress
 		v1alpha4.SetDefaultsCluster(c)
-		c.Networking.APIServerAddress = address // undo kind's default: for IPv6 it is ::1, which some machines lack
+		c.Networking.APIServerAddress = address // undo kind's default address, because for IPv6 it is ::1, which some machines lack
 		if err = resolveAndValidate(c); err != nil {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
@@ -113,7 +113,7 @@ func resolveAndValidate(c *v1alpha4.Cluster) error {
 		}
 	}
 	patches, _ := PatchesOf(c, &c.Nodes[first]) // checkNode has already reported any error
-	return errors.Join(append(problems, resolveSubnets(&c.Networking, patches), resolveProxyMode(&c.Networking, patches), checkPorts(c))...)
+	return errors.Join(append(problems, resolveSubnets(&c.Networking, patches), resolveProxyMode(&c.Networking, patches), checkHostPorts(c))...)
 }
 
 func checkNode(c *v1alpha4.Cluster, n *v1alpha4.Node) error {

@@ -34,7 +34,7 @@ type Patches struct {
 	appliedPatches []map[string]any // in the order of application
 }
 
-// PatchesOf returns the patches of n, which points into c.Nodes.
+// PatchesOf returns the kubeadm patches that apply to node n. n must point to an element of c.Nodes.
 func PatchesOf(c *v1alpha4.Cluster, n *v1alpha4.Node) (Patches, error) {
 	p := Patches{Registration: JoinConfiguration}
 	if i := slices.IndexFunc(c.Nodes, func(n v1alpha4.Node) bool { return n.Role == v1alpha4.ControlPlaneRole }); i >= 0 && n == &c.Nodes[i] {

@@ -53,7 +53,7 @@ func HostPorts(c *v1alpha4.Cluster) (ports []HostPort) {
 	return ports
 }
 
-func checkPorts(c *v1alpha4.Cluster) error {
+func checkHostPorts(c *v1alpha4.Cluster) error {
 	for i, m := range portMappings(c) {
 		if _, err := netip.ParseAddr(m.ListenAddress); err != nil {
 			field := "extraPortMappings: listenAddress"
