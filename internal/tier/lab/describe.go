@@ -36,7 +36,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	if programs.HasServiceController(l.Binaries) {
 		d.Declarations[spec.LoadBalancers] = "service-controller"
 		d.LoadBalancer.SingleAddressPool = map[string]string{candidate.SingleAddressPoolAnnotation: "true"}
-	} else if !l.Binaries.Lacks(programs.ServiceController) { // if its build failed, declare nothing, so that the load balancer checks are reported as not tested
+	} else if !l.Binaries.Lacks(programs.ServiceController) { // if the controller failed to build, declare nothing, so that its checks count as not tested
 		d.Declarations[spec.LoadBalancers] = "none"
 	}
 	if isolation.InGuest() {
@@ -64,7 +64,7 @@ func (l *Lab) describeDataPlane(d *candidate.Description) {
 	if err != nil { // the error is reported later, when the nodes fail to start
 		return
 	}
-	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // record the content, since the file may change later
+	if changes, err := candidate.KubeProxyChanges(l.Proxy.Configuration); err == nil { // record the settings, not the file name, because the file may change later
 		if encoded, err := json.Marshal(changes); err == nil {
 			d.Components["proxy"] += " with " + string(encoded)
 		}

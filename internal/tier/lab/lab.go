@@ -59,7 +59,8 @@ func (o *Options) Components() []programs.Component {
 	c := slices.DeleteFunc(slices.Clone(programs.ControlPlaneComponents), func(c programs.Component) bool {
 		return c == programs.Etcd && o.Servers.EtcdCommand != "" || c == programs.APIServer && o.Servers.APIServerCommand != ""
 	})
-	// A lab without nodes needs kube-controller-manager for the ServiceCIDR controller. Requiring it keeps results independent of the cache.
+	// Even a lab without nodes needs kube-controller-manager, for the ServiceCIDR controller. If it were optional, the results would depend
+	// on whether the cache happens to hold it.
 	if o.DataPlane || o.Controllers != "" || o.BinDir == "" && o.Servers.APIServerCommand == "" {
 		c = append(c, programs.ControllerManager)
 	}
@@ -92,7 +93,7 @@ type Lab struct {
 	World      *dataplane.World
 	clusterErr error
 
-	onExitMu         sync.Mutex // guards onUnexpectedExit
+	onExitMu         sync.Mutex
 	onUnexpectedExit func(Log)
 
 	mu     sync.Mutex // guards the fields below
@@ -251,7 +252,8 @@ func (l *Lab) start(ctx context.Context, r apiservers.Ranges) (apiservers.Server
 	return s, nil
 }
 
-// ensureEtcd starts etcd unless it is running. If an earlier etcd died, the pool notices that its API servers are unusable.
+// ensureEtcd starts etcd unless it is running. API servers that used an earlier etcd need no cleanup here, because the pool detects that
+// they are unusable.
 func (l *Lab) ensureEtcd(ctx context.Context) (*controlplane.Etcd, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,7 +22,7 @@ import (
 // newFakeLab returns a lab of fake programs, with its own temporary directory.
 func newFakeLab(t *testing.T) *Lab {
 	t.Helper()
-	folder := fakes.Install(t, "etcd", "kube-apiserver") // must run before TMPDIR is changed
+	folder := fakes.Install(t, "etcd", "kube-apiserver") // call this before changing TMPDIR, to keep the programs out of the new directory
 	// The path of t.TempDir is too long to hold a Unix socket.
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)

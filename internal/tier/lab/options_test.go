@@ -39,7 +39,7 @@ func TestComponentsOfALab(t *testing.T) {
 	}{
 		"with nodes":                 {Options{DataPlane: true}, true},
 		"with a proxy of its own":    {Options{DataPlane: true, Proxy: dataplane.ProxyOptions{Command: "proxy"}}, true},
-		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // optional in the user's directory
+		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // CoreDNS is optional if the user supplies BinDir
 		"with a control plane alone": {Options{}, false},
 	} {
 		if got := slices.Contains(c.options.Components(), programs.CoreDNS); got != c.want {
@@ -54,7 +54,7 @@ func TestServiceControllerIsBuiltForLabsWithNodes(t *testing.T) {
 		want    bool
 	}{
 		"with nodes":                 {Options{DataPlane: true}, true},
-		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // optional in the user's directory
+		"of a folder":                {Options{DataPlane: true, BinDir: "bin"}, false}, // the service controller is optional if the user supplies BinDir
 		"with a control plane alone": {Options{}, false},
 	} {
 		if got := slices.Contains(c.options.Components(), programs.ServiceController); got != c.want {

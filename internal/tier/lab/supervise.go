@@ -7,7 +7,7 @@ import (
 
 // Crashed implements runner.Supervisor.
 func (l *Lab) Crashed() error {
-	if !l.clusterMu.TryLock() { // clusterMu is held while the nodes start
+	if !l.clusterMu.TryLock() { // do not block while the nodes are starting, which holds the lock
 		return nil
 	}
 	defer l.clusterMu.Unlock()
@@ -17,7 +17,7 @@ func (l *Lab) Crashed() error {
 	return l.World.Crashed()
 }
 
-// Latency implements runner.Supervisor. The lab sees a child process exit at once, so a crash shows within about one proxy sync.
+// Latency implements runner.Supervisor. It returns the time until a crash is noticed. The lab sees exits at once, so that is about one proxy sync.
 func (*Lab) Latency() time.Duration { return time.Second }
 
 // Recover implements runner.Supervisor.

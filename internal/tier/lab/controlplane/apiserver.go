@@ -44,8 +44,8 @@ type APIServer struct {
 	restarting bool // the process is down on purpose
 }
 
-// advertiseAddress returns an address for the endpoints of the "kubernetes" Service, from a documentation range (RFC 5737, RFC
-// 3849). kube-apiserver rejects loopback addresses, and cannot pick an address itself on a machine without a default route.
+// advertiseAddress returns a documentation address (RFC 5737, RFC 3849) for the endpoints of the "kubernetes" Service. kube-apiserver rejects
+// a loopback address, and cannot pick an address itself on a machine without a default route.
 func advertiseAddress(primary netip.Prefix) string {
 	if primary.Addr().Is6() {
 		return "2001:db8::1"
@@ -180,14 +180,14 @@ func (s *APIServer) Args() []string {
 		"--profiling=false",
 		"--v=1",
 	)
-	if s.Reach.IsValid() { // node names do not resolve in DNS
+	if s.Reach.IsValid() { // make the API server reach kubelets by IP, because node names do not resolve
 		flags = append(flags, "--kubelet-preferred-address-types=InternalIP")
 	}
 	userFlags := s.Binaries.Servers.APIServerFlags
 	return slices.Concat(flags, apiservers.GateFlags(s.Version.Minor, s.featureGates, userFlags), userFlags)
 }
 
-// waitUntilUsable waits until the server is usable, and runs onWritable concurrently. It kills the server if either fails.
+// waitUntilUsable waits until the server is usable, and runs onWritable concurrently. It kills the server if the wait or the callback fails.
 func (s *APIServer) waitUntilUsable(ctx context.Context, onWritable func(*APIServer) error) error {
 	served := make(chan error, 1)
 	go func() {

@@ -67,7 +67,7 @@ type balancerTarget struct {
 	to      netip.AddrPort
 }
 
-// healthCheckNodePort returns spec.healthCheckNodePort of the Service whose load balancer has address, or 0 if there is none.
+// healthCheckNodePort returns spec.healthCheckNodePort of the Service with the given load balancer IP, or 0 if there is none.
 func (d *dataPlane) healthCheckNodePort(ctx context.Context, address netip.Addr) (int, error) {
 	services, err := d.cluster.Api.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 // Controllers manages the cluster's kube-controller-manager, which a check may stop for a while. It is safe for concurrent use.
 type Controllers struct {
 	mu              sync.Mutex
-	controllerNames string // the comma-separated controller names
+	controllerNames string
 	process         *process.Process
 	startCount      int
-	stoppedByCheck  bool // a check has stopped the process
+	stoppedByCheck  bool
 }
 
 func (c *Controllers) start(w *World, names string) error {
@@ -75,7 +75,7 @@ func (c *Controllers) Process() *process.Process {
 
 // StopControllers implements candidate.ControllerOwner.
 func (d *dataPlane) StopControllers(context.Context) error {
-	d.stoppedControllers.Store(true)
+	d.hasStoppedControllers.Store(true)
 	return d.cluster.Controllers.setRunning(d.cluster, false)
 }
 

@@ -55,7 +55,7 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 			w.Stop()
 		}
 	}()
-	if err := checkNAT(p.Proxy, iptablesWorks, legacyIPTablesWorks); err != nil {
+	if err := checkNATTableAvailable(p.Proxy, iptablesWorks, legacyIPTablesWorks); err != nil {
 		return nil, err
 	}
 	if w.Path, err = prepareProxySearchPath(p.Dir); err != nil {
@@ -65,10 +65,10 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 		return nil, err
 	}
 	w.fabric.PodInterfaces = p.Proxy.PodInterfaces
-	if p.Proxy.Command != "" { // only a custom proxy may attach eBPF programs to cgroups
+	if p.Proxy.Command != "" { // kube-proxy needs no cgroups, but a custom proxy may attach eBPF programs to them
 		w.fabric.NodeCgroups = true
 	}
-	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // ignore missing nft and iptables: a custom proxy may need neither
+	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // ignore whether the rules were installed: a machine with a custom proxy may have neither nft nor iptables
 		return nil, err
 	}
 	gateway := w.fabric.Gateway(c.Ranges.Primary.Addr().Is6()) // the advertised address must be in the primary Service IP family
@@ -82,7 +82,7 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// Unlike proxies, the controllers exit at once if the API server is not ready, so they start after the API server is ready.
+	// Start the controllers only now, because unlike the proxies they exit if the API server is not ready.
 	if err := w.Controllers.start(w, c.Controllers); err != nil {
 		return nil, err
 	}
@@ -231,7 +231,7 @@ type dataPlane struct {
 	mu         sync.Mutex
 	addedNodes map[string]*Node // keyed by name; nil once the lease is released
 
-	stoppedControllers atomic.Bool
+	hasStoppedControllers atomic.Bool
 }
 
 var _ candidate.DataPlane = (*dataPlane)(nil)
@@ -245,8 +245,8 @@ func (d *dataPlane) Nodes() []candidate.Node {
 	return out
 }
 
-// Alive implements candidate.Living. On a node that the check added, kube-proxy may exit without this being an error,
-// because the check can cause that. A crash, or any exit of a custom proxy, is always an error.
+// Alive implements candidate.Living. A check may make kube-proxy exit on a node that the check added, so such an exit is not an error. A
+// crash, or any exit of a custom proxy, is always an error.
 func (d *dataPlane) Alive(context.Context) error {
 	if err := d.cluster.Alive(); err != nil {
 		return err
@@ -282,8 +282,8 @@ func (d *dataPlane) Release() {
 	d.addedNodes = nil
 	d.mu.Unlock()
 	d.prober.Close()
-	if d.stoppedControllers.Load() {
-		_ = d.cluster.Controllers.setRunning(d.cluster, true) // Alive reports a failed start to the next check
+	if d.hasStoppedControllers.Load() {
+		_ = d.cluster.Controllers.setRunning(d.cluster, true) // if the start fails, Controllers.Alive reports that to the next check
 	}
 	for _, p := range lent {
 		d.cluster.idleClientPods.Return(p.Node, p)

@@ -26,5 +26,5 @@ func (*World) Stop() {}
 // Crashed returns nil: nothing runs.
 func (*World) Crashed() error { return nil }
 
-// Recover is never called, because nothing crashes.
+// Recover is never called, because Crashed always returns nil on this system.
 func (*World) Recover(context.Context, string) error { return errors.ErrUnsupported }

@@ -39,7 +39,7 @@ func (d *dataPlane) Diagnose(ctx context.Context, to netip.AddrPort) (string, er
 		nodes = d.cluster.Shared
 	}
 	for _, n := range nodes {
-		rules, err := n.run(ctx, printRulesScript(to, svc))
+		rules, err := n.runScript(ctx, printRulesScript(to, svc))
 		if err != nil {
 			rules += fmt.Sprintf("(%v)\n", err)
 		}

@@ -32,15 +32,15 @@ func (d *dataPlane) Interfere(ctx context.Context, name string, what candidate.I
 	if script == "" {
 		return fmt.Errorf("unknown interference %q", what)
 	}
-	out, err := n.run(ctx, script)
+	out, err := n.runScript(ctx, script)
 	if err != nil {
 		return fmt.Errorf("%s on %s: %w: %s", what, name, err, strings.TrimSpace(out))
 	}
 	return nil
 }
 
-// run runs a shell script in the namespace of the node and returns what it prints.
-func (n *Node) run(ctx context.Context, script string) (string, error) {
+// runScript runs a shell script in the namespace of the node and returns what it prints.
+func (n *Node) runScript(ctx context.Context, script string) (string, error) {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", script)
 	cmd.Env = append(process.ServerEnvironment(), n.environment()...)
 	var out strings.Builder

@@ -15,10 +15,10 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// prepareProxySearchPath returns the PATH for proxies. In three cases the PATH makes iptables run iptables-legacy, if that works.
-// First, in a user namespace iptables-nft sends all changes in one message, which cannot exceed net.core.wmem_default and
-// overflows at about fifty Services. Second, some kernels, such as Debian's user-mode-linux, lack the nftables tables that
-// iptables-nft needs. Third, in any User-mode Linux guest, iptables-nft takes twice as long.
+// prepareProxySearchPath returns the PATH for proxies. In three cases, that PATH selects iptables-legacy, provided that it works. First, in a
+// user namespace, iptables-nft fails at about fifty Services, because its single netlink message exceeds net.core.wmem_default. Second, some
+// kernels, such as Debian's user-mode-linux, lack the nftables tables that iptables-nft needs. Third, in any User-mode Linux guest,
+// iptables-nft takes twice as long.
 func prepareProxySearchPath(d *process.RunDir) (string, error) {
 	if !inUserNamespace() && !isolation.InGuest() && iptablesWorks() || !legacyIPTablesWorks() {
 		return process.SystemPath, nil
@@ -37,9 +37,9 @@ func prepareProxySearchPath(d *process.RunDir) (string, error) {
 	return dir + ":" + process.SystemPath, errors.Join(errs...)
 }
 
-// checkNAT returns an error if kube-proxy needs iptables, but no iptables backend has a nat table. In IPVS mode,
+// checkNATTableAvailable returns an error if kube-proxy needs iptables, but no iptables backend has a nat table. In IPVS mode,
 // kube-proxy would start anyway, and forward traffic without masquerading it.
-func checkNAT(o ProxyOptions, backends ...func() bool) error {
+func checkNATTableAvailable(o ProxyOptions, backends ...func() bool) error {
 	if o.Command != "" || o.Mode == candidate.NFTables || slices.ContainsFunc(backends, func(works func() bool) bool { return works() }) {
 		return nil
 	}

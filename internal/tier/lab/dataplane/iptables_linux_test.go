@@ -17,7 +17,7 @@ func TestAKernelWithoutNATIsRefusedOnlyIfKubeProxyNeedsIt(t *testing.T) {
 		{proxy: ProxyOptions{Mode: candidate.NFTables}},
 		{proxy: ProxyOptions{Command: "another-proxy"}},
 	} {
-		if err := checkNAT(c.proxy, func() bool { return false }, func() bool { return c.legacy }); (err != nil) != c.refused {
+		if err := checkNATTableAvailable(c.proxy, func() bool { return false }, func() bool { return c.legacy }); (err != nil) != c.refused {
 			t.Errorf("%+v: error %v", c, err)
 		}
 	}

@@ -82,9 +82,9 @@ func CheckPrograms(o ProxyOptions) error {
 	return nil
 }
 
-// The values of kube-proxy's minSyncPeriod. They are short because a check waits for each change, but long enough to leave CPU time
-// for other nodes while hundreds of Services change. Every proxy sees the changes of all checks, so a proxy that serves only one
-// check syncs less often. In a User-mode Linux guest an IPVS sync takes seconds, because it runs a program for each ipset change.
+// The values of kube-proxy's minSyncPeriod. They are short, because checks wait for each sync, but leave CPU time for the other nodes. A proxy
+// on a node that one check added syncs less often, because it still processes the changes of all checks. In a User-mode Linux guest an IPVS
+// sync takes seconds, because it runs a program for each ipset change.
 const (
 	sharedSyncPeriod    = "500ms"
 	addedNodeSyncPeriod = "1s"
@@ -124,7 +124,7 @@ func kubeProxyConfiguration(node, kubeconfig string, o ProxyOptions, pods []neti
 		mergeMaps(config, changes)
 	}
 	period := addedNodeSyncPeriod
-	if isolation.InGuest() && p.SyncPeriod == "" { // kube-proxy rejects a minSyncPeriod above syncPeriod
+	if isolation.InGuest() && p.SyncPeriod == "" { // if the check sets SyncPeriod, the guest's long minSyncPeriod could exceed it, which kube-proxy rejects
 		period = guestSyncPeriod
 	}
 	ownproxy.Configure(config, o.Mode, period, p)

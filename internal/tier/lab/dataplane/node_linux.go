@@ -73,8 +73,8 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 	return n, n.setZoneLabel(ctx)
 }
 
-// setZoneLabel sets the zone label of a shared node. Call it after the proxy has started, which is when a cloud provider sets the
-// label. kube-proxy may miss a label that exists before it starts; see the known deviations of proxy-topology-hints-used.
+// setZoneLabel sets the zone label of a shared node. Call it after the proxy has started, as a cloud provider would, because kube-proxy may
+// miss a label that exists earlier (see the known deviations of the check proxy-topology-hints-used).
 func (n *Node) setZoneLabel(ctx context.Context) error {
 	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, n.zone)
 	err := candidate.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
@@ -91,7 +91,7 @@ func (n *Node) createObject(ctx context.Context) error {
 			corev1.LabelHostname: n.Name, corev1.LabelOSStable: "linux",
 		}},
 	}
-	if n.cluster.startupDone { // a ready node without a zone, however briefly, removes the topology hints of all Services
+	if n.cluster.startupDone { // set the zone at creation, because one ready node without a zone removes the topology hints of all Services
 		object.Labels[corev1.LabelTopologyZone] = n.zone
 	}
 	for _, r := range n.network.PodRanges {
@@ -263,7 +263,7 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 		if response, err := client.Do(request); err == nil {
 			text, err := io.ReadAll(response.Body)
 			response.Body.Close()
-			if err == nil && hasSynced(string(text)) {
+			if err == nil && metricsShowSync(string(text)) {
 				return nil
 			}
 		}
@@ -277,7 +277,7 @@ func (n *Node) WaitFirstSync(ctx context.Context) error {
 	}
 }
 
-func hasSynced(metrics string) bool {
+func metricsShowSync(metrics string) bool {
 	synced := false
 	for line := range strings.Lines(metrics) {
 		if !strings.HasPrefix(line, lastSyncMetricName) {

@@ -12,7 +12,7 @@ func TestASyncIsReadFromMetrics(t *testing.T) {
 		lastSyncMetricName + `{ip_family="IPv4"} 1.7637e+09` + "\n" + lastSyncMetricName + `{ip_family="IPv6"} 3`: true,
 		lastSyncMetricName + " soon\n": false,
 	} {
-		if got := hasSynced(text); got != want {
+		if got := metricsShowSync(text); got != want {
 			t.Errorf("%q: %t", text, got)
 		}
 	}

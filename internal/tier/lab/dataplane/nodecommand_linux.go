@@ -116,7 +116,6 @@ func (n *Node) tearDownPod(p *pod) {
 	}
 }
 
-// expandPlaceholders expands the pod's placeholders in a command.
 func (p *pod) expandPlaceholders(command string) string {
 	return process.Fill(command, "{pod-interface}", p.network.Interface(), "{pod-namespace}", p.Namespace, "{pod-name}", p.Name)
 }

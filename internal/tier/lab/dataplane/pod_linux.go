@@ -211,7 +211,6 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 const gracePeriodSeconds = 3600
 
 // errNoKubelet is returned for operations that need a kubelet. Lab pods are only network namespaces, without containers or probes.
-
 var errNoKubelet = candidate.Unavailable("lab pods are not run by a kubelet")
 
 // AnswerReadiness implements candidate.DataPlane.

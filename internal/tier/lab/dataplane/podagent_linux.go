@@ -123,7 +123,7 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 	case object.Status.Phase == corev1.PodSucceeded || object.Status.Phase == corev1.PodFailed:
 		return a.stopPod(key)
 	case p == nil:
-		if p, err = a.start(object); err != nil {
+		if p, err = a.startAndRecordPod(object); err != nil {
 			return err
 		}
 	}
@@ -171,7 +171,7 @@ func (a *podAgent) node(name string) *Node {
 	return nil
 }
 
-func (a *podAgent) start(object *corev1.Pod) (*agentPod, error) {
+func (a *podAgent) startAndRecordPod(object *corev1.Pod) (*agentPod, error) {
 	n := a.node(object.Spec.NodeName)
 	started, err := n.startPod(candidate.Pod{
 		PodName: candidate.PodName{Namespace: object.Namespace, Name: object.Name}, Node: n.Name, HostNetwork: object.Spec.HostNetwork, Ports: listenPorts(&object.Spec),
@@ -190,7 +190,7 @@ func (a *podAgent) stopPod(key string) error {
 		return nil
 	}
 	delete(a.pods, key)
-	err := a.writePlaces() // update the list before stop frees the pod's file descriptor for reuse
+	err := a.writePlaces() // remove the pod from the places file first, because p.stop frees the listed file descriptor for reuse
 	p.stop()
 	return err
 }
@@ -295,12 +295,12 @@ func listenPorts(spec *corev1.PodSpec) []candidate.PodPort {
 	return ports
 }
 
-// clientsNamespace holds the shared client pods that a persistent lab lends to runs.
-const clientsNamespace = "conformance-clients"
+// clientPodsNamespaceName holds the shared client pods that a persistent lab lends to runs.
+const clientPodsNamespaceName = "conformance-clients"
 
 // MakeClientsNamespace creates a namespace for the shared client pods, to keep them out of the user's namespaces.
 func (w *World) MakeClientsNamespace(ctx context.Context) error {
-	w.clientPodNamespace = clientsNamespace
-	_, err := candidate.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientsNamespace}})
+	w.clientPodNamespace = clientPodsNamespaceName
+	_, err := candidate.Create(ctx, w.Api.CoreV1().Namespaces(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: clientPodsNamespaceName}})
 	return err
 }

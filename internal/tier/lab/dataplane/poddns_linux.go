@@ -21,8 +21,8 @@ import (
 
 // The namespace and name of the cluster DNS Service, as in kubeadm (cmd/kubeadm/app/phases/addons/dns/manifests.go).
 const (
-	dnsNamespace = metav1.NamespaceSystem
-	dnsService   = "kube-dns"
+	dnsNamespace   = metav1.NamespaceSystem
+	dnsServiceName = "kube-dns"
 	// dnsClusterIPOffset is the offset of the DNS Service's cluster IP in the Service CIDR, if the CIDR is large enough (GetDNSIP in
 	// cmd/kubeadm/app/constants/constants.go).
 	dnsClusterIPOffset = 10
@@ -48,7 +48,7 @@ func (w *World) GiveDNS(ctx context.Context) error {
 func (w *World) createDNSService(ctx context.Context) (string, error) {
 	udp, tcp := corev1.ProtocolUDP, corev1.ProtocolTCP
 	service := &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Name: dnsService, Namespace: dnsNamespace},
+		ObjectMeta: metav1.ObjectMeta{Name: dnsServiceName, Namespace: dnsNamespace},
 		Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{
 			{Name: "dns", Protocol: udp, Port: programs.DNSPort, TargetPort: intstr.FromInt32(programs.DNSPort)},
 			{Name: "dns-tcp", Protocol: tcp, Port: programs.DNSPort, TargetPort: intstr.FromInt32(programs.DNSPort)},
@@ -59,7 +59,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	for range dnsClusterIPOffset {
 		address = address.Next()
 	}
-	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range cannot be allocated
+	if beyond := address.Next(); r.Contains(beyond) { // the last address of a range cannot be allocated, so in a small range let the server choose
 		service.Spec.ClusterIP = address.String()
 	}
 	created, err := candidate.Create(ctx, w.Api.CoreV1().Services(dnsNamespace), service)
@@ -73,7 +73,7 @@ func (w *World) createDNSService(ctx context.Context) (string, error) {
 	port := int32(programs.DNSPort)
 	names := []string{"dns", "dns-tcp"}
 	_, err = candidate.Create(ctx, w.Api.DiscoveryV1().EndpointSlices(dnsNamespace), &discoveryv1.EndpointSlice{
-		ObjectMeta:  metav1.ObjectMeta{Name: dnsService, Namespace: dnsNamespace, Labels: map[string]string{discoveryv1.LabelServiceName: dnsService}},
+		ObjectMeta:  metav1.ObjectMeta{Name: dnsServiceName, Namespace: dnsNamespace, Labels: map[string]string{discoveryv1.LabelServiceName: dnsServiceName}},
 		AddressType: family,
 		Endpoints:   []discoveryv1.Endpoint{{Addresses: []string{w.Server.Reach.String()}, Conditions: discoveryv1.EndpointConditions{Ready: &yes}}},
 		Ports: []discoveryv1.EndpointPort{
@@ -106,7 +106,7 @@ func mountResolvConf(resolvPath, sourcePath, content string) error {
 		}
 		if _, err := os.Stat(target); errors.Is(err, fs.ErrNotExist) {
 			if !strings.HasPrefix(target, "/run/") {
-				return nil // creating the target would change the host
+				return nil // the target is outside the private /run, so creating it would change the host
 			}
 			if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 				return fmt.Errorf("create the target of symlink %s: %w", resolvPath, err)

@@ -7,12 +7,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/apiservers"
 )
 
-// Crashed describes the crash of a component that watches Services for all checks, or returns nil.
+// Crashed returns an error if a shared component that watches Services, such as a proxy or CoreDNS, has crashed.
 func (w *World) Crashed() error {
-	if w.Server.Alive() != nil { // if the API server is down, the other components are not at fault
+	if w.Server.Alive() != nil { // if the API server is down, do not blame the other components
 		return nil // Alive reports the API server's exit to the checks
 	}
-	if w.dns.mu.TryLock() { // the lock is held while CoreDNS starts
+	if w.dns.mu.TryLock() { // do not block while CoreDNS is starting, which holds the lock
 		defer w.dns.mu.Unlock()
 		if p := w.dns.process; p != nil && p.Died() {
 			return p.DiedError()

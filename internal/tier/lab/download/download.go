@@ -31,14 +31,13 @@ type Client struct {
 	stallTimeout      time.Duration // an attempt is canceled after this long without data
 }
 
-// The limits and timings of one download.
 const (
 	// maxAttempts is how many times in a row a download may fail without advancing by at least minProgressBytes.
 	maxAttempts      = 5
 	minProgressBytes = 1 << 20
-	// maxFileBytes exceeds the size of any binary that the lab downloads.
+	// maxFileBytes limits the size of a download. Every binary that the lab needs is smaller.
 	maxFileBytes = 1 << 30
-	// maxTextBytes exceeds the size of any checksum list.
+	// maxTextBytes limits the size of a text download. Every checksum list is smaller.
 	maxTextBytes = 1 << 20
 
 	firstRetryDelay     = 500 * time.Millisecond

@@ -23,7 +23,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-// testFile is the file that the test server serves.
 var testFile = func() []byte {
 	b := make([]byte, 300_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
@@ -84,7 +83,7 @@ func mustParseURL(t *testing.T, s string) *url.URL {
 	return u
 }
 
-// downloadTestFile downloads the test file to a new file, that starts out with initialContent, and returns the file's path.
+// downloadTestFile writes initialContent, unless it is nil, to a new file, and downloads the test file into it. It returns the file's path.
 func downloadTestFile(t *testing.T, c *Client, s *fileServer, initialContent []byte) (string, *Transfer, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")

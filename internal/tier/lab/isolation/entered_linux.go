@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dieWithParent makes the kernel kill a process started by standing.Enter when its parent exits.
+// dieWithParent makes the kernel kill this process when its parent exits, if the parent started it with standing.Enter.
 func dieWithParent() error {
 	if !Entered() {
 		return nil

@@ -43,9 +43,9 @@ func InGuest() bool { return os.Getenv(Variable) == guestMode }
 // guestMemoryMiB is the guest's memory limit in MiB. Only the pages that it touches use host memory.
 const guestMemoryMiB = 6144
 
-// guestGoEnv limits the memory of Go programs in the guest, unless the user sets these variables. user-mode-linux maps
-// each page of a process separately, and kills a process that reaches the host's vm.max_map_count. The default limit
-// equals 256 MiB of pages, which an API server reached after about 170 checks.
+// guestGoEnv limits the memory of Go programs in the guest, unless the user sets these variables. User-mode Linux needs one host mapping per
+// page, and kills a process that reaches vm.max_map_count. By default that happens at 256 MiB, which an API server would reach after about 170
+// checks.
 var guestGoEnv = map[string]string{"GOGC": "50", "GOMEMLIMIT": "150MiB"}
 
 // guestJob is the command to run in the guest. It is passed in a file that host and guest both see.
@@ -87,7 +87,7 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	cmd := exec.Command(kernel, fmt.Sprintf("mem=%dM", guestMemoryMiB), "seccomp=auto", "root=/dev/root", "rootfstype=hostfs", "rootflags=/", "rw", "quiet", "loglevel=1",
 		"hostname=guest", "con=null", "con0=fd:0,fd:1", "init="+self, "--", guestInitArg, filepath.Join(scratchDir, "job.json"))
 	cmd.Env = append(os.Environ(), "TMPDIR="+guestMemoryDir(scratchDir))
-	// The console also takes input: the guest treats any line as Ctrl-C.
+	// To interrupt the guest, this process writes a line to its console.
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return 0, err
@@ -122,9 +122,9 @@ func RunInGuest(signals <-chan os.Signal) (code int, err error) {
 	return code, nil
 }
 
-// startPinnedToOneCPU starts a process that is pinned, with its children, to one host CPU. On every guest system call, one
-// host process hands over to another, so two never run at once. A handover across CPUs takes about three times as long
-// on an idle host, and thirty times as long on a busy host.
+// startPinnedToOneCPU starts the guest kernel and its children on a single host CPU. This loses no parallelism, because each guest system call
+// switches between two host processes that never run at once. A switch across CPUs takes about three times as long on an idle host, and thirty
+// times as long on a busy host.
 func startPinnedToOneCPU(start func() error) error {
 	var all, one unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &all); err != nil {
@@ -194,7 +194,7 @@ func isTerminal(f *os.File) bool {
 // GuestMain acts as init if this is a guest's first process: it prepares the system, runs the job, saves the exit code
 // and powers off. In any other process it does nothing.
 func GuestMain() {
-	// The kernel also passes init the command line words that it does not recognize, so search for the command.
+	// The kernel passes its unrecognized boot parameters to init as extra arguments, so guestInitArg can be at any position.
 	i := slices.Index(os.Args, guestInitArg)
 	if os.Getpid() != 1 || i < 0 || i+1 >= len(os.Args) {
 		return

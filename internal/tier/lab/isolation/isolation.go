@@ -1,5 +1,5 @@
-// Package isolation re-executes this program where it can build nodes: in new namespaces (Isolate), or in user-mode-linux if the kernel
-// lacks IPVS (RunInGuest).
+// Package isolation re-executes this program in an environment that allows it to create nodes: in new Linux namespaces (Isolate), or in a
+// User-mode Linux virtual machine if the kernel lacks IPVS (RunInGuest).
 package isolation
 
 import "github.com/service-conformance/conformance/internal/tier/lab/process"

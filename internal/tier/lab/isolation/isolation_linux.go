@@ -24,7 +24,7 @@ const Variable = "CONFORMANCE_LAB_ISOLATED"
 // StayMark is the value of CONFORMANCE_LAB_ISOLATED in the daemon of a persistent lab.
 const StayMark = "stay"
 
-// isolationTestMode is the value of CONFORMANCE_LAB_ISOLATED in the process that Works starts to test isolation.
+// isolationTestMode is the value of CONFORMANCE_LAB_ISOLATED in the child process that tests whether namespaces work; see Works.
 const isolationTestMode = "test"
 
 // Isolated reports whether this process runs in network and mount namespaces of its own, where a data plane can be built.
@@ -100,10 +100,10 @@ func Command(args []string, mode string) *exec.Cmd {
 	return cmd
 }
 
-// isolationTestTimeout limits the test process that Works starts. It is long because programs start slowly under load or in User-mode Linux.
+// isolationTestTimeout limits the test whether namespaces work. It is long, because programs start slowly under load or in User-mode Linux.
 const isolationTestTimeout = 5 * time.Minute
 
-// Works tests isolation by building a small network: some systems let a user create namespaces but not configure them.
+// Works returns nil if a lab can be isolated. It builds a small network, because some systems allow creating namespaces but not configuring them.
 func Works() error {
 	ctx, cancel := context.WithTimeout(context.Background(), isolationTestTimeout)
 	defer cancel()
@@ -111,17 +111,17 @@ func Works() error {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	if err := process.OnSpawner(cmd.Start); err != nil {
-		return fmt.Errorf("this user cannot create network namespaces (%w): %s", err, namespaceAdvice(os.Geteuid()))
+		return fmt.Errorf("this user cannot create network namespaces (%w): %s", err, namespacePermissionHint(os.Geteuid()))
 	}
 	stop := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
 	defer stop()
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("this user can create namespaces but cannot configure them (%s): %s", strings.TrimSpace(stderr.String()), namespaceAdvice(os.Geteuid()))
+		return fmt.Errorf("this user can create namespaces but cannot configure them (%s): %s", strings.TrimSpace(stderr.String()), namespacePermissionHint(os.Geteuid()))
 	}
 	return nil
 }
 
-func namespaceAdvice(euid int) string {
+func namespacePermissionHint(euid int) string {
 	if euid == 0 {
 		return "in a container, add the SYS_ADMIN and NET_ADMIN capabilities (docker run --privileged); otherwise check the sysctls user.max_net_namespaces and user.max_mnt_namespaces"
 	}
@@ -129,8 +129,8 @@ func namespaceAdvice(euid int) string {
 		"(sysctls kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
 }
 
-// Prepare finishes setting up an isolated process; main calls it first. It does not return in the test process that Works starts. It
-// does not return in the daemon of a persistent lab either, where it calls runDaemon, and exits with the code that runDaemon returns.
+// Prepare finishes setting up an isolated process; main calls it first. In two kinds of process it exits instead of returning: in the test
+// process of the function Works, and in the daemon of a persistent lab, where it exits with the result of runDaemon.
 func Prepare(runDaemon func(prepared error) (code int)) error {
 	if !Isolated() {
 		return dieWithParent()

@@ -37,8 +37,7 @@ func init() {
 	}
 }
 
-// Every exit code, including 0, must be passed on. A killed child must be reported as an error instead, and its files
-// must be removed.
+// Isolate must return the child's exit code. If the child is killed, Isolate must return an error and remove the child's files.
 func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 	prerequisite.Require(t, Works())
 	program := filepath.Join(fakes.Install(t, "isolating"), "isolating")
@@ -57,10 +56,10 @@ func TestIsolateReturnsHowTheProcessEnded(t *testing.T) {
 
 // Advice to run as root is useless to a user who is already root.
 func TestRootIsNotToldToBecomeRoot(t *testing.T) {
-	if advice := namespaceAdvice(0); strings.Contains(advice, "root") || !strings.Contains(advice, "SYS_ADMIN") {
+	if advice := namespacePermissionHint(0); strings.Contains(advice, "root") || !strings.Contains(advice, "SYS_ADMIN") {
 		t.Errorf("root is told: %s", advice)
 	}
-	if advice := namespaceAdvice(1000); !strings.Contains(advice, "root") {
+	if advice := namespacePermissionHint(1000); !strings.Contains(advice, "root") {
 		t.Errorf("a user is told: %s", advice)
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"runtime"
 )
 
-// Isolated reports whether this process runs in network namespaces of its own.
+// Isolated returns false, because network namespaces need Linux.
 func Isolated() bool { return false }
 
-// Works fails: the nodes of a lab are network namespaces.
+// Works always returns an error, because a lab's nodes need Linux network namespaces.
 func Works() error {
 	return errors.New(runtime.GOOS + " has no network namespaces; the data plane of the lab needs Linux")
 }

@@ -33,7 +33,7 @@ func TestEveryNodeHasACgroup(t *testing.T) {
 	if err == nil {
 		left, err = os.MkdirTemp(own, cgroupPrefix+"*")
 	}
-	if err != nil { // for example without root; nodes must then work without cgroups
+	if err != nil { // this user cannot create cgroups, so the node must work without a cgroup
 		node := must(f.AddNode())(t)
 		defer node.Remove()
 		if path := node.Cgroup(); path != "" {

@@ -59,9 +59,8 @@ type Fabric struct {
 	externalClients map[int]*Outside // the external clients, keyed by the index of their gateway node
 }
 
-// noLinkLocalSysctls stops the kernel from generating IPv6 link-local addresses. Links between pods and nodes need none,
-// because their neighbor entries are static, and every removal of an address makes the kernel scan the whole conntrack
-// table.
+// noLinkLocalSysctls stops the kernel from generating IPv6 link-local addresses. Pods do not need them, because their neighbor entries are
+// static. They would slow down pod deletion, because removing any address makes the kernel scan the whole conntrack table.
 var noLinkLocalSysctls = map[string]string{"net/ipv6/conf/default/addr_gen_mode": "1"}
 
 // commonSysctls apply to every namespace. They lift the rate limits on ICMP errors, which would make some rejections look
@@ -94,7 +93,6 @@ var nodeSysctls = map[string]string{
 	"net/ipv4/conf/default/send_redirects": "0",
 }
 
-// podAndClientSysctls apply to pods and external clients.
 var podAndClientSysctls = map[string]string{
 	"net/ipv6/conf/all/disable_ipv6":     "0",
 	"net/ipv6/conf/default/accept_dad":   "0",
@@ -102,8 +100,8 @@ var podAndClientSysctls = map[string]string{
 	"net/ipv6/conf/all/accept_redirects": "0",
 }
 
-// rootSysctls let the root namespace report an unassigned address as unreachable, in both IP families, whatever the
-// host's sysctls are. Traffic that a node merely forwards must look different from traffic that it drops.
+// rootSysctls make the root namespace report an unassigned address as unreachable in both IP families, regardless of the host's sysctls.
+// Checks can then distinguish traffic that a node forwarded to such an address from traffic that the node dropped.
 var rootSysctls = map[string]string{
 	"net/bridge/bridge-nf-call-iptables":   "0",
 	"net/bridge/bridge-nf-call-ip6tables":  "0",
@@ -185,11 +183,10 @@ func (f *Fabric) Close() error {
 // deleteBridgePort removes a veth pair from the bridge, if it still exists.
 func (f *Fabric) deleteBridgePort(name string) {
 	if l, err := f.rootNamespace.linkByName(name); err == nil {
-		_ = f.rootNamespace.deleteLink(l) // it may be disappearing with its peer's namespace
+		_ = f.rootNamespace.deleteLink(l) // ignore errors: the kernel may be deleting the veth pair with the other namespace
 	}
 }
 
-// bridgePortName returns the name of the node's port on the bridge.
 func (n *Node) bridgePortName() string    { return fmt.Sprintf("node%d", n.index) }
 func (o *Outside) bridgePortName() string { return fmt.Sprintf("outside%d", o.gateway.index) }
 
@@ -273,7 +270,7 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		if err := n.addRoute(n.uplink, defaultRoutePrefixes[i], bridgeAddress(i, rootAddressByte, 1).Addr()); err != nil {
 			return nil, err
 		}
-		if err := f.rootNamespace.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // for ICMP errors; packets for a deleted pod loop until their TTL expires
+		if err := f.rootNamespace.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // this route lets ICMP errors reach pods; packets for a deleted pod loop until their TTL expires
 			return nil, err
 		}
 	}
@@ -337,7 +334,7 @@ func (n *Node) SetSecondary(present bool) error {
 	return errors.Join(errs...)
 }
 
-// CutOff drops all packets from this process's namespace, and so from the API server, to the node, until Reconnect or Remove.
+// CutOff drops all packets from the API server's network namespace to the node, until Reconnect or Remove is called.
 func (n *Node) CutOff() error {
 	n.fabric.mu.Lock()
 	defer n.fabric.mu.Unlock()
@@ -366,7 +363,7 @@ func (n *Node) Disconnect() error {
 					continue
 				}
 				here, there := &net.TCPAddr{IP: s.ID.Source, Port: int(s.ID.SourcePort)}, &net.TCPAddr{IP: s.ID.Destination, Port: int(s.ID.DestinationPort)}
-				if err := netlink.SocketDestroy(here, there); err != nil && !errors.Is(err, unix.ENOENT) { // already closed
+				if err := netlink.SocketDestroy(here, there); err != nil && !errors.Is(err, unix.ENOENT) { // ENOENT means that the connection is already closed
 					return fmt.Errorf("close the connection from %s to %s: %w", here, there, err)
 				}
 			}
@@ -474,8 +471,8 @@ func (p *Pod) Interface() string {
 
 // The range of values for the last byte of a pod's IP address.
 const (
-	firstPodByte   = 2
-	maxPodsPerNode = 253
+	firstPodAddressByte = 2
+	maxPodsPerNode      = 253
 )
 
 // reservePodAddressByte reserves the last byte of a pod's addresses. It goes round-robin, so that an address is reused as late as
@@ -484,7 +481,7 @@ func (n *Node) reservePodAddressByte() (byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for range maxPodsPerNode {
-		i := byte(firstPodByte + n.nextPodOffset%maxPodsPerNode)
+		i := byte(firstPodAddressByte + n.nextPodOffset%maxPodsPerNode)
 		n.nextPodOffset++
 		if !n.usedPodAddressBytes[i] {
 			n.usedPodAddressBytes[i] = true

@@ -11,11 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// uplinkName is the name of the uplink interface in every namespace.
 const uplinkName = "eth0"
 
-// addVethPair creates a veth pair, whose end in n has the given name and whose end in peer is eth0. It brings both ends up. The MAC addresses are fixed
-// to allow static neighbor entries: neighbor discovery takes time and, with IPv6, duplicate address detection.
+// addVethPair connects n and peer with a veth pair, and brings both ends up. The end in n gets the given name, and the other end is eth0.
+// Fixed MAC addresses allow static neighbor entries, which avoid the delays of neighbor discovery and IPv6 duplicate address detection.
 func (n *Namespace) addVethPair(name string, mac net.HardwareAddr, peer *Namespace, peerMAC net.HardwareAddr) (here, there netlink.Link, err error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.HardwareAddr = name, mac

@@ -84,7 +84,7 @@ func runOnLockedThread(f func() error, restore ...func() error) error {
 			lost = b() != nil || lost
 		}
 		if !lost {
-			runtime.UnlockOSThread() // otherwise the runtime ends the thread when this goroutine returns
+			runtime.UnlockOSThread() // a thread that could not be restored stays locked, so the runtime discards it
 		}
 		done <- err
 	}()

@@ -10,8 +10,8 @@ import (
 
 var errNamespaceClosed = errors.New("the network namespace has been removed")
 
-// withNetlink calls f with the namespace's netlink handle, and keeps the handle open meanwhile. Never use the handle directly:
-// once closed, it acts on the calling thread's namespace, where the same index refers to a different interface.
+// withNetlink calls f with the namespace's netlink handle, and keeps the handle open during the call. Never use the handle directly: a closed
+// handle acts on the calling thread's namespace, and so could change an unrelated interface with the same index.
 func (n *Namespace) withNetlink(f func(*netlink.Handle) error) error {
 	n.closeMu.RLock()
 	defer n.closeMu.RUnlock()

@@ -89,7 +89,7 @@ func TestEverybodyReachesEveryPod(t *testing.T) {
 		nodes, pods = append(nodes, n), append(pods, p)
 	}
 	outside := must(f.AddOutside(nodes[1], 3))(t)
-	late := must(f.AddNode())(t) // must get routes to everything that already exists
+	late := must(f.AddNode())(t) // a node that is added later must get routes to the existing pods and clients
 	latePod := must(late.AddPod())(t)
 
 	clients := map[string]struct {
@@ -116,8 +116,8 @@ func TestEverybodyReachesEveryPod(t *testing.T) {
 	}
 }
 
-// The network must treat an unassigned address the same for every client and in both IP families. If it reports the
-// address as unreachable, a check can attribute any drop to a node.
+// Each Surroundings value must give the same result for an unassigned address, from every client and in both IP families. With Unreachable the
+// network drops nothing, so a check can attribute any drop to a node.
 func TestSurroundings(t *testing.T) {
 	for surroundings, wantOutcomes := range map[Surroundings][2]candidate.Outcome{ // for TCP and UDP
 		Unreachable: {{Result: candidate.Unreachable}, {Result: candidate.Unreachable}},
@@ -135,7 +135,7 @@ func TestSurroundings(t *testing.T) {
 			works, err := f.Surround(surroundings, "/usr/sbin:/sbin:/usr/bin:/bin")
 			switch {
 			case err != nil && surroundings != Unreachable:
-				t.Skip(err) // this machine lacks a working nft
+				t.Skip(err) // the other Surroundings need nft, which does not work on this machine
 			case err != nil:
 				t.Fatal(err)
 			case !works:
@@ -164,13 +164,13 @@ func TestSurroundings(t *testing.T) {
 	}
 }
 
-// A pod that is still starting when its check times out is removed after its node.
+// A pod is removed after its node if the check times out while the pod is starting. That must not affect other nodes.
 func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	f := must(NewFabric())(t)
 	defer f.Close()
 	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
 	p := must(n.AddPod())(t)
-	p.veth.Attrs().Index = must(f.rootNamespace.linkByName(other.bridgePortName()))(t).Attrs().Index // indexes are unique only within a namespace
+	p.veth.Attrs().Index = must(f.rootNamespace.linkByName(other.bridgePortName()))(t).Attrs().Index // give the pod's veth the index of the other node's bridge port
 	n.Remove()
 	p.Remove()
 	if _, err := other.linkByName(uplinkName); err != nil {

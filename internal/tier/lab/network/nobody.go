@@ -20,10 +20,9 @@ const sinkInterface = "nowhere"
 // deleteTableScript removes the nftables table that an earlier Fabric of this process may have left.
 const deleteTableScript = "nft delete table inet nobody 2>/dev/null\n"
 
-// rejectScript rejects traffic to unassigned addresses, with nft or else iptables. Without such a rule, the kernel
-// reports a missing route to each peer only once a second, whatever the ICMP rate limits (ip_error in Linux's
-// net/ipv4/route.c).
-const rejectScript = deleteTableScript + `
+// rejectUnassignedScript rejects traffic to unassigned addresses, with nft or else iptables. With only a missing route, the kernel sends
+// each peer only one ICMP error per second, regardless of the ICMP rate limit sysctls (ip_error in Linux's net/ipv4/route.c).
+const rejectUnassignedScript = deleteTableScript + `
 { nft -f - <<-end
 	add table inet nobody
 	add chain inet nobody forward { type filter hook forward priority 0; }
@@ -53,7 +52,7 @@ func labRangesAsNFTSet(family int) string {
 	return strings.Join([]string{PodRanges[family].String(), bridgeCIDRs[family].String(), local}, ", ")
 }
 
-// Surround sets how the network treats unassigned addresses, using the nft or iptables in the search path. It reports
+// Surround sets how the network treats traffic to unassigned addresses. path is the PATH in which to find nft or iptables. The result reports
 // whether the rules were installed. A failure to install them is an error unless s is Unreachable.
 func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
@@ -65,7 +64,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	if err := f.rootNamespace.setLinkUp(sinkInterface); err != nil {
 		return false, err
 	}
-	script := rejectScript
+	script := rejectUnassignedScript
 	if s != Unreachable {
 		port, err := f.startCatchAllListener(s)
 		if err != nil {

@@ -22,7 +22,7 @@ func TestCommandsThatCannotBeStarted(t *testing.T) {
 		"/bin/sh -c 'echo {node}'":     "",
 		"sleep 1":                      "",
 		"if true; then echo; fi":       "",
-		"VARIABLE=1 no-such-program":   "", // only a shell could resolve this
+		"VARIABLE=1 no-such-program":   "", // Startable skips a command that needs a shell to interpret it
 		"$HOME/no-such-program":        "",
 	} {
 		err := Startable(command)

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// environmentOf returns the environment that a process started with. It retries an empty read, which happens briefly
+// readProcessEnvironment returns the environment that a process started with. It retries an empty read, which happens briefly
 // during execve. It does not retry for zombies and kernel threads, which have no executable and always read as empty.
-func environmentOf(pid int) ([]byte, error) {
+func readProcessEnvironment(pid int) ([]byte, error) {
 	const maxReads = 50
 	dir := fmt.Sprintf("/proc/%d", pid)
 	for read := 1; ; read++ {
@@ -53,9 +53,9 @@ func Marked(runDir string) (marked []Identity, err error) {
 		if i.Started, err = StartTime(pid); err != nil {
 			continue // the process has exited
 		}
-		env, err := environmentOf(pid)
+		env, err := readProcessEnvironment(pid)
 		if err != nil || !bytes.Contains(append([]byte{0}, env...), mark) {
-			continue // the process belongs to another user, or not to this lab
+			continue // skip a process that is unreadable or lacks this lab's environment variable
 		}
 		marked = append(marked, i)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/fakes"
 )
 
-// A process that re-executes itself in a loop spends much of its time inside execve.
+// readProcessEnvironment must work while a process is inside execve. The test's script re-executes itself in a loop, so it is there often.
 func TestEnvironmentOfAProcessThatIsBeingStarted(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "again")
 	fakes.Must(t, os.WriteFile(program, []byte("#!/bin/sh\nexec \"$0\"\n"), 0o700))
@@ -22,7 +22,7 @@ func TestEnvironmentOfAProcessThatIsBeingStarted(t *testing.T) {
 		_ = cmd.Wait()
 	}()
 	for attempt := range 500 {
-		env, err := environmentOf(cmd.Process.Pid)
+		env, err := readProcessEnvironment(cmd.Process.Pid)
 		fakes.Must(t, err)
 		if !strings.Contains(string(env), "MARK=there") {
 			t.Fatalf("look %d: %q", attempt, env)

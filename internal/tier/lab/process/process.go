@@ -21,7 +21,7 @@ import (
 type Command struct {
 	Name, Path string
 	Args       []string
-	// Environment is added to ServerEnvironment.
+	// Environment holds variables that the process gets in addition to those from ServerEnvironment.
 	Environment []string
 	// Log is the file that receives stdout and stderr. If it exists, the output is appended.
 	Log string
@@ -73,7 +73,7 @@ func Start(c Command) (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", c.Name, err)
 	}
 	p := &Process{Command: c, PID: cmd.Process.Pid, Done: make(chan struct{}), OS: cmd.Process}
-	p.Started, _ = StartTime(p.PID) // if the start time is unknown, Sweep will just not kill the process
+	p.Started, _ = StartTime(p.PID) // ignore errors: Sweep merely skips a process whose start time is unknown
 	go func() {
 		p.exitErr = cmd.Wait()
 		if s := cmd.ProcessState; s != nil {
@@ -170,7 +170,7 @@ func (p *Process) StartError() error {
 	} {
 		if strings.Contains(err.Error(), text) {
 			p.mu.Lock()
-			p.killed = true // not reported as a crash: the start is retried, or the check does not apply
+			p.killed = true // keep Died false: the caller retries the start, or skips the check
 			p.mu.Unlock()
 			return fmt.Errorf("%w: %w", reason, err)
 		}

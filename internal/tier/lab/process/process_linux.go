@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// spawnerJobs returns a channel whose functions run on one OS thread that never exits. Processes are started on it, because the kernel sends the
-// parent-death signal when the starting thread exits. Other threads do exit, such as those that entered a network namespace.
+// spawnerJobs returns a channel whose functions run on an OS thread that never exits. Child processes start on that thread, because Linux
+// sends Pdeathsig as soon as the starting thread exits. Other threads can exit early, for example after entering a network namespace.
 var spawnerJobs = sync.OnceValue(func() chan<- func() {
 	jobs := make(chan func())
 	go runSpawnerJobs(jobs)
@@ -55,7 +55,7 @@ func SpawnIn(n *network.Namespace) func(*exec.Cmd) error {
 			}
 			err = cmd.Start()
 			if back := leave(); back != nil {
-				panic(fmt.Sprintf("the thread that starts processes cannot leave a network namespace: %v", back)) // all later processes would start in that namespace
+				panic(fmt.Sprintf("the thread that starts processes cannot leave a network namespace: %v", back)) // otherwise all later processes would start in that namespace
 			}
 			return err
 		})
@@ -69,7 +69,7 @@ func StartTime(pid int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// The second field is a name in parentheses that may hold anything.
+	// The second field is the process name in parentheses. The name may contain spaces and ")", so skip to the last ")".
 	i := bytes.LastIndexByte(b, ')')
 	if i < 0 {
 		return "", fmt.Errorf("process %d: no name in its stat file", pid)

@@ -79,7 +79,7 @@ func TestProcessesDieWithTheirParent(t *testing.T) {
 	}
 	for {
 		if now, err := StartTime(pid); err != nil || now != started {
-			return // if the child survives, the test times out
+			return // the child is gone; otherwise the loop runs until the test times out
 		}
 		runtime.Gosched()
 	}

@@ -17,7 +17,7 @@ func cpuTimeOf(pid int) time.Duration {
 	if err != nil {
 		return 0
 	}
-	// The second field is a name in parentheses that may hold anything. The times are fields 14 to 17.
+	// Skip the process name, which may contain spaces and ")". The CPU times are fields 14 to 17 of the file.
 	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
 	if len(fields) < 15 {
 		return 0

@@ -47,7 +47,7 @@ func (i Identity) Alive() bool {
 // Kill kills the process and its group, and waits until it is gone. It does nothing unless the PID's start time still matches.
 func (i Identity) Kill() error { return i.End(processgroup.Kill) }
 
-// End is like Kill, but uses the given function to kill the process.
+// End is like the Kill method, but ends the process by calling the parameter kill.
 func (i Identity) End(kill func(*os.Process) error) error {
 	started, err := StartTime(i.PID)
 	if err != nil || i.Started == "" || started != i.Started {
@@ -80,16 +80,15 @@ type Record struct {
 }
 
 func pidNamespace() string {
-	name, _ := os.Readlink("/proc/self/ns/pid") // only Linux has PID namespaces
+	name, _ := os.Readlink("/proc/self/ns/pid") // fails and returns "" on systems other than Linux
 	return name
 }
 
 // RunDir is the temporary directory of a lab. Its methods are safe for concurrent use.
 type RunDir struct {
-	Path   string
-	mu     sync.Mutex
-	Record Record
-	// everAddedProcesses lists every process ever added, in order.
+	Path               string
+	mu                 sync.Mutex
+	Record             Record
 	everAddedProcesses []*Process
 	// Ended, if set, is called for each process that exits unexpectedly. Set it before adding a process.
 	Ended func(*Process)
@@ -146,7 +145,7 @@ func (d *RunDir) Add(p *Process) error {
 			if !p.Died() {
 				return
 			}
-			_ = p.StartError() // clears Died if a taken port or a feature gate caused the exit
+			_ = p.StartError() // called for its side effect: an exit due to a taken port or a feature gate no longer counts as Died
 			if p.Died() {
 				d.Ended(p)
 			}
@@ -156,7 +155,7 @@ func (d *RunDir) Add(p *Process) error {
 	return d.Write()
 }
 
-// Forget removes a process that has ended from the record.
+// Forget removes an exited process from the directory's record.
 func (d *RunDir) Forget(p *Process) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -249,7 +249,7 @@ func (f *fetcher) namesAndVersions(all []releaseBinary) string {
 	return strings.Join(titles, ", ")
 }
 
-// partialFilePath returns the path of a download. It contains the checksum, so that a partial download is never resumed with another file.
+// partialFilePath returns the path of an unfinished download. The path contains the checksum, so that different files never share a path.
 func (f *fetcher) partialFilePath(p releaseBinary, sum string) string {
 	return filepath.Join(f.partialDir(), string(p.component)+"-"+sum[:16])
 }
@@ -367,7 +367,6 @@ func (f *fetcher) install(ctx context.Context, m *manifest, keep []Component, al
 	return installed, os.RemoveAll(f.partialDir())
 }
 
-// checkProgramVersion runs a program to verify its version.
 func (f *fetcher) checkProgramVersion(ctx context.Context, c Component, program string) error {
 	want, got := f.version.String(), ""
 	var err error

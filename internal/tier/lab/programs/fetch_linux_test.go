@@ -34,7 +34,7 @@ type mirror struct {
 
 	mu       sync.Mutex
 	requests []string // the path and Range header of each request
-	// misbehave, if not nil, may handle a request instead of the mirror.
+	// intercept, if not nil, is called first for each request, and returns true if it has handled the request.
 	intercept func(w http.ResponseWriter, r *http.Request) bool
 }
 
@@ -191,7 +191,7 @@ func TestALabRunsWhatWasFetched(t *testing.T) {
 	}
 }
 
-// A build must keep the binaries that were downloaded.
+// A build must add the missing binaries, and keep the binaries that were downloaded earlier.
 func TestBuildAddsWhatNobodyPublishes(t *testing.T) {
 	m, cache := startMirror(t), t.TempDir()
 	o := m.options(t, cache)

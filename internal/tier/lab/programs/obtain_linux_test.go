@@ -86,7 +86,7 @@ func TestObtainWithoutGoSaysWhichChecksAreLost(t *testing.T) {
 		t.Fatalf("binaries %+v, error %v\n%s", b, err, said)
 	}
 
-	// The process in the lab's namespaces must neither try again nor repeat the warning.
+	// When the lab re-executes itself in new namespaces, Obtain must neither retry the build nor repeat the warning.
 	t.Setenv(isolation.Variable, "1")
 	calls := fakeToolchain(t)
 	if _, said, err = m.obtain(t, cache, dataPlaneComponents, 0); err != nil || said != "" || builds(calls()) > 0 {

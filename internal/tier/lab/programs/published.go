@@ -73,7 +73,6 @@ func ParseSources(mirrors []string) (Sources, error) {
 	return s, nil
 }
 
-// releaseBinary is a downloadable release binary.
 type releaseBinary struct {
 	component    Component
 	baseURL      *url.URL

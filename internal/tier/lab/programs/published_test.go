@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOfficialAddresses pins where the projects publish their programs.
+// TestOfficialAddresses checks the official download URLs of Kubernetes, etcd and CoreDNS.
 func TestOfficialAddresses(t *testing.T) {
 	all := releaseBinaries(OfficialSources(), Version{Minor: 37, Patch: 1}, "v3.7.0", "arm64")
 	var got []string

@@ -34,7 +34,7 @@ func reportedEtcdVersion(ctx context.Context, path string) (string, error) {
 	return "v" + number, nil
 }
 
-// versionTimeout is generous, because a loaded machine can take long to read a binary from disk.
+// versionTimeout limits a program's --version call. It is long, because a loaded machine can be slow to read a binary from disk.
 const versionTimeout = time.Minute
 
 // firstOutputLine runs a program for at most versionTimeout and returns the first line that it prints.

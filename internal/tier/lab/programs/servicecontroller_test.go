@@ -38,7 +38,8 @@ func TestServiceControllerOfAnotherSourceIsNotUsed(t *testing.T) {
 	}
 }
 
-// The source must compile under the old go directive of Kubernetes 1.28. Its imports do not resolve here, so the test compares lists of errors.
+// The source must compile with the Go language version of Kubernetes 1.28. Its imports cannot be resolved here, so some type errors are
+// expected; the old version must cause no additional errors.
 func TestServiceControllerCompilesInTheModuleOfTheOldestRelease(t *testing.T) {
 	typeErrors := func(source, goVersion string) (all []string) {
 		files := token.NewFileSet()

@@ -29,7 +29,7 @@ func goToolFor(ctx context.Context, dir string, v Version, say func(string)) (*g
 		return nil, err
 	}
 	say(fmt.Sprintf("note: building Kubernetes %s with %s, which Go may download, because %s is too old", v, pinned, installed))
-	tool.env = append(tool.env, "GOTOOLCHAIN="+withSwitchMode(pinned, setting))
+	tool.env = append(tool.env, "GOTOOLCHAIN="+withToolchainSwitchMode(pinned, setting))
 	return tool, nil
 }
 
@@ -39,9 +39,9 @@ func isOlderGoMinor(installed, pinned string) bool {
 	return version.IsValid(installed) && version.Compare(version.Lang(installed), version.Lang(pinned)) < 0
 }
 
-// withSwitchMode appends "+auto" or "+path" to toolchain if the GOTOOLCHAIN setting has that mode. Go can then switch to
-// an even newer toolchain, which a future Kubernetes release may need (https://go.dev/doc/toolchain#select).
-func withSwitchMode(toolchain, setting string) string {
+// withToolchainSwitchMode appends "+auto" or "+path" to the toolchain name if the user's GOTOOLCHAIN value allows that kind of toolchain switching. Go
+// can then select a newer toolchain, which a future Kubernetes release may need (https://go.dev/doc/toolchain#select).
+func withToolchainSwitchMode(toolchain, setting string) string {
 	for _, mode := range []string{"auto", "path"} {
 		if setting == mode || strings.HasSuffix(setting, "+"+mode) {
 			return toolchain + "+" + mode

@@ -42,7 +42,7 @@ func TestOlderGo(t *testing.T) {
 
 func TestPinnedToolchainKeepsTheSwitchMode(t *testing.T) {
 	for setting, want := range map[string]string{"local": "", "go1.26.8": "", "auto": "+auto", "go1.26.8+auto": "+auto", "path": "+path"} {
-		if got := withSwitchMode("go1.27.3", setting); got != "go1.27.3"+want {
+		if got := withToolchainSwitchMode("go1.27.3", setting); got != "go1.27.3"+want {
 			t.Errorf("%s: got %s", setting, got)
 		}
 	}

@@ -21,12 +21,12 @@ const (
 	restartProxyPath = "/restart-proxy"
 )
 
-// minAttachNodes is how many nodes a lab needs for traffic checks; see candidate.DataPlane.
-const minAttachNodes = 3
+// minNodesForTrafficChecks is how many nodes a lab needs for traffic checks; see candidate.DataPlane.
+const minNodesForTrafficChecks = 3
 
 // sessionEvent is one JSON line that the lab streams to an attached run until the run disconnects. The first event has URL or Error set.
 type sessionEvent struct {
-	// URL is where the lab serves its candidate API; see package remote.
+	// URL is the address at which the lab serves the candidate.Candidate interface over HTTP; see package remote.
 	URL   string `json:"url,omitempty"`
 	Error string `json:"error,omitempty"`
 	// Ended is the name of the log file of a process that exited unexpectedly. The field How describes that exit.
@@ -34,7 +34,7 @@ type sessionEvent struct {
 	How   string `json:"how,omitempty"`
 }
 
-// Attached is a persistent lab used as the candidate of a run. Even if the run is killed, the lab removes what the run left behind.
+// Attached lets a test run use a persistent lab as the implementation under test. The lab cleans up after the run, even if the run is killed.
 type Attached struct {
 	*remote.Client
 	dir     string // the lab's run directory
@@ -65,7 +65,7 @@ func (a *Attached) readEvents(events *json.Decoder) {
 	}
 }
 
-// OnEnd works like lab.Lab.OnEnd.
+// OnEnd registers f to be called whenever a process of the lab exits unexpectedly.
 func (a *Attached) OnEnd(f func(lab.Log)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -94,8 +94,8 @@ func findAttachableLab(dir, name string) (*Running, error) {
 		return nil, NotUp(dir, name)
 	case len(r.Nodes) == 0:
 		return nil, fmt.Errorf("the lab %q has no nodes (%s): test its API server with --tier cluster --kubeconfig %s", r.Name, r.WithoutNodes, r.Kubeconfig)
-	case len(r.Nodes) < minAttachNodes:
-		return nil, fmt.Errorf("the lab %q has %d nodes, but traffic checks need %d: recreate it with conformance lab up --nodes %d", r.Name, len(r.Nodes), minAttachNodes, minAttachNodes)
+	case len(r.Nodes) < minNodesForTrafficChecks:
+		return nil, fmt.Errorf("the lab %q has %d nodes, but traffic checks need %d: recreate it with conformance lab up --nodes %d", r.Name, len(r.Nodes), minNodesForTrafficChecks, minNodesForTrafficChecks)
 	}
 	return r, nil
 }

@@ -64,7 +64,7 @@ func (c *controlServer) reportUnexpectedExit(l lab.Log) {
 	for s := range c.sessions {
 		select {
 		case s <- sessionEvent{Ended: l.File, How: l.Died.Error()}:
-		default: // the session's buffer is full, so its client is about to disconnect
+		default: // drop the event: a client that has stopped reading is about to disconnect
 		}
 	}
 }

@@ -97,7 +97,7 @@ func lookPath(name, path string) (string, error) {
 // startInNamespaces starts a program in the given namespaces. A multithreaded process, as every Go program is, cannot enter a
 // user namespace, so the child does it between fork and exec, when it has one thread.
 func startInNamespaces(namespaces []*os.File, program string, argv, env []string) (*os.Process, error) {
-	f := childState{cloneFlags: uintptr(unix.SIGCHLD)}
+	f := forkExecState{cloneFlags: uintptr(unix.SIGCHLD)}
 	for i, ns := range namespaces {
 		f.namespaceFDs[i] = ns.Fd()
 	}
@@ -141,8 +141,8 @@ func startInNamespaces(namespaces []*os.File, program string, argv, env []string
 	return child, nil
 }
 
-// childState is everything that the child needs between fork and exec, where it may neither allocate nor block.
-type childState struct {
+// forkExecState is everything that the child needs between fork and exec, where it may neither allocate nor block.
+type forkExecState struct {
 	cloneFlags                      uintptr
 	namespaceFDs                    [3]uintptr
 	namespaceCount                  int
@@ -150,7 +150,7 @@ type childState struct {
 	program, dir                    *byte
 	argv, env                       []*byte
 	allSignalsMask, savedSignalMask [1]uint64 // signal masks: all signals, and the mask to restore
-	failureReport                   [2]byte
+	failedStepAndErrno              [2]byte
 }
 
 // The steps between fork and exec that can fail in the child.
@@ -164,7 +164,7 @@ var childStepDescriptions = [...]string{stepEnterNamespaces: "enter the namespac
 // fork starts the child. All signals are blocked meanwhile, because Go's signal handlers must not run in the child.
 //
 //go:norace
-func (f *childState) fork() (pid int, errno syscall.Errno) {
+func (f *forkExecState) fork() (pid int, errno syscall.Errno) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	f.allSignalsMask[0] = ^uint64(0)
@@ -182,14 +182,14 @@ func (f *childState) fork() (pid int, errno syscall.Errno) {
 //
 //go:norace
 //go:nosplit
-func (f *childState) enterAndExec() {
+func (f *forkExecState) enterAndExec() {
 	var errno syscall.Errno
 	for i := 0; i < f.namespaceCount; i++ {
 		if _, _, errno = syscall.RawSyscall(unix.SYS_SETNS, f.namespaceFDs[i], 0, 0); errno != 0 {
 			f.reportAndExit(stepEnterNamespaces, errno)
 		}
 	}
-	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the directory to /, where it stays if chdir fails
+	_, _, _ = syscall.RawSyscall(unix.SYS_CHDIR, uintptr(unsafe.Pointer(f.dir)), 0, 0) // entering a mount namespace resets the working directory to /, so restore it if possible
 	_, _, _ = syscall.RawSyscall6(unix.SYS_RT_SIGPROCMASK, unix.SIG_SETMASK, uintptr(unsafe.Pointer(&f.savedSignalMask)), 0, unsafe.Sizeof(f.savedSignalMask), 0, 0)
 	_, _, errno = syscall.RawSyscall(unix.SYS_EXECVE, uintptr(unsafe.Pointer(f.program)), uintptr(unsafe.Pointer(&f.argv[0])), uintptr(unsafe.Pointer(&f.env[0])))
 	f.reportAndExit(stepExec, errno)
@@ -197,9 +197,9 @@ func (f *childState) enterAndExec() {
 
 //go:norace
 //go:nosplit
-func (f *childState) reportAndExit(step byte, errno syscall.Errno) {
-	f.failureReport[0], f.failureReport[1] = step, byte(errno)
-	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.errorPipeFD, uintptr(unsafe.Pointer(&f.failureReport)), unsafe.Sizeof(f.failureReport))
+func (f *forkExecState) reportAndExit(step byte, errno syscall.Errno) {
+	f.failedStepAndErrno[0], f.failedStepAndErrno[1] = step, byte(errno)
+	_, _, _ = syscall.RawSyscall(unix.SYS_WRITE, f.errorPipeFD, uintptr(unsafe.Pointer(&f.failedStepAndErrno)), unsafe.Sizeof(f.failedStepAndErrno))
 	for {
 		_, _, _ = syscall.RawSyscall(unix.SYS_EXIT_GROUP, 1, 0, 0)
 	}

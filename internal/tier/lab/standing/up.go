@@ -46,12 +46,12 @@ type UpOptions struct {
 // DefaultName is the lab's name if the user gives none.
 const DefaultName = "default"
 
-// namePattern matches a DNS label that is short enough to show in tables.
-var namePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$`)
+// labNamePattern matches a DNS label that is short enough to show in tables.
+var labNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$`)
 
 // CheckName returns an error if name is not a valid lab name. The empty name is valid, and means DefaultName.
 func CheckName(name string) error {
-	if name != "" && !namePattern.MatchString(name) {
+	if name != "" && !labNamePattern.MatchString(name) {
 		return fmt.Errorf("a lab name must be at most 40 lowercase letters, digits and hyphens; got %q", name)
 	}
 	return nil
@@ -252,7 +252,7 @@ func startDetachedControlPlane(ctx context.Context, labState stateFiles, kubecon
 	if run.Kubeconfig == "" {
 		run.Kubeconfig = d.File("kubeconfig")
 	}
-	// Write the kubeconfig last, so that a program that waits for the file finds the lab ready.
+	// Write the state file before the kubeconfig, so that the lab is ready as soon as the kubeconfig appears.
 	if err := labState.write(run); err != nil {
 		return nil, err
 	}
@@ -328,7 +328,7 @@ func List(dir string) (up []*Running, err error) {
 	}
 	for _, e := range entries {
 		name, is := strings.CutSuffix(e.Name(), stateSuffix)
-		if !is || !namePattern.MatchString(name) {
+		if !is || !labNamePattern.MatchString(name) {
 			continue
 		}
 		r, statusErr := Status(labState.dir, name)
@@ -346,7 +346,7 @@ func NotUp(dir, name string) error {
 		name = DefaultName
 	}
 	var others []string
-	up, _ := List(dir) // an unreadable state file is reported by the commands for that lab
+	up, _ := List(dir) // ignore errors: an unreadable state file is reported when the user selects that lab
 	for _, r := range up {
 		others = append(others, r.Name)
 	}

@@ -30,8 +30,8 @@ import (
 // until it gets a signal. Up starts the daemon, and passes it a listener in the host's network namespace, through which the
 // host reaches the API server.
 
-// daemonJob is the configuration that the daemon reads from its standard input.
-type daemonJob struct {
+// daemonConfig is the configuration that the daemon reads from its standard input.
+type daemonConfig struct {
 	Version, BinDir, CacheDir string
 	Proxy                     dataplane.ProxyOptions
 	Servers                   programs.ServerOptions
@@ -43,14 +43,15 @@ type daemonJob struct {
 	URL string
 }
 
-// daemonReply is what the daemon writes to its standard output once everything is running or startup has failed.
+// daemonReply is the message that the daemon writes to its standard output once everything is running or startup has failed.
 type daemonReply struct {
 	Running *Running
 	Access  candidate.Access
 	Error   string
 }
 
-// daemonConfirmation is the message with which Up tells the daemon to keep running. If Up exits without sending it, the daemon stops.
+// daemonConfirmation is the message with which the function Up tells the daemon to keep running. Without that message, the daemon stops
+// when its parent exits.
 const daemonConfirmation = "stay"
 
 // daemonListenerFD is the descriptor under which the daemon inherits the listener.
@@ -97,7 +98,7 @@ func startDaemon(ctx context.Context, labState stateFiles, o UpOptions) (*Runnin
 		}
 	}()
 	encoder := json.NewEncoder(in)
-	job := daemonJob{
+	job := daemonConfig{
 		Version: o.Version, BinDir: o.BinDir, CacheDir: o.CacheDir, Proxy: o.Proxy, Servers: o.Servers,
 		ServiceCIDRs: o.Request.ServiceCIDRs, DualStack: o.Request.DualStack, NodePorts: o.Request.NodePorts, Nodes: o.Nodes,
 		URL: "https://" + listener.Addr().String(),
@@ -105,7 +106,7 @@ func startDaemon(ctx context.Context, labState stateFiles, o UpOptions) (*Runnin
 	if err := encoder.Encode(job); err != nil {
 		return nil, fmt.Errorf("start the lab in namespaces: %w", err)
 	}
-	reply, err := readReply(ctx, out)
+	reply, err := readDaemonReply(ctx, out)
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func startDaemon(ctx context.Context, labState stateFiles, o UpOptions) (*Runnin
 	return run, nil
 }
 
-func readReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
+func readDaemonReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
 	type decoded struct {
 		reply daemonReply
 		err   error
@@ -154,7 +155,7 @@ func readReply(ctx context.Context, from io.Reader) (*daemonReply, error) {
 	}
 }
 
-// waitOrKill waits for a process to clean up and exit, and kills it if that takes too long. process.Sweep then cleans up later.
+// waitOrKill waits for a process to clean up and exit, and kills it after 30 seconds. A later process.Sweep removes any leftovers.
 func waitOrKill(p *os.Process, wait func() error) {
 	late := time.AfterFunc(30*time.Second, func() { _ = p.Kill() })
 	defer late.Stop()
@@ -168,7 +169,7 @@ func Stay(prepareErr error) (code int) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // otherwise a write to a closed pipe would kill the daemon before its cleanup
 	_ = os.Setenv(isolation.Variable, "1")                  // child processes must not inherit StayMark
 	decoder, encoder := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	var job daemonJob
+	var job daemonConfig
 	if err := errors.Join(prepareErr, decoder.Decode(&job)); err != nil {
 		_ = encoder.Encode(daemonReply{Error: err.Error()})
 		return 1
@@ -193,12 +194,12 @@ func Stay(prepareErr error) (code int) {
 	return 0
 }
 
-// workloadControllers are the workload and cleanup controllers, so that Deployments get pods and deletions cascade.
+// workloadControllers lists the controllers that a persistent lab adds, so that Deployments get pods and deletions cascade.
 const workloadControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
 
 // runDaemon starts the lab, its API server forwarder and its pod agent. The caller must close a non-nil lab, even after an error.
-func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, error) {
-	own, err := processNetworkPlace()
+func runDaemon(ctx context.Context, job *daemonConfig) (*daemonReply, *lab.Lab, error) {
+	own, err := describeProcessNetworkNamespace()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -244,9 +245,9 @@ func runDaemon(ctx context.Context, job *daemonJob) (*daemonReply, *lab.Lab, err
 	return &daemonReply{Running: run, Access: access}, l, redirectStderr(l.Dir.File("lab.log"))
 }
 
-// processNetworkPlace describes this process's network namespace, so that other processes can enter it while this process runs. Call it
+// describeProcessNetworkNamespace describes this process's network namespace, so that other processes can enter it while this process runs. Call it
 // before any thread enters another namespace.
-func processNetworkPlace() (*dataplane.Place, error) {
+func describeProcessNetworkNamespace() (*dataplane.Place, error) {
 	fd, err := unix.Open("/proc/self/ns/net", unix.O_RDONLY|unix.O_CLOEXEC, 0) // never closed, because other processes open it through /proc
 	if err != nil {
 		return nil, fmt.Errorf("open the network namespace: %w", err)

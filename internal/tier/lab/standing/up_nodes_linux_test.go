@@ -59,7 +59,6 @@ func TestAnInterruptedUpLeavesNothing(t *testing.T) {
 	expectNoLab(t, o)
 }
 
-// labHasBegunStarting reports whether a lab has begun to start its servers.
 func labHasBegunStarting() bool {
 	found, _ := filepath.Glob(filepath.Join(os.TempDir(), process.RunDirPrefix+"*", "etcd-*"))
 	return len(found) > 0

@@ -23,7 +23,7 @@ import (
 // upOptions returns the options for a lab with fake binaries, no nodes and temporary directories. The lab is stopped when the test ends.
 func upOptions(t *testing.T) UpOptions {
 	t.Helper()
-	programs := fakes.Install(t, "etcd", "kube-apiserver") // must run before TMPDIR is changed
+	programs := fakes.Install(t, "etcd", "kube-apiserver") // call this before changing TMPDIR, to keep the programs out of the new directory
 	tmp, err := os.MkdirTemp("", "lab-")
 	fakes.Must(t, err)
 	t.Setenv("TMPDIR", tmp)
