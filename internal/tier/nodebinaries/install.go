@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/staticbinary"
 )
 
-// addLayerScript adds the tar archive on standard input as a layer to the preloaded image of component $1. The image keeps its name. ctr
-// exports both the OCI format and the `docker save` format. The latter is easier to extend, and ctr imports it if oci-layout is
-// absent. The script passes the CRI plugin's snapshotter to ctr, because kind changes it on rootless engines and on ZFS.
+// addLayerScript adds the tar archive on standard input as a layer to the preloaded image of component $1. The image keeps its name. The
+// script exports the image and reimports it without oci-layout, so that ctr reads the `docker save` format, which is easier to extend. It tells
+// ctr to use the CRI plugin's snapshotter, because kind selects a different snapshotter on rootless engines and on ZFS.
 const addLayerScript = `work=$(mktemp -d /var/conformance-image.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
@@ -37,7 +37,7 @@ func (b Binary) Install(ctx context.Context, node nodes.Node) error {
 	defer layer.Close()
 	var stderr bytes.Buffer
 	if err := node.CommandContext(ctx, "sh", "-ec", addLayerScript, "sh", b.Name).SetStdin(layer).SetStderr(&stderr).Run(); err != nil {
-		if stderr.Len() > 0 { // kind's error only repeats the script
+		if stderr.Len() > 0 { // prefer stderr, because the error from kind only repeats the script
 			return fmt.Errorf("install %s on node %s: %s", b.Path, node, strings.TrimSpace(stderr.String()))
 		}
 		return fmt.Errorf("install %s on node %s: %w", b.Path, node, err)

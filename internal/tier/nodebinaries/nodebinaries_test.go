@@ -40,7 +40,7 @@ func TestOnlyBinariesThatTheNodesCanRunAreAccepted(t *testing.T) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, c.file)
 		os.MkdirAll(filepath.Dir(path), 0o700)
-		if err := os.WriteFile(path, c.content, 0o600); err != nil { // CI artifacts lose their executable bit
+		if err := os.WriteFile(path, c.content, 0o600); err != nil { // not executable, like a binary downloaded from CI
 			t.Fatal(err)
 		}
 		found, err := Find(dir)
