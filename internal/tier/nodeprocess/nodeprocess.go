@@ -16,9 +16,9 @@ import (
 // Shell runs a script on a node with `sh -e`, and returns its standard output.
 type Shell func(ctx context.Context, script string) (string, error)
 
-// FindPID defines the shell function find_pid, which prints the process ID of a component, or nothing. It finds control plane
-// components by their ports, because a custom binary can have any name, and copies share that name. For other components it picks the lowest
-// PID with the name: a child that is about to exec iptables is still called kube-proxy, and `pidof -s` would return that child.
+// FindPID defines the shell function find_pid, which prints the PID of a component, or nothing. It finds a control plane component by its
+// port, because a custom binary can have any name and may run more than once. It finds other components by name and picks the lowest PID,
+// because a forked child keeps its parent's name until exec, and `pidof -s` would return that child.
 const FindPID = `listener() { ss -Hltnp "sport = :$1" | sed -n 's/.*pid=\([0-9]*\).*/\1/p' | head -n 1 | grep .; }
 lowest() { low=$1; for p; do test $p -ge $low || low=$p; done; echo $low; }
 find_pid() {
@@ -92,7 +92,7 @@ func parseSnapshot(out, dir string) (*Snapshot, error) {
 		Executable: strings.TrimSuffix(fields[1], " (deleted)"), Args: fields[header+1 : header+words],
 		rootfs: dir + "/rootfs", workingDir: fields[2], env: fields[header+words:],
 	}
-	// Skip the termination log, which the kubelet removes with the original container, and any mount of the binary, which is added below.
+	// Drop the mount of the termination log, because the kubelet deletes that file with the original container. Also drop any mount of the binary.
 	s.mounts = slices.DeleteFunc(container.Status.Mounts, func(m Mount) bool {
 		return m.ContainerPath == "/dev/termination-log" || m.ContainerPath == s.Executable
 	})
