@@ -60,7 +60,8 @@ type networkChange struct {
 	add, remove func() error
 }
 
-// changesForBlock returns the addresses, routes and rule that send a block's traffic to its gateway. Traffic to the subnet or to pods goes direct.
+// changesForBlock returns the addresses, routes and rule that send a block's traffic to its gateway node. Traffic to the nodes' subnet or
+// to pod IPs bypasses the gateway.
 func (p *Plan) changesForBlock(b *Block, link netlink.Link, table int) (all []networkChange) {
 	is4 := b.Gateway.Is4()
 	everything := netip.PrefixFrom(b.Gateway, 0).Masked()

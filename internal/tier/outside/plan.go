@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// blockHostBits is the number of host bits in a block of candidate.ClientAddresses addresses.
+// blockHostBits is the number of host bits in each gateway's block of client addresses: 2^5 = candidate.ClientAddresses.
 const blockHostBits = 5
 
 // Interface is a network interface of this machine.
