@@ -10,7 +10,7 @@ import (
 // returns "" for changes to the node's network, which each tier implements itself.
 func Script(what candidate.Interference) string {
 	return map[candidate.Interference]string{
-		candidate.AddNeighbours: addNeighborsScript, candidate.FlushRules: flushRulesScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRulesScript,
+		candidate.AddNeighbours: addUnrelatedRulesScript, candidate.FlushRules: flushRulesScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRuleWritesScript,
 		candidate.DropRealServers: dropRealServersScript, candidate.AddRealServer: addRealServerScript, candidate.AddVirtualServer: addVirtualServerScript,
 	}[what]
 }
@@ -46,16 +46,16 @@ for program in iptables ip6tables; do
 done
 true`
 
-// blockRulesScript replaces kube-proxy's nftables tables with ones in which the chain nat-prerouting has the wrong type.
+// blockRuleWritesScript replaces kube-proxy's nftables tables with ones in which the chain nat-prerouting has the wrong type.
 // kube-proxy can neither add nor change that chain, so it cannot write its rules.
-const blockRulesScript = `for family in ip ip6; do
+const blockRuleWritesScript = `for family in ip ip6; do
 	printf '%s\n' "add table $family kube-proxy" "delete table $family kube-proxy" "add table $family kube-proxy" \
 		"add chain $family kube-proxy nat-prerouting { type filter hook prerouting priority 0; }" | nft -f - || exit
 done`
 
-// addNeighborsScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
+// addUnrelatedRulesScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
 // lacks are omitted, but each filter rejects both candidate.NeighbourPorts.
-var addNeighborsScript = fmt.Sprintf(`done=
+var addUnrelatedRulesScript = fmt.Sprintf(`done=
 if command -v nft >/dev/null; then
 	for flowtable in 'flowtable fast { hook ingress priority filter; devices = { lo }; }' ''; do printf '%%s\n' 'table inet neighbour {' \
 		'comment "of another program"' \
@@ -79,9 +79,9 @@ fi
 if command -v ipset >/dev/null; then ipset create neighbour hash:ip,port -exist && ipset add neighbour 192.0.2.7,tcp:80 -exist; fi
 test -n "$done" || { echo "neither nft nor iptables is installed"; exit 1; }`, candidate.NeighbourPorts[0], candidate.NeighbourPorts[1])
 
-// "ipvsadm -Sn" prints "-A -t 10.96.0.1:443 -s rr" for a virtual server, and "-a -t 10.96.0.1:443 -r 10.244.1.2:6443 -m -w 1" for a
-// real server. The proxy keeps running, so a listed entry may since have been removed or restored, or be listed twice, because the
-// kernel lists by position. The scripts therefore recognize these cases by ipvsadm's error text, which is never localized.
+// "ipvsadm -Sn" prints "-A -t 10.96.0.1:443 -s rr" for a virtual server, and "-a -t 10.96.0.1:443 -r 10.244.1.2:6443 -m -w 1" for a real
+// server. The proxy changes the table while these scripts run, so a listed entry may be stale or appear twice. The scripts ignore the
+// resulting errors, which they recognize by ipvsadm's error text. That text is never localized.
 const (
 	dropRealServersScript = `ipvsadm -Sn | grep '^-a' | while read -r _ kind virtual _ real _; do
 		said=$(ipvsadm -d $kind $virtual -r $real 2>&1) || case $said in

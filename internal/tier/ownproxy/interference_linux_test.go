@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/process"
 )
 
-// The proxy may remove a virtual server between the script's listing and its change. The kernel lists by position, so
-// an entry may appear twice. The change may also have been made already, by an earlier run of the script.
+// The scripts must tolerate three races with the proxy: a virtual server vanishes after it was listed, an entry is listed twice, or an earlier
+// run of the script has already made the change.
 func TestMeddlingPassesOverWhatTheProxyRemovesMeanwhile(t *testing.T) {
-	// A fake ipvsadm. The entries for 10.96.0.2 vanish once they are listed, and changes to 10.96.0.3 fail. A change to
-	// 10.96.0.4 is undone before a script that failed on it could list again.
+	// This script is a fake ipvsadm. The entries for 10.96.0.2 vanish once they are listed, and changes to 10.96.0.3 fail. If a change to
+	// 10.96.0.4 is already in place, the fake reports an error and then reverts that change.
 	const program = `#!/bin/sh
 cd "$(dirname "$0")" || exit 1
 without() { grep -v -F -e "$1" list >left; mv left list; }

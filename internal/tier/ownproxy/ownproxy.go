@@ -7,8 +7,8 @@ import "github.com/service-conformance/conformance/framework/candidate"
 // Default is the value that makes Configure remove a setting, so that kube-proxy uses its built-in default.
 const Default = "default"
 
-// Configure applies a check's settings to a KubeProxyConfiguration. mode and minSyncPeriod are the tier's defaults, used
-// if the check sets none. If neither the check nor the tier sets a sync period, config keeps its current value.
+// Configure applies a check's settings p to a KubeProxyConfiguration. mode and minSyncPeriod are the defaults for settings that p leaves
+// empty. If neither p nor minSyncPeriod gives a sync period, config keeps its current value.
 func Configure(config map[string]any, mode, minSyncPeriod string, p candidate.ProxyConfiguration) {
 	if p.Mode != "" {
 		mode = p.Mode
