@@ -115,7 +115,7 @@ func (s *Set) Restart(ctx context.Context, node string) error {
 		return fmt.Errorf("delete pod %s: %w", old.Name, err)
 	}
 	err = wait.PollUntilContextCancel(ctx, 500*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		pod, _ := s.podOnNode(ctx, node) // the node briefly has no pod
+		pod, _ := s.podOnNode(ctx, node) // ignore the error, because the node briefly has no pod
 		return pod != nil && pod.UID != old.UID && slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
 		}), nil
