@@ -7,7 +7,7 @@ import (
 
 //go:generate go run ./generate ../../../framework/reference
 
-// undeclaredFaults holds the generated variables of package fault, keyed by fault name. Fault removes each entry that it declares.
+// undeclaredFaults holds the generated variables of package fault for which Fault has not been called yet, keyed by fault name.
 var undeclaredFaults = func() map[string]*fault.Fault {
 	all := fault.All()
 	byName := make(map[string]*fault.Fault, len(all))

@@ -23,12 +23,12 @@ import (
 // Each Registry has its own type defined from Book, so using a handle with the wrong book does not compile.
 type Book = struct{ entries rule.Declared }
 
-// Registry holds the declarations for books of type B. Add to it only in the initializers of package variables.
+// Registry holds the rule declarations that each Book of type B copies. Declare rules only in the initializers of package variables.
 type Registry[B ~Book] struct {
 	entryCopiers []func() any
 }
 
-// NewRegistry returns an empty Registry. The parameter pure lists the function types whose rules depend only on their arguments.
+// NewRegistry returns an empty Registry. The parameter pure lists the types of the rule functions that depend only on their arguments.
 func NewRegistry[B ~Book](pure rule.Pure) *Registry[B] {
 	return &Registry[B]{[]func() any{func() any { return &pure }}}
 }

@@ -1,5 +1,5 @@
-// Command generate writes the variables of package fault from the calls of rulebook.Fault and rulebook.SlowFault.
-// A fault keeps the Go name that it has in the existing file, because those names are public API.
+// Command generate writes a variable in package fault for each call of rulebook.Fault or rulebook.SlowFault. Existing variables keep their
+// names, because those names are public API.
 package main
 
 import (
