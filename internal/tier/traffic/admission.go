@@ -4,8 +4,8 @@ package traffic
 
 import "time"
 
-// Hundreds of concurrent probes would time out from their own load, and delay other checks, so at most maxActiveProbes run at a time. A probe gives
-// up its slot once a request has taken a tenth of its timeout, clamped to the durations below, because the probe is then probably idle.
+// At most maxActiveProbes probes run at a time, because hundreds would overload the machine, time out, and delay other checks. A probe whose
+// request has waited for a tenth of its timeout is probably idle, so it frees its slot. The durations below bound that wait.
 const (
 	maxActiveProbes = 32
 	minSlotDuration = 100 * time.Millisecond

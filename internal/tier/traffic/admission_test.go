@@ -9,7 +9,7 @@ import (
 )
 
 func TestAProbeKeepsItsPlaceUntilARequestWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // synctest provides a fake clock
+	synctest.Test(t, func(t *testing.T) {
 		var p Prober
 		a := p.acquireSlot(time.Second)
 		defer a.end()

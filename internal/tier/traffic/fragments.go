@@ -181,7 +181,7 @@ func checksumOf(from, to netip.Addr, protocol uint32, message []byte) uint16 {
 	for sum > 0xffff {
 		sum = sum>>16 + sum&0xffff
 	}
-	if sum == 0xffff { // in UDP, zero would mean "no checksum"
+	if sum == 0xffff { // the checksum would be zero, which in UDP means "no checksum"
 		return 0xffff
 	}
 	return ^uint16(sum)

@@ -26,7 +26,7 @@ import (
 func TestFragmentsAreOneDatagram(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
-		header   int // including the Fragment header
+		header   int // the size of the IP headers, including IPv6's Fragment header
 	}{{"198.18.0.1:5000", "203.0.113.7:80", 20}, {"[2001:db8:52::1]:5000", "[2001:db8::7]:80", 48}} {
 		from, to := netip.MustParseAddrPort(c.from), netip.MustParseAddrPort(c.to)
 		for _, size := range []int{1, 1400, 4000, 8001} {

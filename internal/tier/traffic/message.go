@@ -18,7 +18,7 @@ import (
 // The limits on what is read from a peer.
 const (
 	maxLineBytes     = 4 << 10  // the length of a request or response line
-	maxDatagramBytes = 64 << 10 // including the payload
+	maxDatagramBytes = 64 << 10 // the size of a datagram, including its payload
 	maxHeaders       = 100
 )
 
@@ -39,7 +39,6 @@ type backendResponse struct {
 	Error string `json:"error,omitempty"`
 }
 
-// jsonLine encodes the response as one line of JSON.
 func (a *backendResponse) jsonLine() []byte {
 	b, err := json.Marshal(a)
 	if err != nil {
@@ -68,7 +67,7 @@ const payloadRequestPrefix = "SIZED "
 const (
 	echoPrefix        = "ECHO "      // "ECHO token n" begins an n-byte message, which the server sends back unchanged
 	afterFINPrefix    = "AFTER-FIN " // the server responds only after the client's FIN
-	strayBehindPrefix = "BEHIND "    // the server first sends a TCP segment from before (BEHIND) or after (AHEAD) the window
+	strayBehindPrefix = "BEHIND "    // the server first sends a TCP segment that lies before (BEHIND) or after (AHEAD) the client's receive window
 	strayAheadPrefix  = "AHEAD "
 )
 
@@ -77,22 +76,22 @@ func echoMessage(token string, n int) []byte {
 	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
-// pseudoRandomBytes returns n pseudo-random bytes from the given seed text, so that a misplaced or repeated part is detected.
+// pseudoRandomBytes returns n bytes that are derived from the seed text. They do not repeat, so the receiver can detect reordered or duplicated data.
 func pseudoRandomBytes(text string, n int) []byte {
 	b := make([]byte, n)
-	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(text))).Read(b) // it never fails
+	_, _ = rand.NewChaCha8(sha256.Sum256([]byte(text))).Read(b) // this Read never fails
 	return b
 }
 
 // errPayloadAltered means that a payload changed in transit.
 var errPayloadAltered = errors.New("the payload was corrupted")
 
-func sizedRequestLine(token string, n int) string {
+func payloadRequestLine(token string, n int) string {
 	return fmt.Sprintf("%s%s %d\n", payloadRequestPrefix, token, n)
 }
 
-// parseSizedLine parses a "VERB token n" line that has no line ending. ok is false unless the line starts with the given verb and n is a valid size.
-func parseSizedLine(verb, line string) (token string, n int, ok bool) {
+// parseLineWithSize parses a "VERB token n" line without a line ending. ok is false unless the verb matches and n is a valid size.
+func parseLineWithSize(verb, line string) (token string, n int, ok bool) {
 	fields := strings.Split(line, " ")
 	if len(fields) != 3 || fields[0]+" " != verb {
 		return "", 0, false
@@ -101,14 +100,14 @@ func parseSizedLine(verb, line string) (token string, n int, ok bool) {
 	return fields[1], n, err == nil && n > 0 && n <= candidate.MaxPayload
 }
 
-// sizedDatagram returns a UDP request that is padded with a payload to n bytes.
-func sizedDatagram(token string, n int) []byte {
-	head := sizedRequestLine(token, n)
+// paddedDatagramRequest returns a UDP request that is padded with a payload to n bytes.
+func paddedDatagramRequest(token string, n int) []byte {
+	head := payloadRequestLine(token, n)
 	return append([]byte(head), pseudoRandomBytes(token, max(0, n-len(head)))...)
 }
 
-// replySeed returns the seed of a response's payload, which must differ from the seed of the request's payload.
-func replySeed(token string) string { return token + " back" }
+// responsePayloadSeed returns the seed of a response's payload, which must differ from the seed of the request's payload.
+func responsePayloadSeed(token string) string { return token + " back" }
 
 // errNotBackend means that the response came from something other than a Server.
 var errNotBackend = errors.New("the response is not from a test backend")
@@ -126,8 +125,8 @@ func parseBackendResponse(line []byte) (backendResponse, error) {
 }
 
 type request struct {
-	text             string // the line, the HTTP target, or the token of a request with a payload
-	size             int    // the payload size in bytes
+	text             string // the request line, the HTTP target, or the token of a request with a payload
+	payloadSize      int    // in bytes
 	isEcho           bool
 	isHTTP           bool
 	closesConnection bool // the server closes the connection after responding
@@ -141,11 +140,11 @@ func readRequest(r *bufio.Reader) (request, error) {
 	if err != nil {
 		return request{}, err
 	}
-	if token, n, ok := parseSizedLine(payloadRequestPrefix, line); ok {
-		return request{text: token, size: n}, nil
+	if token, n, ok := parseLineWithSize(payloadRequestPrefix, line); ok {
+		return request{text: token, payloadSize: n}, nil
 	}
-	if _, n, ok := parseSizedLine(echoPrefix, line); ok && n > len(line) {
-		return request{text: line, size: n - len(line) - 1, isEcho: true}, nil
+	if _, n, ok := parseLineWithSize(echoPrefix, line); ok && n > len(line) {
+		return request{text: line, payloadSize: n - len(line) - 1, isEcho: true}, nil
 	}
 	if !strings.HasPrefix(line, "GET ") {
 		return request{text: line}, nil

@@ -11,14 +11,14 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-var errNoLinux = errors.New("test traffic requires Linux, for network namespaces, SCTP and ICMP socket errors")
+var errNeedsLinux = errors.New("test traffic requires Linux, for network namespaces, SCTP and ICMP socket errors")
 
 // Server is a stub for the test backend, which needs Linux.
 type Server struct{}
 
 // Serve always fails, because it needs Linux.
 func Serve(candidate.PodName, []candidate.PodPort, Namespace) (*Server, error) {
-	return nil, errNoLinux
+	return nil, errNeedsLinux
 }
 
 // Ports returns nil.
@@ -34,7 +34,7 @@ type Prober struct{ Ports *Ports }
 func (p *Prober) Send(_ context.Context, _ Namespace, probe candidate.Probe, _ netip.Addr) []candidate.Outcome {
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {
-		outcomes[i] = candidate.Outcome{Result: candidate.Broken, Start: time.Now(), Error: errNoLinux.Error()}
+		outcomes[i] = candidate.Outcome{Result: candidate.Broken, Start: time.Now(), Error: errNeedsLinux.Error()}
 	}
 	return outcomes
 }

@@ -99,7 +99,7 @@ func TestPayloadThatIsAlteredIsToldFromOneThatIsLost(t *testing.T) {
 func FuzzDatagramIsNeverAmplified(f *testing.F) {
 	s := &Server{identity: candidate.PodName{Namespace: strings.Repeat("n", 63), Name: strings.Repeat("p", 253)}}
 	source := netip.MustParseAddrPort("[2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff]:65535")
-	ordinary := sizedDatagram(newRequestToken(), minDatagramBytes)
+	ordinary := paddedDatagramRequest(newRequestToken(), minDatagramBytes)
 	if s.responseToDatagram(ordinary, 65535, source) == nil {
 		f.Fatal("a pod with the longest name does not answer an ordinary request")
 	}

@@ -7,18 +7,18 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Ports chooses source ports for probes that specify none. It goes round-robin, so a client reuses a port as late as possible. The kernel
-// would choose at random, and could hit a flow that conntrack still maps to a backend, or a connection whose close the backend has not seen.
-// Clients are reused by later checks, so one Ports must serve all those checks. The zero value is ready to use, and safe for concurrent use.
+// Ports chooses source ports round-robin, so that a client reuses a port as late as possible. The kernel's random choice could match an old
+// conntrack entry, or a connection that the backend still considers open. Checks reuse clients, so they must share one Ports. The zero value
+// is ready to use, and safe for concurrent use.
 type Ports struct {
 	mu              sync.Mutex
-	lastPortOffsets map[candidate.Client]int // each client's last port, as an offset from firstPort
+	lastPortOffsets map[candidate.Client]int // each client's last port, as an offset from firstEphemeralPort
 }
 
 // The range to choose from: Linux's default ephemeral port range.
 const (
-	firstPort = 32768
-	portCount = 28232
+	firstEphemeralPort = 32768
+	ephemeralPortCount = 28232
 )
 
 // next returns the client's next port. The client's first port is random.
@@ -30,8 +30,8 @@ func (p *Ports) next(from candidate.Client) uint16 {
 	}
 	last, used := p.lastPortOffsets[from]
 	if !used {
-		last = rand.IntN(portCount)
+		last = rand.IntN(ephemeralPortCount)
 	}
-	p.lastPortOffsets[from] = (last + 1) % portCount
-	return uint16(firstPort + p.lastPortOffsets[from])
+	p.lastPortOffsets[from] = (last + 1) % ephemeralPortCount
+	return uint16(firstEphemeralPort + p.lastPortOffsets[from])
 }

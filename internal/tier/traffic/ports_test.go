@@ -15,15 +15,15 @@ func TestAPortIsUsedAgainWhenAllOthersWere(t *testing.T) {
 	client, other := candidate.Client{Node: "a"}, candidate.Client{Node: "b"}
 	taken := map[uint16]bool{}
 	first := ports.next(client)
-	for port := first; len(taken) < portCount; port = ports.next(client) {
-		if taken[port] || port < firstPort || int(port) >= firstPort+portCount {
+	for port := first; len(taken) < ephemeralPortCount; port = ports.next(client) {
+		if taken[port] || port < firstEphemeralPort || int(port) >= firstEphemeralPort+ephemeralPortCount {
 			t.Fatalf("port %d after %d others", port, len(taken))
 		}
 		taken[port] = true
 		ports.next(other) // another client has its own sequence
 	}
-	if last := ports.lastPortOffsets[client]; firstPort+last != int(first) {
-		t.Errorf("after all of them comes port %d, not %d again", firstPort+last, first)
+	if last := ports.lastPortOffsets[client]; firstEphemeralPort+last != int(first) {
+		t.Errorf("after all of them comes port %d, not %d again", firstEphemeralPort+last, first)
 	}
 }
 
@@ -38,7 +38,7 @@ func TestProbersOfOneClientShareItsPorts(t *testing.T) {
 			p.Ports = &shared
 			for _, o := range send(t, p, candidate.Probe{From: candidate.Client{Node: "a"}, To: addrPort(loopback4, ports[0]), Protocol: protocol, Count: 10}) {
 				port := int(o.Source.Port())
-				if further := (port - last + portCount) % portCount; last > 0 && (further == 0 || further > maxPortRetries) {
+				if further := (port - last + ephemeralPortCount) % ephemeralPortCount; last > 0 && (further == 0 || further > maxPortRetries) {
 					t.Errorf("%s: port %d follows port %d", protocol, port, last)
 				}
 				last = port

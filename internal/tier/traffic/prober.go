@@ -49,10 +49,10 @@ type connectionName struct {
 	from     candidate.Client
 	protocol corev1.Protocol
 	name     string
-	to       netip.AddrPort // set only for an unconnected socket
+	to       netip.AddrPort // the destination; set only for an unconnected socket
 }
 
-// flow identifies a UDP flow that is in use. The kernel would let a second socket use the same flow, and that socket would get all responses.
+// flow identifies a UDP flow. The prober tracks flows, because the kernel lets a second socket take over a flow and receive all its responses.
 type flow struct {
 	from       candidate.Client
 	source, to netip.AddrPort
@@ -60,23 +60,23 @@ type flow struct {
 
 // connection is the socket and protocol state that a probe's attempts use.
 type connection struct {
-	inUse  chan struct{} // a lock, held by the attempt that is using the connection
-	socket *socket       // nil until the connection is established
-	reader *bufio.Reader // nil for UDP
-	flow   flow
-	// pendingResponses counts the HTTP requests whose response has not begun. Responses to attempts that timed out arrive first.
-	pendingResponses int
+	attemptLock chan struct{} // a lock, held by the attempt that is using the connection
+	socket      *socket       // nil until the connection is established
+	reader      *bufio.Reader // nil for UDP
+	flow        flow
+	// pendingResponseCount counts the HTTP requests that still await a response, including the requests of attempts that timed out.
+	pendingResponseCount int
 	// unusableErr is set once an incomplete response makes it impossible to find the start of the next response.
 	unusableErr error
 	// backendResponded is set once a test backend has responded. Until then the peer may be something else, because some
 	// networks accept connections to unassigned addresses.
 	backendResponded         bool
-	readBudget               int   // how many more bytes of the response may be read
-	lastReadErr              error // the error of the last read
-	sendsBackgroundDatagrams bool  // the socket is also sending background datagrams
+	remainingResponseBytes   int // how many more bytes of the response may be read
+	lastReadErr              error
+	sendsBackgroundDatagrams bool
 }
 
-func newConnection() *connection { return &connection{inUse: make(chan struct{}, 1)} }
+func newConnection() *connection { return &connection{attemptLock: make(chan struct{}, 1)} }
 
 // Send makes the probe's attempts one after another, from sockets in the namespace, and returns one outcome per attempt. local
 // is the source address; the kernel chooses one if it is invalid. If the context ends, the remaining attempts are Broken.
@@ -150,32 +150,32 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 	case probe.Path != "" && (probe.Protocol != corev1.ProtocolTCP || !strings.HasPrefix(probe.Path, "/")):
 		return fmt.Errorf("HTTP needs the protocol TCP and a path that begins with a slash, not %s and %q", probe.Protocol, probe.Path)
 	}
-	c, err := p.connection(probe)
+	c, err := p.connectionFor(probe)
 	if err != nil {
 		return err
 	}
 	select {
-	case c.inUse <- struct{}{}:
-		defer func() { <-c.inUse }()
+	case c.attemptLock <- struct{}{}:
+		defer func() { <-c.attemptLock }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	if c.socket == nil {
-		if err := p.establish(ctx, in, c, probe, source); err != nil {
-			o.Stranger = classifyError(err) == candidate.Reset // a peer accepted the connection and reset it before connect completed
+		if err := p.connectSocket(ctx, in, c, probe, source); err != nil {
+			o.Stranger = classifyError(err) == candidate.Reset // a reset during connect means that some other peer, not a test backend, accepted the connection
 			return err
 		}
 		o.Repeated, o.Local = c.socket.synRetransmissions, c.socket.local
 	}
 	if probe.Connection == "" {
-		defer p.release(c)
+		defer p.closeSocketAndFreeFlow(c)
 	}
 	if probe.Rate > 0 && !c.sendsBackgroundDatagrams {
 		c.sendsBackgroundDatagrams = true
 		go c.socket.sendBackgroundDatagrams(time.Second / time.Duration(probe.Rate))
 	}
 	defer c.socket.beginAttempt(ctx, probe.Timeout)()
-	err = c.exchange(probe, o)
+	err = c.exchangeRequest(probe, o)
 	c.backendResponded = c.backendResponded || err == nil && (o.Pod.Name != "" || o.HTTP != nil)
 	if !c.backendResponded && probe.Payload == 0 && probe.Protocol != corev1.ProtocolUDP && classifyError(err) != candidate.Broken {
 		o.Stranger = true
@@ -185,7 +185,7 @@ func (p *Prober) sendAttempt(ctx context.Context, in Namespace, probe *candidate
 		return c.runPacketExchange(ctx, in, *probe, o)
 	}
 	if probe.Protocol == corev1.ProtocolUDP && isSocketAborted(err) {
-		// The socket is unusable now. A UDP application would open a new socket, as after any error.
+		// The socket is unusable now. Discard it and report a refusal, because a UDP application would also open a new socket after an error.
 		defer p.discardSocket(c)
 		return networkError{unix.ECONNREFUSED}
 	}
@@ -201,14 +201,14 @@ func isSocketAborted(err error) bool {
 
 // discardSocket closes a connection's socket, so that the next attempt opens a new socket.
 func (p *Prober) discardSocket(c *connection) {
-	p.release(c)
+	p.closeSocketAndFreeFlow(c)
 	p.mu.Lock()
 	c.socket = nil
 	p.mu.Unlock()
-	c.pendingResponses, c.unusableErr, c.lastReadErr, c.sendsBackgroundDatagrams = 0, nil, nil, false
+	c.pendingResponseCount, c.unusableErr, c.lastReadErr, c.sendsBackgroundDatagrams = 0, nil, nil, false
 }
 
-func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
+func (p *Prober) connectionFor(probe *candidate.Probe) (*connection, error) {
 	if probe.Connection == "" {
 		return newConnection(), nil
 	}
@@ -234,13 +234,13 @@ func (p *Prober) connection(probe *candidate.Probe) (*connection, error) {
 
 var errClosed = errors.New("the prober is closed")
 
-func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, probe *candidate.Probe, source netip.AddrPort) error {
+func (p *Prober) connectSocket(ctx context.Context, in Namespace, c *connection, probe *candidate.Probe, source netip.AddrPort) error {
 	var s *socket
 	var err error
 	for try := 0; ; try++ {
 		from := source
 		if from.Port() == 0 {
-			from = netip.AddrPortFrom(source.Addr(), p.ports().next(probe.From))
+			from = netip.AddrPortFrom(source.Addr(), p.sourcePortAllocator().next(probe.From))
 		}
 		if probe.Protocol == corev1.ProtocolUDP {
 			if err := p.reserveFlow(c, flow{probe.From, from, probe.To}); err != nil {
@@ -256,7 +256,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 		if err == nil {
 			break
 		}
-		p.release(c)
+		p.closeSocketAndFreeFlow(c)
 		if !isPortInUse(err) || source.Port() != 0 || try == maxPortRetries {
 			return err
 		}
@@ -269,7 +269,7 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 	closed := p.closed && probe.Connection != ""
 	p.mu.Unlock()
 	if closed {
-		p.release(c)
+		p.closeSocketAndFreeFlow(c)
 		return errClosed
 	}
 	return nil
@@ -278,14 +278,14 @@ func (p *Prober) establish(ctx context.Context, in Namespace, c *connection, pro
 // maxPortRetries is how many further source ports are tried when other sockets in the namespace have taken them.
 const maxPortRetries = 16
 
-func (p *Prober) ports() *Ports {
+func (p *Prober) sourcePortAllocator() *Ports {
 	if p.Ports != nil {
 		return p.Ports
 	}
 	return &p.defaultPorts
 }
 
-// reserveFlow reserves the UDP flow f for c, until release is called.
+// reserveFlow reserves the UDP flow f for c, until the socket is closed.
 func (p *Prober) reserveFlow(c *connection, f flow) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -299,7 +299,7 @@ func (p *Prober) reserveFlow(c *connection, f flow) error {
 	return nil
 }
 
-func (p *Prober) release(c *connection) {
+func (p *Prober) closeSocketAndFreeFlow(c *connection) {
 	if c.socket != nil {
 		c.socket.close()
 	}
@@ -308,7 +308,7 @@ func (p *Prober) release(c *connection) {
 	p.mu.Unlock()
 }
 
-// Close closes the connections that probes keep open by name. Current and later attempts on them are Broken. It may be called repeatedly.
+// Close closes the connections that probes keep open by name. Current and later attempts on them get the result Broken. It is idempotent.
 func (p *Prober) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -322,7 +322,7 @@ func (p *Prober) Close() {
 	p.namedConnections = nil
 }
 
-func (c *connection) exchange(probe *candidate.Probe, o *candidate.Outcome) error {
+func (c *connection) exchangeRequest(probe *candidate.Probe, o *candidate.Outcome) error {
 	switch {
 	case c.unusableErr != nil:
 		return c.unusableErr
@@ -345,13 +345,13 @@ func (c *connection) markBroken(err error) {
 func newRequestToken() string { return strconv.FormatUint(rand.Uint64(), 36) }
 
 func (c *connection) exchangeLine(probe *candidate.Probe, o *candidate.Outcome) error {
-	if c.pendingResponses > 0 {
+	if c.pendingResponseCount > 0 {
 		return errors.New("an HTTP response is still pending on the connection")
 	}
 	request := newRequestToken()
 	message := []byte(request + "\n")
 	if probe.Payload > 0 {
-		message = append([]byte(sizedRequestLine(request, probe.Payload)), pseudoRandomBytes(request, probe.Payload)...)
+		message = append([]byte(payloadRequestLine(request, probe.Payload)), pseudoRandomBytes(request, probe.Payload)...)
 	}
 	if _, err := c.socket.Write(message); err != nil {
 		return err
@@ -367,7 +367,7 @@ func (c *connection) exchangeLine(probe *candidate.Probe, o *candidate.Outcome) 
 // awaitLine waits for the response to the given request, and skips late responses to attempts that timed out.
 func (c *connection) awaitLine(request string) (backendResponse, error) {
 	for {
-		c.readBudget = maxResponseBytes
+		c.remainingResponseBytes = maxResponseBytes
 		line, err := c.reader.ReadSlice('\n')
 		if err != nil && len(line) > 0 {
 			c.markBroken(err)
@@ -386,12 +386,12 @@ func (c *connection) readAndVerifyPayload(probe *candidate.Probe, a *backendResp
 		return nil
 	}
 	got := make([]byte, probe.Payload)
-	c.readBudget = maxResponseBytes + len(got)
+	c.remainingResponseBytes = maxResponseBytes + len(got)
 	if _, err := io.ReadFull(c.reader, got); err != nil {
 		c.markBroken(err)
 		return err
 	}
-	if a.Payload != probe.Payload || !bytes.Equal(got, pseudoRandomBytes(replySeed(a.Request), len(got))) {
+	if a.Payload != probe.Payload || !bytes.Equal(got, pseudoRandomBytes(responsePayloadSeed(a.Request), len(got))) {
 		return errPayloadAltered
 	}
 	o.Payload = probe.Payload
@@ -403,7 +403,7 @@ func (c *connection) exchangeDatagram(probe *candidate.Probe, o *candidate.Outco
 		return err
 	}
 	request := newRequestToken()
-	message := sizedDatagram(request, max(probe.Payload, minDatagramBytes))
+	message := paddedDatagramRequest(request, max(probe.Payload, minDatagramBytes))
 	c.socket.timeout = probe.Timeout / time.Duration(1+max(0, probe.Repeats))
 	for sent, mtuRetries := 0, 0; ; sent++ {
 		err := c.socket.send(message, probe.Reversed)
@@ -420,9 +420,9 @@ func (c *connection) exchangeDatagram(probe *candidate.Probe, o *candidate.Outco
 	}
 }
 
-// droppedByEgressFilter reports whether a send error means that an egress filter dropped the datagram. Netfilter causes EPERM. An egress
-// program on an interface causes ENOBUFS (net_xmit_errno in Linux), as a full queue does. The datagram is then lost, or an ICMP
-// error follows. A large datagram can also get ENOBUFS from a full send buffer, so ENOBUFS counts as a drop only for small datagrams.
+// droppedByEgressFilter reports whether a send error means that a packet filter on this machine dropped the datagram. Netfilter causes EPERM,
+// and a tc or eBPF egress program causes ENOBUFS (net_xmit_errno in Linux). The datagram is then lost, or an ICMP error follows. A full send
+// buffer also causes ENOBUFS for a large datagram, so ENOBUFS counts only for small datagrams.
 func droppedByEgressFilter(err error, payload int) bool {
 	return errors.Is(err, networkError{unix.EPERM}) || payload <= maxSmallPayload && errors.Is(err, networkError{unix.ENOBUFS})
 }
@@ -434,10 +434,10 @@ const maxSmallPayload = 16 << 10
 const maxMTURetries = 3
 
 func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *candidate.Outcome) error {
-	datagram := make([]byte, max(probe.Payload, minDatagramBytes)+maxLineBytes) // a longer datagram is truncated, and so reported as Altered
+	datagram := make([]byte, max(probe.Payload, minDatagramBytes)+maxLineBytes) // a longer datagram is truncated, and so reported as corrupted
 	for {
 		n, err := c.socket.Read(datagram)
-		if errors.Is(err, io.EOF) { // an empty datagram
+		if errors.Is(err, io.EOF) { // socket.Read reports an empty datagram as io.EOF
 			n, err = 0, nil
 		}
 		if err != nil {
@@ -456,7 +456,7 @@ func (c *connection) awaitDatagram(probe *candidate.Probe, request string, o *ca
 		}
 		a.copyToOutcome(o)
 		if size := max(probe.Payload, minDatagramBytes); probe.Payload > 0 {
-			if a.Payload != size || !bytes.Equal(rest, pseudoRandomBytes(replySeed(request), max(0, size-len(line)))) {
+			if a.Payload != size || !bytes.Equal(rest, pseudoRandomBytes(responsePayloadSeed(request), max(0, size-len(line)))) {
 				return errPayloadAltered
 			}
 			o.Payload = probe.Payload
@@ -478,9 +478,9 @@ func (c *connection) exchangeHTTP(probe *candidate.Probe, o *candidate.Outcome) 
 	if _, err := c.socket.Write(message.Bytes()); err != nil {
 		return err
 	}
-	c.pendingResponses++
+	c.pendingResponseCount++
 	for {
-		c.readBudget = maxResponseBytes
+		c.remainingResponseBytes = maxResponseBytes
 		if _, err := c.reader.Peek(1); err != nil {
 			return err
 		}
@@ -492,8 +492,8 @@ func (c *connection) exchangeHTTP(probe *candidate.Probe, o *candidate.Outcome) 
 			c.markBroken(err)
 			return err
 		}
-		c.pendingResponses--
-		if c.pendingResponses > 0 {
+		c.pendingResponseCount--
+		if c.pendingResponseCount > 0 {
 			continue // a late response to an attempt that timed out
 		}
 		o.HTTP = answer
@@ -523,11 +523,11 @@ func (c *connection) readHTTPResponse(r *http.Request) (*candidate.HTTPAnswer, e
 
 // Read reads from the socket, and fails once a response exceeds its size limit.
 func (c *connection) Read(p []byte) (int, error) {
-	if c.readBudget <= 0 {
+	if c.remainingResponseBytes <= 0 {
 		return 0, fmt.Errorf("the response exceeds %d bytes", maxResponseBytes)
 	}
-	n, err := c.socket.Read(p[:min(len(p), c.readBudget)])
-	c.readBudget -= n
+	n, err := c.socket.Read(p[:min(len(p), c.remainingResponseBytes)])
+	c.remainingResponseBytes -= n
 	c.lastReadErr = err
 	return n, err
 }

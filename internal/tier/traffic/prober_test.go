@@ -171,7 +171,7 @@ func TestAbortedDatagramSocket(t *testing.T) {
 		p := newProber(t)
 		probe := candidate.Probe{To: addrPort(a, ports[0]), Protocol: udp, Connection: "a", Timeout: longTimeout}
 		expectResult(t, send(t, p, probe), candidate.Answered)
-		c, err := p.connection(&probe)
+		c, err := p.connectionFor(&probe)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -251,8 +251,8 @@ func TestRepeatedDatagram(t *testing.T) {
 	}
 }
 
-// openFullListener opens a loopback listener whose accept queue is full, so that the kernel ignores SYNs.
-func openFullListener(t *testing.T) (fd, port int) {
+// listenWithFullAcceptQueue opens a loopback listener whose accept queue is full, so that the kernel ignores SYNs.
+func listenWithFullAcceptQueue(t *testing.T) (fd, port int) {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -272,14 +272,14 @@ func openFullListener(t *testing.T) (fd, port int) {
 }
 
 func TestDroppedConnectionAttempt(t *testing.T) {
-	_, port := openFullListener(t)
+	_, port := listenWithFullAcceptQueue(t)
 	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout}), candidate.Dropped)
-	// A named connection that was not established is tried again.
+	// After a named connection has failed to connect, the next attempt must try to connect again.
 	expectResult(t, send(t, newProber(t), candidate.Probe{To: addrPort(loopback4, port), Protocol: tcp, Count: 2, Timeout: shortTimeout, Connection: "a"}), candidate.Dropped)
 }
 
 func TestAConnectionThatWasDroppedAtFirstIsKnown(t *testing.T) {
-	listener, port := openFullListener(t)
+	listener, port := listenWithFullAcceptQueue(t)
 	repeated := make(chan int, 1)
 	go func() {
 		p := candidate.Probe{Protocol: tcp}
@@ -366,7 +366,7 @@ func TestSourcePortGoesToSeveralPeers(t *testing.T) {
 		}
 		for range 2 {
 			again := send(t, p, candidate.Probe{To: addrPort(loopback4, ports[i]), Protocol: protocol, SourcePort: source})
-			expectResult(t, again, candidate.Broken) // a second socket would receive the open connection's responses
+			expectResult(t, again, candidate.Broken) // the port is in use, and a second socket would take the open connection's responses
 		}
 	}
 }
@@ -487,7 +487,7 @@ func TestLateAnswersAreNotTakenForOthers(t *testing.T) {
 	}
 }
 
-// A prober that was not scheduled until after its timeout must still find a response that arrived meanwhile.
+// If the prober gets no CPU time until after its timeout, it must still read a response that arrived in time.
 func TestAnswerThatWaitsInTheSocketIsNotSilence(t *testing.T) {
 	there, address := listenLoopbackUDP(t)
 	s, err := dial(t.Context(), nil, &candidate.Probe{Protocol: udp}, netip.AddrPort{}, address, longTimeout)
@@ -598,7 +598,7 @@ func TestStranger(t *testing.T) {
 	}
 }
 
-// Some networks accept every connection. A reusable connection must not stay with such a peer: the next attempt must reach the backend.
+// Some networks accept every connection. If the peer is not a test backend, the next attempt must reconnect instead of reusing the connection.
 func TestANamedConnectionThatMetAStrangerIsOpenedAgain(t *testing.T) {
 	for name, stranger := range map[string]func(*net.TCPConn, *bufio.Reader){
 		"resets":  func(c *net.TCPConn, _ *bufio.Reader) { closeWithReset(c) },
@@ -760,7 +760,7 @@ func TestABusySocketGoesOnBetweenShots(t *testing.T) {
 	probe.To, probe.Count, probe.Timeout = silent, 1, 10*time.Millisecond
 	newProber(t).Send(t.Context(), nil, probe, netip.Addr{})
 	buffer := make([]byte, 100)
-	for empty := 0; empty < 20; { // these arrive after the attempt has ended
+	for empty := 0; empty < 20; { // these background datagrams arrive after Send has returned
 		n, err := plain.Read(buffer)
 		if err != nil {
 			t.Fatal(err)

@@ -152,7 +152,7 @@ func ttlOf(m *dnsmessage.Message) int {
 	return int(slices.Min(all))
 }
 
-// relativeName strips the cluster domain from a name, which is the form that candidate.Question and candidate.Record use.
+// relativeName strips the cluster domain from a name, because candidate.Question and candidate.Record use relative names.
 func relativeName(domain string, name dnsmessage.Name) string {
 	short, _ := strings.CutSuffix(name.String(), "."+domain)
 	return short

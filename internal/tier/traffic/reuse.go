@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// portReleaseTimeout is how long a closed socket may keep its port. A child process holds a copy of every socket between
-// fork and exec, and the lab starts processes while it sends traffic.
+// portReleaseTimeout is how long a port may stay in use after its socket is closed. The lab starts processes while it sends traffic, and each
+// child process holds a copy of every socket between fork and exec.
 const portReleaseTimeout = 2 * time.Second
 
 // isPortInUse reports whether bind or connect failed because another socket has the port.

@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Search resolves q through the search list of the pod q.From, as the pod's resolver would. It tries only the entries in
-// the cluster domain, so that no query leaves the cluster. If q.From is empty, it passes q to sendQuery unchanged.
+// Search resolves q by trying each domain in the DNS search list of the pod q.From, as the pod's resolver would. It skips domains outside the
+// cluster domain, so that no query leaves the cluster. If q.From is empty, it passes q to sendQuery unchanged.
 func Search(q candidate.Question, list []string, domain string, sendQuery func(candidate.Question) (candidate.Resolution, error)) (candidate.Resolution, error) {
 	if q.From.Name == "" {
 		return sendQuery(q)

@@ -58,7 +58,7 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	}
 	s := &Server{identity: identity, namespace: in, closing: make(chan struct{}), connections: map[*net.TCPConn]bool{}}
 	for i, f := range files {
-		if err := s.start(ports[i], f); err != nil {
+		if err := s.startServingPort(ports[i], f); err != nil {
 			s.Close()
 			return nil, fmt.Errorf("listen on port %d/%s of pod %s: %w", ports[i].Number, ports[i].Protocol, identity, err)
 		}
@@ -66,7 +66,7 @@ func Serve(identity candidate.PodName, ports []candidate.PodPort, in Namespace) 
 	return s, nil
 }
 
-func (s *Server) start(port candidate.PodPort, f *os.File) error {
+func (s *Server) startServingPort(port candidate.PodPort, f *os.File) error {
 	if port.Protocol == corev1.ProtocolUDP {
 		c, err := net.FilePacketConn(f)
 		if err != nil {
@@ -157,8 +157,8 @@ func (s *Server) serveConnection(c *net.TCPConn, port int) {
 		if err != nil {
 			return
 		}
-		got, err := io.ReadAll(io.LimitReader(r, int64(q.size))) // do not allocate q.size bytes before they arrive
-		if err != nil || len(got) < q.size {
+		got, err := io.ReadAll(io.LimitReader(r, int64(q.payloadSize))) // do not allocate q.payloadSize bytes before they arrive
+		if err != nil || len(got) < q.payloadSize {
 			return
 		}
 		if err := s.runRequestedAction(c, r, q.text); err != nil {
@@ -172,11 +172,11 @@ func (s *Server) serveConnection(c *net.TCPConn, port int) {
 			b = a.httpResponse(q.closesConnection)
 		case q.isEcho:
 			b = append([]byte(q.text+"\n"), got...)
-		case q.size > 0:
-			if bytes.Equal(got, pseudoRandomBytes(q.text, q.size)) {
-				a.Payload = q.size
+		case q.payloadSize > 0:
+			if bytes.Equal(got, pseudoRandomBytes(q.text, q.payloadSize)) {
+				a.Payload = q.payloadSize
 			}
-			b = append(a.jsonLine(), pseudoRandomBytes(replySeed(q.text), q.size)...)
+			b = append(a.jsonLine(), pseudoRandomBytes(responsePayloadSeed(q.text), q.payloadSize)...)
 		default:
 			b = a.jsonLine()
 		}
@@ -220,19 +220,19 @@ func (s *Server) serveDatagrams(c *net.UDPConn, port int) {
 // larger than its request, and is never itself a valid request.
 func (s *Server) responseToDatagram(datagram []byte, port int, source netip.AddrPort) []byte {
 	head, _, _ := bytes.Cut(datagram[:min(len(datagram), maxLineBytes)], []byte("\n"))
-	token, n, ok := parseSizedLine(payloadRequestPrefix, string(head))
+	token, n, ok := parseLineWithSize(payloadRequestPrefix, string(head))
 	if !ok {
 		return nil
 	}
 	a := s.newResponse(token, port, source)
-	if n == len(datagram) && bytes.Equal(datagram, sizedDatagram(token, n)) {
+	if n == len(datagram) && bytes.Equal(datagram, paddedDatagramRequest(token, n)) {
 		a.Payload = n
 	}
 	b := a.jsonLine()
 	if len(b) > len(datagram) {
 		return nil
 	}
-	return append(b, pseudoRandomBytes(replySeed(token), len(datagram)-len(b))...)
+	return append(b, pseudoRandomBytes(responsePayloadSeed(token), len(datagram)-len(b))...)
 }
 
 func (s *Server) newResponse(request string, port int, source netip.AddrPort) *backendResponse {

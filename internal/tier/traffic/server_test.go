@@ -27,7 +27,7 @@ const tcp, udp = corev1.ProtocolTCP, corev1.ProtocolUDP
 
 var (
 	pod = candidate.PodName{Namespace: "default", Name: "backend"}
-	// All of 127.0.0.0/8 is loopback, so other4 is a second local IPv4 address.
+	// All of 127.0.0.0/8 is loopback, so otherLoopback4 is a second local IPv4 address.
 	loopback4, otherLoopback4, loopback6 = netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2"), netip.MustParseAddr("::1")
 )
 

@@ -95,7 +95,7 @@ func listenOn(address unix.Sockaddr, family int, protocol corev1.Protocol) (_ *o
 		return nil, fmt.Errorf("bind: %w", err)
 	}
 	if protocol != corev1.ProtocolUDP {
-		if err := unix.Listen(fd, 4096); err != nil { // the kernel lowers it to net.core.somaxconn
+		if err := unix.Listen(fd, 4096); err != nil { // the kernel caps the backlog at net.core.somaxconn
 			return nil, fmt.Errorf("listen: %w", err)
 		}
 	}
@@ -167,15 +167,15 @@ func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.Addr
 	}()
 	var options [][3]int
 	if protocol != corev1.ProtocolUDP || source.Port() != 0 && !probe.Unconnected {
-		// Sockets connected to different peers share ports. Connections end with a reset, which leaves no TIME_WAIT, so the port is
-		// free for the next attempt. UDP uses the option only on connected sockets with a fixed port: the kernel could otherwise
-		// pick a port already in use with the same peer, and unconnected sockets would receive each other's replies.
+		// SO_REUSEADDR lets sockets with different peers share a port. Connections end with a reset, so no TIME_WAIT blocks the next attempt. UDP
+		// gets the option only for a connected socket with a fixed port. Otherwise the kernel could pick a port that is already in use with the
+		// same peer, or unconnected sockets would receive each other's replies.
 		options = append(options, [3]int{unix.SOL_SOCKET, unix.SO_REUSEADDR, 1})
 	}
 	if family == unix.AF_INET6 {
 		options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_V6ONLY, 1})
 	}
-	if protocol != corev1.ProtocolTCP { // TCP already reports every ICMP error during the handshake
+	if protocol != corev1.ProtocolTCP { // enable ICMP error reporting, which TCP already has during the handshake
 		options = append(options, [3]int{unix.SOL_IP, unix.IP_RECVERR, 1})
 		if family == unix.AF_INET6 {
 			options = append(options, [3]int{unix.SOL_IPV6, unix.IPV6_RECVERR, 1})
@@ -191,7 +191,7 @@ func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.Addr
 	}
 	if source.Addr().IsValid() || source.Port() != 0 {
 		if !source.Addr().IsValid() {
-			source = netip.AddrPortFrom(unspecifiedAddressLike(to.Addr()), source.Port())
+			source = netip.AddrPortFrom(unspecifiedAddressInFamilyOf(to.Addr()), source.Port())
 		}
 		if err := unix.Bind(fd, sockaddr(source)); err != nil {
 			return -1, fmt.Errorf("bind to %s: %w", source, err)
@@ -200,7 +200,7 @@ func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.Addr
 	return fd, nil
 }
 
-func unspecifiedAddressLike(like netip.Addr) netip.Addr {
+func unspecifiedAddressInFamilyOf(like netip.Addr) netip.Addr {
 	if like.Is6() {
 		return netip.IPv6Unspecified()
 	}
@@ -232,7 +232,7 @@ func dial(ctx context.Context, in Namespace, probe *candidate.Probe, source, to 
 		unix.Close(fd)
 		return nil, fmt.Errorf("connect to %s: %w", to, connectError{asNetworkError(err)})
 	}
-	// Register the socket with Go's poller only now: before connect, it would report a hang-up.
+	// Call os.NewFile only after connect, because Go's poller would report a hang-up for a socket that is not yet connecting.
 	s := &socket{file: os.NewFile(uintptr(fd), "prober"), timeout: timeout, unconnectedPeer: destination}
 	if s.raw, err = s.file.SyscallConn(); err == nil && probe.Protocol != corev1.ProtocolUDP {
 		err = s.waitUntilConnected(ctx)
@@ -287,7 +287,7 @@ func (s *socket) beginAttempt(ctx context.Context, timeout time.Duration) func()
 	})
 	return func() {
 		if !stop() {
-			<-woken // otherwise the callback could cut the next attempt short
+			<-woken // wait for the running callback, or it could expire the deadline of the next attempt
 		}
 	}
 }
@@ -338,8 +338,8 @@ func (s *socket) waitUntilConnected(ctx context.Context) error {
 	return netErr
 }
 
-// takePendingError returns and clears the socket's pending error (SO_ERROR). Such an error does not always wake the poller: an ICMP error
-// from this machine arrives during the connect call, and the kernel then aborts only at the SYN retransmission, a second later.
+// takePendingError returns and clears the socket's pending error (SO_ERROR). Such an error does not always wake the poller. After an ICMP
+// error that arrives during the connect call, the kernel aborts the connection only a second later, when it would resend the SYN.
 func takePendingError(fd int) error {
 	n, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR)
 	if err != nil {
@@ -452,7 +452,7 @@ func classifyError(err error) candidate.Result {
 		return candidate.Dropped
 	case unix.EMSGSIZE:
 		return candidate.TooBig
-	// From ICMP and ICMPv6 errors (Linux's net/ipv4/icmp.c, net/ipv6/icmp.c), unreachable or prohibit routes, and connect filters.
+	// These errors come from ICMP (Linux's net/ipv4/icmp.c, net/ipv6/icmp.c), from unreachable or prohibit routes, and from filters on connect.
 	case unix.EHOSTUNREACH, unix.ENETUNREACH, unix.EACCES, unix.EPERM, unix.EHOSTDOWN, unix.ENONET, unix.ENOPROTOOPT, unix.EPROTO:
 		return candidate.Unreachable
 	}

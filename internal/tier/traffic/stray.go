@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// straySequenceOffset is the offset of an out-of-window TCP segment from the next sequence number. It exceeds the window of any new connection.
+// straySequenceOffset is added to or subtracted from a TCP sequence number to put a segment outside the window of any new connection.
 const straySequenceOffset = 1 << 24
 
 // sendStraySegment sends the peer of a connection one segment that is valid, except that its sequence number is off by the given offset.
@@ -39,9 +39,9 @@ func sendStraySegment(in Namespace, c *net.TCPConn, offset int32) error {
 	return unix.Sendto(int(raw.Fd()), buildTCPSegment(from, to, seq+uint32(offset), ack), 0, sockaddr(netip.AddrPortFrom(to.Addr(), 0)))
 }
 
-// sequenceNumbers returns the next sequence numbers that a socket will send and expects. Linux exposes them only in repair mode.
+// sequenceNumbers returns the next sequence number that a socket will send, and the next that it expects. Reading them needs TCP_REPAIR mode.
 func sequenceNumbers(fd int) (seq, ack uint32, err error) {
-	const receiveQueue, sendQueue = 1, 2 // linux/tcp.h
+	const receiveQueue, sendQueue = 1, 2 // TCP_RECV_QUEUE and TCP_SEND_QUEUE in linux/tcp.h
 	if err := setSocketOptions(fd, [3]int{unix.SOL_TCP, unix.TCP_REPAIR, unix.TCP_REPAIR_ON}); err != nil {
 		return 0, 0, err
 	}

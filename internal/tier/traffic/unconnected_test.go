@@ -26,7 +26,7 @@ func TestUnconnectedSocket(t *testing.T) {
 				t.Errorf("connection %q: sources %s and %s", probe.Connection, got[0].Source, got[1].Source)
 			}
 		}
-		c, err := p.connection(&probe)
+		c, err := p.connectionFor(&probe)
 		if err != nil {
 			t.Fatal(err)
 		}

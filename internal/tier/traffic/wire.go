@@ -20,15 +20,16 @@ import (
 // This file implements the client side of the packet-level exchanges that candidate.Wire selects. Each step tolerates random packet loss, whatever
 // the probe's timeout, so a failure need not be confirmed by a retry. The constants assume that at most one round trip in six is lost.
 const (
-	// wireTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
-	wireTimeout = 8 * time.Second
-	// datagramTries is how many times a datagram is sent. All tries are lost with probability 6^-16, or below 1e-9 summed over all tested sizes.
+	// exchangeStepTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
+	exchangeStepTimeout = 8 * time.Second
+	// datagramTries is how often a datagram is sent before it counts as dropped. Random loss affects all tries with probability 6^-16 per
+	// size, or below 1e-9 in total.
 	datagramTries = 16
-	// maxReconnects limits the tries to reconnect with a single SYN. Packet loss alone fails them all with probability 6^-12, below 1e-9.
+	// maxReconnects limits the tries to reconnect without a SYN retransmission. Random loss affects all tries with probability 6^-12 < 1e-9.
 	maxReconnects = 12
 )
 
-// A client with jumbo frames also tests the packet sizes from its MTU minus maxOverlayOverhead upward. An MTU above maxJumboMTU indicates loopback.
+// With jumbo frames, the prober also tests the sizes from MTU-maxOverlayOverhead upward. It ignores an MTU above maxJumboMTU, which means loopback.
 const maxOverlayOverhead, maxJumboMTU = 128, 9216
 
 // errSYNRetransmitted means that every reconnect was answered, but only after a SYN retransmission.
@@ -36,7 +37,7 @@ var errSYNRetransmitted = errors.New("SYN retransmitted")
 
 // runPacketExchange runs the exchange that probe.Wire selects, on a connection on which a backend has responded. An error means that the prober failed.
 func (c *connection) runPacketExchange(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
-	probe.Timeout, probe.Repeats, c.socket.timeout = wireTimeout, datagramTries-1, wireTimeout
+	probe.Timeout, probe.Repeats, c.socket.timeout = exchangeStepTimeout, datagramTries-1, exchangeStepTimeout
 	probe.Reversed = probe.Wire == candidate.ReversedFragments
 	var step string
 	var err error
@@ -44,12 +45,12 @@ func (c *connection) runPacketExchange(ctx context.Context, in Namespace, probe 
 	case candidate.PortReuse:
 		step, err = c.reconnect(ctx, in, &probe)
 	case candidate.HalfClose:
-		step, err = "reply after the half-close", c.halfClose()
+		step, err = "reply after the half-close", c.exchangeAfterHalfClose()
 	case candidate.EachSize:
-		step, err = c.exchangeEachSize(&probe)
+		step, err = c.exchangeSizesAroundMTU(&probe)
 	case candidate.Fragments:
 		step, err = c.exchangeFragmented(&probe, o)
-	case candidate.ReversedFragments: // the prober builds these fragments itself, instead of the kernel
+	case candidate.ReversedFragments: // the prober, not the kernel, splits these datagrams into fragments
 		step, err = c.exchangePayloads(probe, c.exchangeDatagram, candidate.FragmentedSizes())
 	case candidate.Stream:
 		step, err = c.exchangePayloads(probe, c.exchangeLine, []int{candidate.StreamSize})
@@ -101,8 +102,8 @@ func fragmentedPayloadSizes(mtu int) []int {
 	return payloads
 }
 
-// exchangeEachSize exchanges a single packet of each size in a range around common MTUs. Each reply is as large as its request.
-func (c *connection) exchangeEachSize(probe *candidate.Probe) (step string, err error) {
+// exchangeSizesAroundMTU exchanges a single packet of each size in a range around common MTUs. Each reply is as large as its request.
+func (c *connection) exchangeSizesAroundMTU(probe *candidate.Probe) (step string, err error) {
 	mtu, err := pathMTU(c.socket.raw, probe.To.Addr())
 	if err != nil {
 		return "read the MTU", err
@@ -137,7 +138,7 @@ func (c *connection) exchangeEcho(probe *candidate.Probe, _ *candidate.Outcome) 
 		return err
 	}
 	got := make([]byte, len(message))
-	c.readBudget = maxResponseBytes
+	c.remainingResponseBytes = maxResponseBytes
 	if _, err := io.ReadFull(c.reader, got); err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (c *connection) exchangeEcho(probe *candidate.Probe, _ *candidate.Outcome) 
 	return nil
 }
 
-func (c *connection) halfClose() error {
+func (c *connection) exchangeAfterHalfClose() error {
 	request := afterFINPrefix + newRequestToken()
 	if _, err := c.socket.Write([]byte(request + "\n")); err != nil {
 		return err
@@ -159,9 +160,9 @@ func (c *connection) halfClose() error {
 	return err
 }
 
-// reconnect closes the connection and reopens it from the same port, until one attempt needs only a single SYN. The client closes
-// first, so that no backend is left in TIME_WAIT, which could delay other clients behind the same node address. Linux lets the client's
-// bound socket replace its own TIME_WAIT socket.
+// reconnect closes the connection and reopens it from the same port, repeating until a handshake needs no SYN retransmission. The client
+// closes first, so that the backend is not left in TIME_WAIT, which could delay other clients behind the same node address. The client's
+// TIME_WAIT does no harm, because Linux lets a bound socket reuse that port.
 func (c *connection) reconnect(ctx context.Context, in Namespace, probe *candidate.Probe) (step string, err error) {
 	own, _, err := socketAddresses(c.socket.raw)
 	if err != nil {
@@ -192,13 +193,13 @@ func (c *connection) closeGracefully() error {
 	if err := c.socket.closeWrite(); err != nil {
 		return err
 	}
-	c.readBudget = maxResponseBytes
+	c.remainingResponseBytes = maxResponseBytes
 	_, err := io.Copy(io.Discard, c.reader)
 	return err
 }
 
-// exchangeAfterStraySegment asks the backend to send an out-of-window segment, and sends nothing more until the reply. A reset that the segment
-// provokes is accepted only while the backend still expects the same sequence number. A second request then reveals any reset.
+// exchangeAfterStraySegment asks the backend to send an out-of-window TCP segment, which may make a node reset the connection. The client
+// sends nothing until the reply, because new data would make the backend ignore that reset. A second request then detects a reset.
 func (c *connection) exchangeAfterStraySegment(verb string) error {
 	c.socket.timeout = candidate.DefaultProbeTimeout
 	for _, request := range []string{verb + newRequestToken(), newRequestToken()} {
@@ -209,10 +210,10 @@ func (c *connection) exchangeAfterStraySegment(verb string) error {
 		switch {
 		case a.Error != "":
 			return fmt.Errorf("the backend could not send the segment: %s", a.Error)
-		case err != nil && (c.socket.timeout == wireTimeout || !errors.Is(err, errNoResponse)):
+		case err != nil && (c.socket.timeout == exchangeStepTimeout || !errors.Is(err, errNoResponse)):
 			return err
 		}
-		c.socket.timeout = wireTimeout
+		c.socket.timeout = exchangeStepTimeout
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func TestSweepCoversTheClientsMTU(t *testing.T) {
 	}
 }
 
-// A backend without privileges must not let the probe pass as if it had sent the segment.
+// If the backend lacks the privileges to send the out-of-window segment, the result must be Broken, not a false pass.
 func TestStraySegmentIsSentOrTheProbeIsBroken(t *testing.T) {
 	_, ports := startServer(t, tcp)
 	p := newProber(t)
