@@ -21,9 +21,10 @@ type Variant struct {
 	Like string
 	// Group, if set, names a set of mutually exclusive variants.
 	Group string
-	// ChangesRules is set if the variant changes which behavior is correct, as another version or declaration does. Some faults may then be legal.
+	// ChangesRules is set if the variant changes which behavior is correct, as a different Kubernetes version would. Some faults
+	// (deliberate bugs) may then be legal.
 	ChangesRules bool
-	// Subsumes names the faults that have no effect with this variant, because the variant already behaves that way in those cases and more.
+	// Subsumes names the faults (deliberate bugs) that change nothing with this variant, because the variant already includes their behavior.
 	Subsumes []string
 }
 
@@ -61,8 +62,8 @@ func Parse(names ...string) (set Set, err error) {
 	return set, nil
 }
 
-// Draw returns a pseudo-random combination of variants for seed. From each group it picks one member or none, all equally likely. A
-// variant without a group is picked half of the time. Adding a variant changes only the picks from that variant's group.
+// Draw returns a pseudo-random set of variants that depends on seed. From each group it picks one member or none, all equally likely. A
+// variant without a group is picked half of the time. Registering a new variant does not change the picks from other groups.
 func Draw(seed uint64) (set Set) {
 	for _, v := range registry {
 		group, stream := registry.membersOfGroup(v), fnv.New64a()
