@@ -1,5 +1,5 @@
-// Package workload counts the work that the checks cause in this process's reference implementations. On a real cluster
-// the same work accounts for the running time, so hack/budget enforces a limit on the counts.
+// Package workload counts the API requests, server starts and pods that the checks cause in the reference implementation. On a real cluster
+// these operations determine the running time, so hack/budget enforces a limit on the counts.
 package workload
 
 import "sync/atomic"
