@@ -69,18 +69,18 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	if err != nil {
 		return nil, nil, err
 	}
-	u := baselineUpdate{matcher: r.newMatcher(), file: file, narrow: narrow, notes: file.Warnings}
-	u.baseline = file.Run
+	u := baselineUpdate{matcher: r.newMatcher(), file: file, narrowWideEntries: narrow, notes: file.Warnings}
+	u.baselineRun = file.Run
 	u.run = u.runToRecord()
 	u.findBugs()
 	u.attributeInconclusive(unknown)
 	u.rewriteEntries()
 	if r.format().NoPasses && len(u.bugs) > len(file.Deviations) {
-		u.note("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
+		u.addNote("the report is from an earlier release and does not say which cases passed; repeat the run for narrower entries")
 	}
 	text, reformatted, err := file.encode(u.entries)
 	if reformatted {
-		u.note("the layout or encoding of %s allows no edit in place, so it is reformatted", name)
+		u.addNote("the layout or encoding of %s allows no edit in place, so it is reformatted", name)
 	}
 	if err == nil {
 		text = u.recordRun(text)
@@ -90,17 +90,17 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 
 type baselineUpdate struct {
 	*matcher
-	narrow bool
-	file   *baselineFile
+	narrowWideEntries bool
+	file              *baselineFile
 	// run is the selection and seed to write to the updated file. It may be nil.
 	run *Experiment
-	// bugs has one element for each entry of the file (zero if this run did not show that entry's bug), followed by the new bugs.
+	// bugs[i] is the bug of the file's entry i, or zero if this run did not show it. The newly found bugs follow.
 	bugs    []bug.Bug
 	entries []baselineEntry
 	notes   []string
 }
 
-func (u *baselineUpdate) note(format string, args ...any) {
+func (u *baselineUpdate) addNote(format string, args ...any) {
 	if note := visible(fmt.Sprintf(format, args...)); !slices.Contains(u.notes, note) {
 		u.notes = append(u.notes, note)
 	}
@@ -137,15 +137,15 @@ func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 		}
 		switch {
 		case i < 0 || o.Reason != verdict.Precondition:
-			u.note("not covered: %s was inconclusive, and no bug explains it: %s", o.Requirement, oneLine(o.Evidence))
+			u.addNote("not covered: %s was inconclusive, and no bug explains it: %s", o.Requirement, oneLine(o.Evidence))
 		case !o.showsBug(u.bugs[i]):
 			u.bugs[i].Blocks = bug.SetOf(u.bugs[i].Blocks, bug.Set(o.Requirement))
-			u.note("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
+			u.addNote("check that %s is the reason why %s was inconclusive: %s", u.bugs[i].Requirement, o.Requirement, oneLine(o.Evidence))
 		}
 	}
 }
 
-// If one requirement and wrong result need this many baseline entries, the bug is probably random and not triggered by a setting.
+// If this many new entries have the same requirement and wrong result, the bug is probably random and not triggered by a setting.
 const entriesSuggestingRandomBug = 6
 
 func (u *baselineUpdate) rewriteEntries() {
@@ -156,20 +156,20 @@ func (u *baselineUpdate) rewriteEntries() {
 		tested := len(covered) == 0 && u.ranChecksOf(x) && u.retestedCasesOf(x)
 		successors := u.replacementBugs(entry, covered, tested)
 		if x.expired(u.Started) {
-			u.note("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
+			u.addNote("expired on %s: %s; its failures count until you extend or remove the entry", x.Expires, x.Requirement)
 		}
 		width := u.breadthOf(x)
-		if width.isFarTooWide() && !u.narrow {
-			u.note("may hide new bugs: %s matches %s of case that failed, and %d that passed; add --narrow to replace it", x.Requirement, counted(width.failed, "kind"), width.passed)
+		if width.isFarTooWide() && !u.narrowWideEntries {
+			u.addNote("may hide new bugs: %s matches %s of case that failed, and %d that passed; add --narrow to replace it", x.Requirement, counted(width.failedCount, "kind"), width.passedCount)
 		}
 		switch {
-		case u.narrow && width.passed > 0:
+		case u.narrowWideEntries && width.passedCount > 0:
 			if width.failures[0].knownDeviation() != nil {
-				u.note("known failures are not shrunk, so a run without --expectations may give simpler entries")
+				u.addNote("known failures are not shrunk, so a run without --expectations may give simpler entries")
 			}
 			for k, b := range u.narrowerBugs(u.bugs[i], width.failures) {
 				u.add(entry.withBug(b, k == 0))
-				u.note("narrowed: %s: %s", b.Requirement, b.Describe())
+				u.addNote("narrowed: %s: %s", b.Requirement, b.Describe())
 			}
 			continue
 		case len(successors) > 0:
@@ -182,48 +182,48 @@ func (u *baselineUpdate) rewriteEntries() {
 			entry = entry.withBug(u.bugs[i], true)
 		case len(covered) > 0:
 		case x.excludes(&u.Candidate) != "":
-			u.note("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
+			u.addNote("does not apply to this run: %s (%s)", x.Requirement, x.excludes(&u.Candidate))
 		case tested && x.Intermittent && !x.hasLegacyFormat(): // one passing run does not show that an intermittent bug is fixed
 		case tested && u.bugIsFixed(x):
-			u.note("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
+			u.addNote("no longer fails: %s (%s); remove the entry if the bug is fixed", x.Requirement, oneLine(x.Reason))
 		case tested && !u.passedIDs[x.Requirement]:
-			u.note("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
+			u.addNote("fails in another way now: %s (%s); review the entry", x.Requirement, oneLine(x.Reason))
 		case tested:
-			u.note("not needed by this run, but not shown to be fixed: %s", x.Requirement)
+			u.addNote("not needed by this run, but not shown to be fixed: %s", x.Requirement)
 		default:
-			u.note("not tested by this run: %s", x.Requirement)
+			u.addNote("not tested by this run: %s", x.Requirement)
 		}
 		u.entries = append(u.entries, entry)
 	}
 	if converted > 0 {
-		u.note("converted from an earlier format: %d of %d entries", converted, len(u.file.Deviations))
+		u.addNote("converted from an earlier format: %d of %d entries", converted, len(u.file.Deviations))
 	}
 	alike := map[[2]string]int{}
 	for _, b := range u.bugs[len(u.file.Deviations):] {
 		key := [2]string{string(b.Requirement), string(b.Observed)}
 		alike[key]++
 		if alike[key] == entriesSuggestingRandomBug && b.Field == "" {
-			u.note("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
+			u.addNote("%s needs many entries for %s; if the bug shows at random, replace them with a wider one that has `intermittent: true`", b.Requirement, b.Observed)
 		}
 		entry := newBaselineEntry(b)
 		if u.exceedsRecordedRun() {
 			entry.markIntermittent()
-			u.note("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
+			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
 		}
 		added := u.add(entry)
 		if added && u.file.existed {
-			u.note("added: %s: %s", b.Requirement, b.Describe())
+			u.addNote("added: %s: %s", b.Requirement, b.Describe())
 		}
 	}
 }
 
-// replacementBugs returns the bugs whose entries replace e, if e is in a legacy format. Otherwise it returns nil.
+// replacementBugs returns the bugs to list in place of the old-format expectations entry e. It returns nil if e has the current format.
 func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tested bool) (all []bug.Bug) {
 	if !e.hasLegacyFormat() {
 		return nil
 	}
 	for _, b := range u.bugs {
-		if tested && e.isUnedited() && b.Names(e.Requirement) { // with this seed, the bug appears in checks that the entry does not name
+		if tested && e.isUnedited() && b.Names(e.Requirement) { // replace a generated entry even if, with this seed, other checks hit its bug
 			return []bug.Bug{b}
 		}
 		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.showsBug(b) }) {

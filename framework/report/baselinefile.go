@@ -17,36 +17,36 @@ import (
 // baselineFile is an expectations file with its YAML nodes, which hold the user's comments.
 type baselineFile struct {
 	Expectations
-	original []byte
-	existed  bool
-	document yaml.Node
-	list     *yaml.Node
-	// originalEntries and nodes hold the entries as they were read, before any update.
+	originalText   []byte
+	existed        bool
+	document       yaml.Node
+	deviationsNode *yaml.Node
+	// originalEntries and entryNodes hold the entries as they were read, before any update.
 	originalEntries []Expectation
-	nodes           []*yaml.Node
+	entryNodes      []*yaml.Node
 }
 
 func openBaseline(name string, data []byte) (f *baselineFile, err error) {
-	f = &baselineFile{original: data, existed: len(data) > 0}
+	f = &baselineFile{originalText: data, existed: len(data) > 0}
 	if root, err := yamlfile.Parse(name, data); err == nil && root == nil { // the file is empty or has only comments
-		f.original = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaselineYAML)), "\n")
+		f.originalText = bytes.TrimLeft(slices.Concat(data, []byte("\n"+emptyBaselineYAML)), "\n")
 	}
-	if f.Expectations, err = parseExpectations(name, f.original); err != nil {
+	if f.Expectations, err = parseExpectations(name, f.originalText); err != nil {
 		return nil, err
 	}
-	if err := yaml.Unmarshal(f.original, &f.document); err != nil {
+	if err := yaml.Unmarshal(f.originalText, &f.document); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	root := cmp.Or(cmp.Or(f.document.Content...), &yaml.Node{})
-	_, f.list = yamlfile.Member(root, "deviations")
-	if f.list == nil {
-		f.list = &yaml.Node{}
-		root.Content = append(root.Content, yamlStringNode("deviations"), f.list)
+	_, f.deviationsNode = yamlfile.Member(root, "deviations")
+	if f.deviationsNode == nil {
+		f.deviationsNode = &yaml.Node{}
+		root.Content = append(root.Content, yamlStringNode("deviations"), f.deviationsNode)
 	}
-	if root.Kind != yaml.MappingNode || len(f.list.Content) != len(f.Deviations) {
+	if root.Kind != yaml.MappingNode || len(f.deviationsNode.Content) != len(f.Deviations) {
 		return nil, fmt.Errorf("%s: deviations must be a plain list to be updated", name)
 	}
-	f.originalEntries, f.nodes = slices.Clone(f.Deviations), f.list.Content
+	f.originalEntries, f.entryNodes = slices.Clone(f.Deviations), f.deviationsNode.Content
 	return f, nil
 }
 
@@ -57,20 +57,20 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 	for _, e := range entries {
 		nodes, byPlace[e.fileIndex] = append(nodes, e.node), append(byPlace[e.fileIndex], e.node)
 	}
-	if slices.Equal(nodes, f.list.Content) {
-		return f.original, false, nil
+	if slices.Equal(nodes, f.deviationsNode.Content) {
+		return f.originalText, false, nil
 	}
 	replaced := map[int][]*yaml.Node{}
-	for i := range f.list.Content {
-		if !slices.Equal(byPlace[i], f.list.Content[i:i+1]) {
+	for i := range f.deviationsNode.Content {
+		if !slices.Equal(byPlace[i], f.deviationsNode.Content[i:i+1]) {
 			replaced[i] = byPlace[i]
 		}
 	}
-	text = yamlfile.EditList(f.original, "deviations", replaced, byPlace[newEntryIndex])
+	text = yamlfile.EditList(f.originalText, "deviations", replaced, byPlace[newEntryIndex])
 	if f.verify(text, entries) == nil {
 		return text, false, nil
 	}
-	f.list.Kind, f.list.Tag, f.list.Style, f.list.Value, f.list.Content = yaml.SequenceNode, "", 0, "", nodes
+	f.deviationsNode.Kind, f.deviationsNode.Tag, f.deviationsNode.Style, f.deviationsNode.Value, f.deviationsNode.Content = yaml.SequenceNode, "", 0, "", nodes
 	if text, err = yamlfile.Encode(&f.document); err == nil {
 		err = f.verify(text, entries)
 	}
@@ -95,7 +95,7 @@ func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
 		got = append(got, key(x))
 	}
 	for _, e := range entries {
-		if e.fileIndex != newEntryIndex && e.node == f.nodes[e.fileIndex] {
+		if e.fileIndex != newEntryIndex && e.node == f.entryNodes[e.fileIndex] {
 			e.Expectation = f.originalEntries[e.fileIndex]
 		}
 		want = append(want, key(e.Expectation))
@@ -119,7 +119,7 @@ type baselineEntry struct {
 }
 
 func (f *baselineFile) entry(i int) baselineEntry {
-	return baselineEntry{f.Deviations[i], f.nodes[i], i}
+	return baselineEntry{f.Deviations[i], f.entryNodes[i], i}
 }
 
 func newBaselineEntry(b bug.Bug) baselineEntry {
@@ -145,7 +145,7 @@ func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
 		e.Check, e.Symptom, e.Cases, e.Inconclusive, e.Intermittent = "", "", nil, false, false
 	}
 	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(b), &document) // JSON is YAML, and keeps the order of the fields
+	_ = yaml.Unmarshal(asJSON(b), &document) // parse the JSON as YAML, which keeps the order of the fields
 	e.Requirement, e.Pattern, e.node = b.Requirement, b.Pattern, document.Content[0]
 	applyPlainYAMLStyle(e.node)
 	e.node.Style = 0
@@ -165,7 +165,7 @@ func (e baselineEntry) withBug(b bug.Bug, withComments bool) baselineEntry {
 	return e
 }
 
-// moveCommentsFrom moves the comments of dropped nodes above the entry.
+// moveCommentsFrom adds the YAML comments of the given nodes, which are being removed, to the comment above the entry.
 func (e baselineEntry) moveCommentsFrom(nodes ...*yaml.Node) {
 	for _, n := range nodes {
 		for _, comment := range []string{n.HeadComment, n.LineComment, n.FootComment} {

@@ -102,7 +102,7 @@ func (r *Report) baselineItems() (items []summaryItem) {
 	return items
 }
 
-// runToRecord returns the run to record in the updated file, or nil. Repeating the recorded run must be able to reproduce the bug of every entry.
+// runToRecord returns the run to record in the updated expectations file, or nil. Repeating that run must reproduce every bug in the file.
 func (u *baselineUpdate) runToRecord() *Experiment {
 	own, recorded := u.experiment(), u.file.Run
 	if !u.ranWholeSelection() || own.validate() != nil {
@@ -127,7 +127,7 @@ func (u *baselineUpdate) runToRecord() *Experiment {
 	return recorded
 }
 
-// exceedsRecordedRun reports whether the run that the updated file records may miss failures that this run found.
+// exceedsRecordedRun reports whether this run tested cases that u.run, the run to be recorded in the expectations file, does not test.
 func (u *baselineUpdate) exceedsRecordedRun() bool {
 	return u.run != nil && !u.run.includes(u.experiment())
 }
@@ -138,17 +138,17 @@ func (u *baselineUpdate) recordRun(text []byte) []byte {
 		return text
 	}
 	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(u.run), &document) // JSON is YAML, and keeps the order of the fields
+	_ = yaml.Unmarshal(asJSON(u.run), &document) // parse the JSON as YAML, which keeps the order of the fields
 	applyPlainYAMLStyle(document.Content[0])
 	edited := yamlfile.SetMember(text, "run", document.Content[0], "deviations")
 	before, _ := parseExpectations("", text) // cannot fail: baselineFile.encode has already parsed this text
 	before.Run = u.run
 	if after, err := parseExpectations("", edited); err != nil || after.Digest() != before.Digest() {
-		u.note("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.run))
+		u.addNote("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.run))
 		return text
 	}
 	if u.file.existed {
-		u.note("recorded the run: %s", u.run)
+		u.addNote("recorded the run: %s", u.run)
 	}
 	return edited
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// resultWithPassedCases returns the result of a check in which the given cases passed. Observed names the wrong result that a case rules out.
+// resultWithPassedCases returns the result of a check in which the given cases passed. Each case rules out the wrong result in its Observed field.
 func resultWithPassedCases(id spec.ID, title string, cases ...bug.Facts) check.Result {
 	var passes []bug.Pass
 	for _, f := range cases {

@@ -43,7 +43,7 @@ var settingsByBehavior = map[string][]serviceSetting{
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
 
-// behaviorGroups returns the verdict of each behavior. A failed MUST requirement that is not part of a behavior still fails that behavior if the
+// behaviorGroups returns the verdict of each spec.Behavior. A failed MUST requirement outside a behavior can also fail the behavior: if the
 // failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.decide(r.catalogue())
@@ -57,7 +57,7 @@ func (r *Report) behaviorGroups() []verdict.Group {
 	}
 	for i := range v.Behaviors {
 		g := &v.Behaviors[i]
-		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsOwnBehavior(q, v) }) {
+		if g.Verdict == verdict.Failed && !slices.ContainsFunc(g.Members, func(q *verdict.Requirement) bool { return r.failsItsBehavior(q, v) }) {
 			g.Verdict = verdict.Blocked
 		}
 		for _, q := range v.Requirements {
@@ -81,7 +81,8 @@ func hasRejectedCreate(failures []check.Outcome) bool {
 	})
 }
 
-// failuresNeedSetting reports whether the traffic failures need one of the settings, because a minimized scenario or every failed case uses it.
+// failuresNeedSetting reports whether the traffic failures occur only with one of the given settings. The evidence is a minimized scenario
+// that needs the setting, or that every failed case has it.
 func failuresNeedSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })

@@ -14,9 +14,9 @@ import (
 // failure is one check's outcome for one requirement (usually a failed or inconclusive outcome), with the facts of its failed cases.
 type failure struct {
 	*check.Outcome
-	check *CheckVerdict
-	index int // position of check in Report.Checks
-	cases []bug.Facts
+	check      *CheckVerdict
+	checkIndex int // position of check in Report.Checks
+	cases      []bug.Facts
 }
 
 func (r *Report) failures() []failure { return r.outcomesIn(verdict.Violated) }
@@ -37,7 +37,6 @@ func (r *Report) outcomesIn(states ...verdict.State) (all []failure) {
 // knownDeviation returns the known deviation under which the report lists the failure, or nil.
 func (f failure) knownDeviation() *Expectation { return f.check.For(f.Requirement).KnownDeviation }
 
-// withoutCasesCoveredBy returns the failure with only the cases that none of the entries covers.
 func (f failure) withoutCasesCoveredBy(entries []*Expectation) failure {
 	f.cases = slices.Clone(f.cases)
 	for _, x := range entries {
@@ -75,13 +74,12 @@ func toBugFailures(failures []failure) (all []bug.Failure) {
 			partly := slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
 				return c.Facts.Observed == bug.NoAnswer && slices.ContainsFunc(c.Observed.Results, func(t verdict.Tally) bool { return t.Backend != "" })
 			})
-			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.index, Incidental: f.Incidental, PartlyAnswered: partly})
+			all = append(all, bug.Failure{Requirement: f.Requirement, Failed: f.cases, Held: held, Check: f.checkIndex, Incidental: f.Incidental, PartlyAnswered: partly})
 		}
 	}
 	return all
 }
 
-// unexpectedBugs returns the bugs that are not known deviations.
 func (r *Report) unexpectedBugs() []bug.Bug {
 	return r.bugsOf(slices.DeleteFunc(r.failuresIfFactsRecorded(r.failures()), func(f failure) bool { return f.knownDeviation() != nil }))
 }
@@ -96,8 +94,8 @@ func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	return -1
 }
 
-// forResults returns a copy of the run whose known deviations are adjusted to the complete results. An entry whose bug is fixed no longer blocks
-// other requirements, and an entry in an earlier format also covers other checks that hit the same bug.
+// forResults returns a copy of the run with its known deviations adjusted to the complete results. An expectations entry whose bug is fixed
+// stops covering the requirements that the bug blocked. An old-format entry is widened to other checks that hit the same bug.
 func (run Run) forResults(results []check.Result) Run {
 	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
 	for _, result := range results {

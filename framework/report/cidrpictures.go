@@ -127,13 +127,13 @@ func (p cidrPicture) Words() words.Phrase {
 }
 
 // The widths of the bands in the plain-text picture, in characters.
-const lowerColumns, upperColumns = 8, 32
+const lowerBandWidth, upperBandWidth = 8, 32
 
 func (p cidrPicture) text() string {
 	if p.Lower.Size == 0 {
-		return "|" + p.Upper.text(lowerColumns+1+upperColumns) + "|"
+		return "|" + p.Upper.text(lowerBandWidth+1+upperBandWidth) + "|"
 	}
-	return "|" + p.Lower.text(lowerColumns) + "|" + p.Upper.text(upperColumns) + "|"
+	return "|" + p.Lower.text(lowerBandWidth) + "|" + p.Upper.text(upperBandWidth) + "|"
 }
 
 // text draws the band in columns: # if all addresses of a column were allocated, + if some were, and . if none was.

@@ -33,7 +33,7 @@ func CoverageMarkdown(reports []Covered) string {
 			cells[c.Check][slices.Index(columns, r.Name)].add(&c)
 		}
 	}
-	names, count := slices.Sorted(maps.Keys(cells)), map[string]int{} // how many cells have each reason
+	names, count := slices.Sorted(maps.Keys(cells)), map[string]int{} // count maps each reason to the number of cells that have it
 	for _, name := range names {
 		for _, cell := range cells[name] {
 			count[cell.reason]++

@@ -16,10 +16,10 @@ import (
 func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
-		records[i] = r.Checks[i].record(r.Checks[i].Deviations())
+		records[i] = r.Checks[i].toRecord(r.Checks[i].Deviations())
 	}
 	claim, policy := r.claim(catalogue), verdict.Policy{RequireComplete: r.RequireComplete}
-	r.migrate(records, &claim, &policy, catalogue)
+	r.applyLegacyRules(records, &claim, &policy, catalogue)
 	return verdict.Decide(records, claim, policy, catalogue)
 }
 
@@ -27,7 +27,7 @@ func (r *Report) hasReason(c *CheckVerdict, reason verdict.Reason) bool {
 	return slices.ContainsFunc(r.outcomes(c), func(o check.Outcome) bool { return o.Reason == reason })
 }
 
-func (c *CheckVerdict) record(deviations []*Expectation) verdict.Record {
+func (c *CheckVerdict) toRecord(deviations []*Expectation) verdict.Record {
 	record := verdict.Record{ServiceCIDR: c.ServiceCIDR, Outcomes: c.found().Recorded(), OutOfScope: c.OutOfScope != ""}
 	for _, x := range deviations {
 		record.Deviations = append(record.Deviations, x.deviation())
@@ -79,8 +79,8 @@ func (c *CheckVerdict) Deviations() []*Expectation {
 	return all
 }
 
-// store copies the decisions that package verdict made about the check's outcomes into c's exported fields.
-func (c *CheckVerdict) store(decisions []verdict.Decision, deviations []*Expectation) {
+// storeDecisions copies the decisions that package verdict made about the check's outcomes into c's exported fields.
+func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision, deviations []*Expectation) {
 	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy, c.Effect = *c.found(), nil, nil, nil, ""
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
 	for k, o := range c.Recorded() {
@@ -127,7 +127,7 @@ func (r *Report) conclude(catalogue *spec.Catalogue) {
 	v := r.decide(catalogue)
 	r.Objections, r.StoredExitCode = v.Objections, &v.ExitCode
 	for i := range r.Checks {
-		r.Checks[i].store(v.Outcomes[i], r.Checks[i].Deviations())
+		r.Checks[i].storeDecisions(v.Outcomes[i], r.Checks[i].Deviations())
 	}
 	r.storeVerdicts(v)
 }
@@ -181,8 +181,8 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 
 // Live computes the verdict of each check as soon as it ends. It cannot know yet whether the failure of a later check will block that result.
 type Live struct {
-	run    *Run
-	failed *[]verdict.Record // a pointer keeps Live comparable
+	run           *Run
+	failedRecords *[]verdict.Record // a pointer, because a slice field would make Live incomparable with ==
 }
 
 // NewLive returns a Live for a run that has no results yet.
@@ -195,10 +195,10 @@ func (l *Live) Judge(result check.Result) *CheckVerdict {
 		return c
 	}
 	deviations := l.run.deviationsOf(&result)
-	records := append(slices.Clip(*l.failed), c.record(deviations))
-	c.store(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations)
+	records := append(slices.Clip(*l.failedRecords), c.toRecord(deviations))
+	c.storeDecisions(verdict.Decide(records, verdict.Claim{}, verdict.Policy{}, spec.Default()).Outcomes[len(records)-1], deviations)
 	if c.Verdict == check.NonConformant {
-		*l.failed = records
+		*l.failedRecords = records
 	}
 	return c
 }

@@ -17,7 +17,7 @@ import (
 // ErrNoDefect means that no check failed the requirement, so there is no bug report to write.
 var ErrNoDefect = errors.New("none of its checks failed in this report")
 
-// maxDefectChecks is the maximum number of failed checks in a bug report. The run's report has the others.
+// maxDefectChecks is the maximum number of failed checks that a generated bug report describes.
 const maxDefectChecks = 2
 
 // runNamespacePattern matches the names of the namespaces that checks create. A bug report replaces them with defectNamespace.
@@ -75,7 +75,7 @@ func (r *Report) Defect(id spec.ID) ([]byte, error) {
 }
 
 // Focus returns the value of --focus that tests a failed requirement again.
-func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focus(id), ",") }
+func (r *Report) Focus(id spec.ID) string { return strings.Join(r.focusPatterns(id), ",") }
 
 // portableRequests rewrites requests so that another cluster accepts them. From each object that was read back, it removes what the
 // API server had set: the object's identity and its allocated cluster IPs.

@@ -104,8 +104,8 @@ func Changes(old, now *Report) (all []Change) {
 	return all
 }
 
-// failsIntermittently reports whether published, intermittent deviations explain every failure of a requirement. A user's
-// own entries do not count, because a baseline marks them all as intermittent.
+// failsIntermittently reports whether built-in, intermittent known deviations explain every failure of a requirement. Entries in the user's
+// expectations file do not count, because a generated baseline marks them all as intermittent.
 func (r *Report) failsIntermittently(v RequirementVerdict) (found bool) {
 	for _, c := range r.checksOf(v.ID) {
 		if c.VerdictOn(v.ID) != check.NonConformant {

@@ -12,12 +12,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file attributes the changes between two reports to bugs.
-
 // attributeChangesToBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
 func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.newMatcher(), now.newMatcher()}
-	if now.format().NoPasses { // the new report's failed cases lack the fine-grained settings needed to compare them with passed cases
+	if now.format().NoPasses { // its failed cases lack fine-grained settings, so ignore the old report's passed cases too
 		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
 	}
 	if !old.format().NoFacts && !now.format().NoFacts {
@@ -56,8 +54,8 @@ func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// addNewBugs marks a failure as a regression if a baseline made from the old report would not cover it. Any other failure is an old bug, even if a
-// check now attributes it to a requirement that passed before.
+// addNewBugs marks a failure as a regression if a baseline made from the old report would not cover it. Any other failure is an old bug, even
+// if it is now reported under a requirement that passed before.
 func (d *bugDiff) addNewBugs() {
 	failures, newFailures := d.now.failures(), d.now.uncoveredFailures(d.old.acceptedDeviations(), false)
 	was, is := d.old.ByID(), d.now.ResultsByID()
@@ -95,8 +93,8 @@ func (d *bugDiff) addFixedBugs() {
 	}
 }
 
-// withdrawUntestedFixes stops counting a passing requirement as fixed if one of its failures was not retested, or its bug
-// still shows under another requirement. A blocked requirement counts as fixed only if its cause is fixed.
+// withdrawUntestedFixes reclassifies each Fix that is not proven: one of the requirement's failures was not retested, or its bug still shows
+// under another requirement. A requirement that was blocked counts as fixed only if the failure that blocked it is fixed.
 func (d *bugDiff) withdrawUntestedFixes() {
 	failures, remaining := d.old.failures(), d.now.failures()
 	bugs, was := d.old.bugsOf(failures), d.old.ByID()
@@ -105,7 +103,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		unfixedCause := func(f failure) bool {
 			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotCleared(f, d.old) != ""
 		}
-		if c.Kind == Fix && !hasFailureOf(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // the requirement was inconclusive before, not failed
+		if c.Kind == Fix && !hasFailureOf(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // not a fix: the requirement was only blocked before
 			c.Kind = New
 		}
 	}

@@ -23,13 +23,13 @@ type matcher struct {
 	passedIDs          map[spec.ID]bool
 	// evidence returns the requirements and cases that passed in the run. Reports below revision 6 record only the requirements.
 	evidence func() *bug.Evidence
-	// baseline is the run from which the user's expectations file was generated, or nil.
-	baseline *Experiment
+	// baselineRun is the run from which the user's expectations file was generated, or nil.
+	baselineRun *Experiment
 	// These return maps keyed by requirement: the Service CIDRs on which it fully passed, and the checks that ended without a result for it.
 	passedOnCIDRs, unfinishedChecks func() map[spec.ID][]string
-	// byName returns the results of each check, keyed by the check's stable name.
-	byName func() map[string][]*CheckVerdict
-	// missingChecks returns the claimed checks that have no result.
+	// resultsByCheck returns the results of each check, keyed by the check's stable name.
+	resultsByCheck func() map[string][]*CheckVerdict
+	// missingChecks returns the checks that have no result although the implementation claims their requirements.
 	missingChecks func() []check.Declaration
 }
 
@@ -54,7 +54,7 @@ func (r *Report) newMatcher() *matcher {
 		return bug.NewEvidence(m.passedIDs, passes, failed)
 	})
 	if r.Selection != nil && r.Selection.Baseline != nil {
-		m.baseline = &r.Selection.Baseline.Experiment
+		m.baselineRun = &r.Selection.Baseline.Experiment
 	}
 	index := func(keyOf func(*CheckVerdict) string, states ...verdict.State) func() map[spec.ID][]string {
 		return sync.OnceValue(func() map[spec.ID][]string {
@@ -67,7 +67,7 @@ func (r *Report) newMatcher() *matcher {
 	}
 	m.passedOnCIDRs = index(func(c *CheckVerdict) string { return c.ServiceCIDR }, verdict.Held)
 	m.unfinishedChecks = index(func(c *CheckVerdict) string { return c.Check }, verdict.NotReached, verdict.Inconclusive)
-	m.byName, m.missingChecks = sync.OnceValue(r.resultsByName), sync.OnceValue(r.checksWithoutResult)
+	m.resultsByCheck, m.missingChecks = sync.OnceValue(r.resultsByName), sync.OnceValue(r.checksWithoutResult)
 	return m
 }
 
@@ -90,14 +90,13 @@ func (r *Report) checksWithoutResult() []check.Declaration {
 	})
 }
 
-// mayCover is a fast filter: if it returns false, the entry covers no case of outcome i. It matters for long expectations files.
+// mayCover returns false if expectations entry x certainly covers no case of m.outcomes[i]. This cheap test speeds up long expectations files.
 func (m *matcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
 	anyName := x.isTextBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
 	return (anyName || slices.ContainsFunc(m.brokenRequirements[i], x.bug().Names)) && x.mayApplyTo(f.check.found(), &m.Candidate)
 }
 
-// outcomesCoveredBy returns the outcomes that have at least one case covered by the expectations entry x.
 func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 	d := x.deviation()
 	for i, f := range m.outcomes {
@@ -108,7 +107,8 @@ func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 	return all
 }
 
-// uncoveredFailures returns the failures, with only the cases that the entries do not cover. If builtIn is set, the built-in entries count too.
+// uncoveredFailures returns the failures, reduced to the cases that no given expectations entry covers. If builtIn is set, the cases that a
+// built-in known deviation covers are removed too.
 func (m *matcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []failure) {
 	for k, f := range m.outcomes {
 		if f.State != verdict.Violated {
@@ -163,12 +163,14 @@ func (m *matcher) ranChecksOf(x *Expectation) bool {
 type entryBreadth struct {
 	// failures lists the failures that the entry covers, reduced to the covered cases.
 	failures []failure
-	// failed and passed count the distinct failed and passed cases that match the entry's conditions.
-	failed, passed int
+	// failedCount and passedCount count the distinct failed and passed cases that match the entry's conditions.
+	failedCount, passedCount int
 }
 
 // isFarTooWide reports whether the entry matches far more passes than failures. The margin allows for intermittent bugs.
-func (b entryBreadth) isFarTooWide() bool { return b.passed >= 10 && b.passed > 2*b.failed }
+func (b entryBreadth) isFarTooWide() bool {
+	return b.passedCount >= 10 && b.passedCount > 2*b.failedCount
+}
 
 func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
 	if !x.Own || x.hasLegacyFormat() || x.Intermittent || x.Check != "" {
@@ -184,14 +186,14 @@ func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
 			}
 		}
 	}
-	b.failed = len(kinds)
-	if b.failed > 0 {
-		b.passed = m.evidence().Passing(p)
+	b.failedCount = len(kinds)
+	if b.failedCount > 0 {
+		b.passedCount = m.evidence().Passing(p)
 	}
 	return b
 }
 
-// narrowerBugs returns bugs that cover the same failures as a wide entry, but no case that passed. They keep the entry's conditions.
+// narrowerBugs splits the bug of an overly wide expectations entry into bugs that cover the same failures, but no case that passed.
 func (m *matcher) narrowerBugs(wide bug.Bug, failures []failure) []bug.Bug {
 	all := m.entriesFor(failures)
 	for i := range all {

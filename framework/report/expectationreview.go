@@ -8,8 +8,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// reviewExpectations records the known deviations that no longer describe the candidate. covered[i] lists the verdicts of the checks that
-// entry i matched. A shard only stores the list, because the review needs the results of all shards.
+// reviewExpectations records the known deviations that are out of date. covered[i] lists the verdicts of the checks that expectations entry i
+// matched. A shard only stores the entries, because the review needs the results of all shards.
 func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	list := &run.Expectations
 	if run.Selection.ofShard() {
@@ -18,18 +18,18 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		return
 	}
 	r.noteOtherBugs(run)
-	r.noteSkipped()
+	r.noteFailuresOfSkippedRequirements()
 	m := r.newMatcher()
 	for i, verdicts := range covered {
 		x := &list.Deviations[i]
 		if b := m.breadthOf(x); b.isFarTooWide() && list.inForce(x, run.Started) {
 			r.noteExpectation("known deviation %d (%s) may hide new bugs: it matches %s of case that failed, and %d that passed; "+
-				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failed, "kind"), b.passed)
+				"to narrow it, run once without --expectations and use `conformance report baseline REPORT --update FILE --narrow`", i+1, x.Requirement, counted(b.failedCount, "kind"), b.passedCount)
 		}
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passIsUnexpected(x)
 		switch builtIn := list.builtIn(x); {
-		case x.Universal: // an implementation need not share the bugs of Kubernetes
+		case x.Universal: // not stale: an implementation need not share the bugs of Kubernetes
 		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.bugIsFixed(x) && !list.FailOnUnexpectedPass:
 			r.UnusedExpectations = append(r.UnusedExpectations, *x)
 			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
@@ -52,8 +52,8 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// passIsUnexpected reports whether passing checks of the expectations entry x count as an unexpected pass. For a text-based entry, this is
-// true even if --focus selected only some of its checks, because CI jobs written for earlier releases rely on that.
+// passIsUnexpected reports whether it is an unexpected pass if the checks of expectations entry x pass. For an old text-based entry, it is
+// unexpected even if --focus selected only some of those checks, because CI jobs written for earlier releases rely on that.
 func (m *matcher) passIsUnexpected(x *Expectation) bool {
 	if x.isTextBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
@@ -80,8 +80,8 @@ func (r *Report) noteOtherBugs(run *Run) {
 	}
 }
 
-// noteSkipped explains a failure of a requirement that the user asked to skip.
-func (r *Report) noteSkipped() {
+// noteFailuresOfSkippedRequirements explains a failure of a requirement that the user asked to skip.
+func (r *Report) noteFailuresOfSkippedRequirements() {
 	for _, f := range r.failures() {
 		if r.Selection != nil && f.knownDeviation() == nil && slices.ContainsFunc(r.Selection.Skip, func(glob string) bool { return spec.Glob(glob)(string(f.Requirement)) }) {
 			r.noteExpectation("--skip leaves out checks, and another check found a skipped requirement broken; " +
@@ -96,7 +96,7 @@ func (r *Report) noteExpectation(format string, args ...any) {
 	}
 }
 
-// whyUnmatched explains why x matched no result. It returns "" if a partial run left out the whole requirement.
+// whyUnmatched explains why expectations entry x matched no result. It returns "" if a partial run left out the entry's whole requirement.
 func (r *Report) whyUnmatched(x *Expectation) string {
 	var names []string
 	named := false

@@ -68,7 +68,7 @@ func (e Experiment) sampleSizeRank() int {
 	return 1
 }
 
-// generatesCasesOf reports whether each check that both runs select generates at least the same cases in e as in other.
+// generatesCasesOf reports whether e generates all the random cases that the other run generates, in the checks that both runs select.
 func (e Experiment) generatesCasesOf(other Experiment) bool {
 	return e.Seed == other.Seed && e.sampleSizeRank() >= other.sampleSizeRank() && e.ServiceCIDRs == other.ServiceCIDRs
 }
@@ -79,7 +79,6 @@ func (e Experiment) includes(other Experiment) bool {
 		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && containsAll(other.Skip, e.Skip)
 }
 
-// includesClaim reports whether e claims every profile and feature that other claims.
 func (e Experiment) includesClaim(other Experiment) bool {
 	return selectsAll(e.Profiles, other.Profiles) && selectsAll(e.Features, other.Features)
 }
@@ -110,15 +109,15 @@ func (e Experiment) String() string {
 
 // Limits on the --focus and --skip patterns of a recorded run. Each pattern is matched against every check.
 const (
-	maxPatterns      = 1000
-	maxPatternLength = 500
+	maxSelectionPatterns = 1000
+	maxPatternLength     = 500
 )
 
 func (e Experiment) validate() error {
 	patterns := slices.Concat(e.Focus.List(), e.Skip.List())
 	switch {
-	case len(patterns) > maxPatterns || slices.ContainsFunc(patterns, func(p string) bool { return len(p) > maxPatternLength }):
-		return fmt.Errorf("focus and skip may have %d patterns of %d bytes each", maxPatterns, maxPatternLength)
+	case len(patterns) > maxSelectionPatterns || slices.ContainsFunc(patterns, func(p string) bool { return len(p) > maxPatternLength }):
+		return fmt.Errorf("focus and skip may have %d patterns of %d bytes each", maxSelectionPatterns, maxPatternLength)
 	case e.Smoke && e.Quick || e.Slow && (e.Smoke || e.Quick):
 		return errors.New("only one of smoke, quick and slow may be set")
 	}

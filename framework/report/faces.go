@@ -5,7 +5,7 @@ const (
 	YAMLFile     = "report.yaml"
 	MarkdownFile = "report.md"
 	HTMLFile     = "report.html"
-	// RequirementsFile does not match junit_*.xml, so that a dashboard counts no failure twice.
+	// RequirementsFile is deliberately not named junit_*.xml, or dashboards would read both JUnit files and count each failure twice.
 	RequirementsFile = "requirements.xml"
 )
 

@@ -39,7 +39,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunComma
 	}
 	var summary strings.Builder
 	r.WriteSummary(&summary, p)
-	room := screenLines - strings.Count(summary.String(), "\n") - 3 // a blank line, the rerun command and the path of the reports
+	room := screenLines - strings.Count(summary.String(), "\n") - 3 // reserve 3 lines: blank, rerun command, report path
 	if len(views) > 1 {
 		room -= 2
 	}
@@ -47,14 +47,14 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunComma
 	rest := 0
 	for i, v := range views {
 		switch {
-		case v.Check.Seed != 0: // an earlier run found this failure, so keep the command with that run's seed
+		case v.Check.Seed != 0: // an earlier run found this failure, so keep v.Rerun, which has that run's seed
 		case rerunCommand == nil:
 			v.Rerun = ""
 		default:
 			v.Rerun = rerunCommand(v.Check.rerunFocus()) + v.rerunFlags
 		}
 		var script []detail
-		if v.scripted && path != "" {
+		if v.hasScript && path != "" {
 			script = []detail{{"Script", []string{fmt.Sprintf("conformance report defect %s %s --script", shellescape.Quote(path), v.Requirement.ID)}, true}}
 		}
 		text := "\n" + v.text(p, briefLimits, script...)
@@ -64,7 +64,7 @@ func (r *Report) WriteFailuresOf(w io.Writer, p Palette, path string, rerunComma
 			}
 		}
 		fits := strings.Count(text, "\n") <= room || v.Requirement.Level == spec.Must
-		if i > 0 && !fits && path != "" || i >= maxListedFailures { // failures that do not fit are omitted only if a report file has them
+		if i > 0 && !fits && path != "" || i >= maxListedFailures { // omit what does not fit on the screen only if the report is stored at path
 			rest++
 			continue
 		}
@@ -92,7 +92,7 @@ func (r *Report) FailedChecks(id spec.ID) ([]*CheckVerdict, error) {
 			blocked = append(blocked, c.For(id))
 		}
 	}
-	if len(failed) == 0 { // every failure of this requirement is blocked by another requirement
+	if len(failed) == 0 { // no check failed this requirement independently, so use the checks that another failure explains
 		failed = blocked
 	}
 	if len(failed) == 0 {
@@ -108,7 +108,7 @@ func (c *CheckVerdict) reproductionEffort() int {
 		return len(t.Steps)
 	}
 	shrunk := func(o check.Outcome) bool { return o.Context != nil && len(o.Context.Needs) > 0 }
-	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // the scenario was not minimized, so it has irrelevant settings
+	if c.Failure.Diagnosed && !slices.ContainsFunc(c.Outcomes, shrunk) { // rank it last: the scenario was not minimized
 		return 2*withoutScript + len(c.Failure.Message)
 	}
 	return withoutScript + len(c.Failure.Message)
@@ -121,7 +121,7 @@ func (r *Report) WriteAgain(w io.Writer, rerunCommand func(ids []string) string)
 	var ids []string
 	for _, v := range r.Requirements {
 		if v.Verdict == check.NonConformant && !v.KnownDeviation {
-			ids = append(ids, r.focus(v.ID)...)
+			ids = append(ids, r.focusPatterns(v.ID)...)
 		}
 	}
 	if len(ids) > 0 {
@@ -129,9 +129,9 @@ func (r *Report) WriteAgain(w io.Writer, rerunCommand func(ids []string) string)
 	}
 }
 
-// focus returns the --focus patterns that rerun only the check that is shown as the example of requirement id's failure. Using id as the
-// pattern would select every check that can fail the requirement.
-func (r *Report) focus(id spec.ID) []string {
+// focusPatterns returns the --focus patterns that rerun just the simplest check that failed requirement id. The ID itself would be a wider
+// pattern, which selects every check that can fail the requirement.
+func (r *Report) focusPatterns(id spec.ID) []string {
 	checks, err := r.SimplestChecks(id)
 	if err != nil {
 		return []string{string(id)}
@@ -145,7 +145,7 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 	const known = 1 << 20
 	sizes := map[*CheckVerdict]int{}
 	for _, c := range checks {
-		sizes[c] = c.failureView(id).size
+		sizes[c] = c.failureView(id).complexity
 		if c.KnownDeviation != nil {
 			sizes[c] += known
 		}
@@ -154,9 +154,9 @@ func (r *Report) SimplestChecks(id spec.ID) ([]*CheckVerdict, error) {
 	return checks, err
 }
 
-// focus returns the --focus pattern that selects only this check.
-func (c *CheckVerdict) focus() string {
-	// A user-written check has no ID, so its name is used. "?" replaces ": " and ",", which affect how a list of patterns is split.
+// focusPattern returns the --focus pattern that selects only this check.
+func (c *CheckVerdict) focusPattern() string {
+	// A user-written check has no ID, so its name is used. The wildcard "?" replaces the characters at which --focus would split the name.
 	return strings.NewReplacer(": ", ":?", ",", "?").Replace(spec.DefaultCheckNames().ID(c.Check))
 }
 

@@ -15,8 +15,8 @@ type failureTable struct {
 	Rows   [][]tableCell
 	// Legend explains the wrong cells.
 	Legend []detail
-	// to describes the destination if all cases have the same one.
-	to string
+	// destination describes where the traffic went, if all cases have the same destination.
+	destination string
 }
 
 type tableCell struct {
@@ -75,13 +75,13 @@ func newFailureTable(cases []verdict.Case, b displayLimits) *failureTable {
 	}
 	t, columns := &failureTable{}, 0
 	if len(destinations) == 1 {
-		t.to, t.Header = "to the "+describeDestination(&destinations[0]), []string{"client", "expected", "observed"}
+		t.destination, t.Header = "to the "+describeDestination(&destinations[0]), []string{"client", "expected", "observed"}
 		t.fillClientRows(cases)
 	} else {
 		columns = t.fillMatrix(cases, clients, destinations, b)
 	}
 	if rows := len(t.Rows); rows > b.rows || columns > b.columns {
-		t.Rows = keepWrongFirst(t.Rows, b.rows, hasWrongCell)
+		t.Rows = truncateKeepingWrong(t.Rows, b.rows, hasWrongCell)
 		t.Legend = appendDetail(t.Legend, "Note", "the table shows only some of the clients or destinations; report.json has more")
 	}
 	return t
@@ -108,7 +108,7 @@ func (t *failureTable) fillClientRows(cases []verdict.Case) {
 		c := &cases[i]
 		k, cells := kindOf(c), []tableCell{{Text: shortenNames(observationText(&c.Expected))}, {observationText(&c.Observed), !c.Met}}
 		switch {
-		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // older reports do not record the kind of wrong result
+		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // without a recorded kind of wrong result, as in old reports, rows cannot merge
 			t.add(c.Client, cells)
 		case !shown[k]:
 			shown[k] = true
@@ -121,8 +121,8 @@ func hasWrongCell(cells []tableCell) bool {
 	return slices.ContainsFunc(cells, func(c tableCell) bool { return c.Wrong })
 }
 
-// keepWrongFirst returns at most limit items in their original order. It drops correct items before wrong ones.
-func keepWrongFirst[T any](items []T, limit int, wrong func(T) bool) []T {
+// truncateKeepingWrong returns at most limit items in their original order. It drops correct items before wrong ones.
+func truncateKeepingWrong[T any](items []T, limit int, wrong func(T) bool) []T {
 	for i := len(items) - 1; i >= 0 && len(items) > limit; i-- {
 		if !wrong(items[i]) {
 			items = slices.Delete(items, i, i+1)
@@ -158,13 +158,13 @@ func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []
 		}
 		var results []string
 		for _, r := range c.Observed.Results {
-			if r.Count <= maxProbesForRandomBackend || len(c.Observed.Results) > 1 { // it is a matter of chance which backend answered
+			if r.Count <= maxProbesForRandomBackend || len(c.Observed.Results) > 1 { // chance chose the backend, so ignore it when grouping
 				r.Backend = ""
 			}
 			results = append(results, fmt.Sprint(r.Result, r.Port, r.Backend))
 		}
 		kind := fmt.Sprint(c.Expected.Text, c.Observed.Text, slices.Compact(slices.Sorted(slices.Values(results))))
-		if !slices.Contains(kinds, kind) && len(kinds) < b.keys {
+		if !slices.Contains(kinds, kind) && len(kinds) < b.legendEntries {
 			kinds = append(kinds, kind)
 			t.Legend = appendDetail(t.Legend, fmt.Sprint("wrong ", len(kinds)), "expected: "+observationText(&c.Expected), "observed (first cell): "+observationText(&c.Observed))
 		}
@@ -192,7 +192,7 @@ func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []
 		}
 	}
 	total, several := len(columns), slices.ContainsFunc(destinations, func(to verdict.Place) bool { return to.Name != destinations[0].Name })
-	columns, t.Header = keepWrongFirst(columns, b.columns, func(c tableColumn) bool { return hasWrongCell(c.cells) }), []string{"client"}
+	columns, t.Header = truncateKeepingWrong(columns, b.columns, func(c tableColumn) bool { return hasWrongCell(c.cells) }), []string{"client"}
 	for _, c := range columns {
 		header := withNodeSuffix(cmp.Or(c.to.Kind, verdict.ToClusterIP), c.to.Node)
 		if several && c.to.Name != "" {

@@ -14,8 +14,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file renders a failureView as plain text.
-
 // Widths of the text, in characters.
 const (
 	textWidth        = 120
@@ -25,18 +23,18 @@ const (
 
 // displayLimits limits how much of a failure is shown.
 type displayLimits struct {
-	factLines, related  int
-	rows, columns, keys int // limits on the table's rows, columns and legend entries
+	factLines, relatedItems      int
+	rows, columns, legendEntries int // limits on the table's rows, columns and legend entries
 }
 
 var (
-	fullLimits  = displayLimits{factLines: math.MaxInt, related: 6, rows: 8, columns: 5, keys: 3}
-	briefLimits = displayLimits{factLines: 12, related: 6, rows: 8, columns: 5, keys: 3}
+	fullLimits  = displayLimits{factLines: math.MaxInt, relatedItems: 6, rows: 8, columns: 5, legendEntries: 3}
+	briefLimits = displayLimits{factLines: 12, relatedItems: 6, rows: 8, columns: 5, legendEntries: 3}
 	// tighterLimits lists the limits that are tried in turn for a failure that does not fit on the screen.
 	tighterLimits = []displayLimits{
-		{factLines: 8, related: 2, rows: 8, columns: 5, keys: 3},
-		{factLines: 6, related: 2, rows: 6, columns: 3, keys: 2},
-		{factLines: 4, related: 0, rows: 4, columns: 3, keys: 2},
+		{factLines: 8, relatedItems: 2, rows: 8, columns: 5, legendEntries: 3},
+		{factLines: 6, relatedItems: 2, rows: 6, columns: 3, legendEntries: 2},
+		{factLines: 4, relatedItems: 0, rows: 4, columns: 3, legendEntries: 2},
 	}
 )
 
@@ -68,7 +66,7 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 		add(detail{Label: "Source", Lines: []string{source}})
 	}
 	location := v.Check.Failure.Location
-	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // the assertion is in shared code
+	if strings.HasPrefix(location, "check/") || strings.HasPrefix(location, "engine/") || strings.HasPrefix(location, "proxy/row") { // the assertion is in shared code, so point to the check instead
 		location = cmp.Or(strings.TrimPrefix(v.Check.Location, "suites/"), location)
 	}
 	title := cmp.Or(idAndTitle(v.Check.Check), spec.CheckTitle(v.Check.Check))
@@ -79,7 +77,7 @@ func (v *failureView) text(p Palette, b displayLimits, further ...detail) string
 	lines = append(lines, "")
 	add(v.Facts...)
 	if v.Table != nil {
-		table := newFailureTable(v.cases, b)
+		table := newFailureTable(v.allCases, b)
 		lines = slices.Concat(lines, []string{""}, table.text(p), []string{""})
 		add(table.Legend...)
 	}
@@ -120,7 +118,7 @@ func wrap(text string, width, laterWidth int) (lines []string) {
 			for end = width; end > 0 && rest[end] != ' '; {
 				end--
 			}
-			for wide := end; wide > width/3; wide-- { // two spaces separate the settings of a Service
+			for wide := end; wide > width/3; wide-- { // prefer to break at a double space, which separates a Service's settings
 				if rest[wide] == ' ' && rest[wide-1] == ' ' {
 					end = wide
 					break
@@ -140,7 +138,7 @@ func wrap(text string, width, laterWidth int) (lines []string) {
 	return lines
 }
 
-// text aligns the table. The cells of the widest columns are wrapped until it fits.
+// text renders the table with aligned columns. It wraps the cells of the widest columns until the table fits in textWidth.
 func (t *failureTable) text(p Palette) (lines []string) {
 	const mark, gap = "wrong", 3
 	rows := [][]tableCell{nil}
@@ -165,7 +163,7 @@ func (t *failureTable) text(p Palette) (lines []string) {
 	}
 	for ; total > textWidth && slices.Max(spare) > 0; total-- {
 		k := slices.Index(spare[1:], slices.Max(spare[1:])) + 1
-		if spare[k] == 0 || widths[0] > textWidth/3 && spare[0] > 0 { // wrapping the client column makes every row taller
+		if spare[k] == 0 || widths[0] > textWidth/3 && spare[0] > 0 { // wrap the client column only if necessary: it makes every row taller
 			k = 0
 		}
 		widths[k], spare[k] = widths[k]-1, spare[k]-1
@@ -223,7 +221,8 @@ func failureText(c *CheckVerdict) string {
 	return strings.Join(texts, "\n")
 }
 
-// alsoUnknown returns why a failed check was also inconclusive for one of the given requirements, or "" if it merely stopped at its failure.
+// alsoUnknown returns the reason why a failed check was also inconclusive for one of the given requirements. It returns "" if there is no
+// separate reason, as when the failure simply ended the check.
 func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	for _, o := range c.Outcomes {
 		if c.Failure != nil && o.State == verdict.Inconclusive && slices.Contains(ids, o.Requirement) && c.VerdictOn(o.Requirement) == check.Unknown {
@@ -235,7 +234,7 @@ func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 	return ""
 }
 
-// managedFieldsPattern matches the managedFields of an object in a command. The server set them, and the client only sent them back.
+// managedFieldsPattern matches the managedFields of an object in a kubectl command. They are noise there, because the server set them.
 var managedFieldsPattern = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 
 // offendingCommands returns the requests that caused a failure, for reports that store no context.

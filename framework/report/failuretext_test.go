@@ -67,7 +67,7 @@ func TestABriefLogNamesLaterFailuresTogether(t *testing.T) {
 		t.Errorf("%d lines:\n%s", n, &out)
 	}
 	out.Reset()
-	log.last = log.last.Add(-logInterval)
+	log.lastPrintTime = log.lastPrintTime.Add(-logInterval)
 	log.Write(&out, &CheckVerdict{Result: result(spec.AllocUnique, "b", check.Conformant)})
 	if next := spec.Default().Requirements[unthrottledLines].ID; !strings.HasPrefix(out.String(), "failed  "+string(next)) || !strings.HasSuffix(out.String(), " and 3 more\n") {
 		t.Errorf("a minute later: %q", &out)

@@ -39,17 +39,17 @@ type failureView struct {
 
 	// bug is empty if the report is too old to identify bugs.
 	bug bug.Bug
-	// cases lists all cases shown in the table, and failed lists only the failed cases.
-	cases, failed []verdict.Case
-	message       string
-	// stopped lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
-	stopped []spec.ID
-	// needs lists the settings that a generated scenario needs in order to fail. smallest is set if that scenario is already minimal.
-	needs    string
-	smallest bool
-	// size rates the complexity of the failure. scripted is set if a script can reproduce it.
-	size     int
-	scripted bool
+	// allCases lists the cases shown in the table, and failedCases only those that failed.
+	allCases, failedCases []verdict.Case
+	message               string
+	// unreachedMusts lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
+	unreachedMusts []spec.ID
+	// neededSettings lists the settings that a generated scenario needs in order to fail. isMinimal is set if the scenario shown is minimized.
+	neededSettings string
+	isMinimal      bool
+	// complexity rates how hard the failure is to read; the lowest is shown. hasScript is set if a script can reproduce the failure.
+	complexity int
+	hasScript  bool
 }
 
 // detail is a labeled section of a failure message. Each line is word-wrapped, unless Verbatim is set.
@@ -76,7 +76,7 @@ func (r *Report) failureViews() (views []failureView) {
 		return cmp.Or(cmp.Compare(weightByLevel[b.Level], weightByLevel[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.unexpectedBugs()
-	for _, q := range r.Requirements { // a blocked requirement may also have a bug of its own
+	for _, q := range r.Requirements { // also show a blocked requirement that has a separate bug
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
 		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
@@ -93,7 +93,7 @@ func (r *Report) failureViews() (views []failureView) {
 		shown, isOwn := slices.Sorted(maps.Keys(byBug)), func(k int) bool { return k < 0 || bugs[k].Names(q.ID) }
 		for _, k := range shown {
 			if !isOwn(k) && slices.ContainsFunc(shown, isOwn) && slices.ContainsFunc(failed, func(f RequirementVerdict) bool { return bugs[k].Names(f.ID) }) {
-				continue // one of this requirement's checks also hit the bug of another requirement
+				continue // skip this bug: it is shown under the failed requirement that it belongs to
 			}
 			own := r.failureView(q.ID, byBug[k])
 			if k >= 0 {
@@ -121,8 +121,8 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so two failures about
-// the same field, or about allocation counts in the same behavior, also match unless their facts rule that out.
+// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms. So two
+// failures also match if they are about the same field, or about allocation counts in one behavior, unless their facts rule that out.
 func (v *failureView) isSameBugAs(other *failureView) bool {
 	a, b := v.Requirement, other.Requirement
 	switch {
@@ -145,17 +145,17 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	for i, c := range checks {
 		views[i] = c.failureView(id)
 	}
-	slices.SortStableFunc(views, func(a, b failureView) int { return cmp.Compare(a.size, b.size) })
+	slices.SortStableFunc(views, func(a, b failureView) int { return cmp.Compare(a.complexity, b.complexity) })
 	v := views[0]
 	for _, other := range views[1:] {
-		v.stopped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.stopped, other.stopped))))
+		v.unreachedMusts = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.unreachedMusts, other.unreachedMusts))))
 		if title := spec.CheckTitle(other.Check.Check); other.Check.Check != v.Check.Check && !slices.Contains(v.OtherChecks, title) {
 			v.OtherChecks = append(v.OtherChecks, title)
 		}
-		v.scripted = v.scripted || other.scripted
-		if !v.smallest && v.needs == "" && other.needs != "" {
-			v.needs = other.needs
-			v.Findings = appendDetail(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.needs)
+		v.hasScript = v.hasScript || other.hasScript
+		if !v.isMinimal && v.neededSettings == "" && other.neededSettings != "" {
+			v.neededSettings = other.neededSettings
+			v.Findings = appendDetail(v.Findings, "Trigger", "the smallest generated scenario that fails this requirement passes without "+v.neededSettings)
 		}
 	}
 	if x := r.proxyModeDeviation(v.Check, id); x != nil {
@@ -167,7 +167,8 @@ func (r *Report) failureView(id spec.ID, checks []*CheckVerdict) failureView {
 	return v
 }
 
-// proxyModeDeviation returns the built-in known deviation of the proxy mode that would cover the failure if the run were not a certification, or nil.
+// proxyModeDeviation returns the built-in known deviation that is specific to the proxy mode and matches the failure, or nil. It applies only
+// to certification runs, which do not accept these deviations.
 func (r *Report) proxyModeDeviation(c *CheckVerdict, id spec.ID) *Expectation {
 	overridesDeviations := func(flag string) bool {
 		return strings.HasPrefix(flag, "--strict") || strings.HasPrefix(flag, "--expectations")
@@ -224,7 +225,7 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	if i := slices.IndexFunc(c.Outcomes, func(o check.Outcome) bool { return o.Requirement == id && o.State == verdict.Violated }); i >= 0 {
 		o = c.Outcomes[i]
 	}
-	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, stopped: c.unreachedMusts()}
+	v := failureView{Requirement: spec.Requirement{ID: id}, Check: c, message: o.Evidence, unreachedMusts: c.unreachedMusts()}
 	if q := spec.Default().Get(id); q != nil {
 		v.Requirement = *q
 		if sources := spec.Default().References(q); len(sources) > 0 {
@@ -233,42 +234,42 @@ func (c *CheckVerdict) failureView(id spec.ID) failureView {
 	}
 	names := nodenames.Shorten(slices.DeleteFunc(nodenames.In(o.Observations, o.Context), addedNodeNamePattern.MatchString))
 	o = nodenames.Apply(names, o)
-	v.failed = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
+	v.failedCases = slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 	context := cmp.Or(o.Context, &verdict.Context{})
-	v.Facts, v.needs = contextDetails(context), strings.Join(triggeringSettings(id, context.Needs), ", or without ")
-	v.smallest = len(context.Needs) > 0
-	v.scripted, v.size = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
+	v.Facts, v.neededSettings = contextDetails(context), strings.Join(triggeringSettings(id, context.Needs), ", or without ")
+	v.isMinimal = len(context.Needs) > 0
+	v.hasScript, v.complexity = c.Failure.Transcript != nil && c.Failure.Transcript.Obstacle == "", len(context.Steps)
 	for _, s := range context.Services {
-		v.size += 4 + len(s.Settings)
+		v.complexity += 4 + len(s.Settings)
 	}
-	v.size -= min(len(o.Observations), 9) / 3 // more cases show better what works and what does not
-	if !v.scripted {
-		v.size += 2
+	v.complexity -= min(len(o.Observations), 9) / 3 // prefer a failure with more cases, which shows better what works
+	if !v.hasScript {
+		v.complexity += 2
 	}
 	if hasWorkingDestination(o.Observations) {
-		v.size -= 2
+		v.complexity -= 2
 	}
 	if len(c.Requirements) > 0 && c.Requirements[0] != id {
-		v.size += 3
+		v.complexity += 3
 	}
-	if c.Failure.Diagnosed || len(v.failed) == 0 { // a diagnosed or unstructured failure has at most one case to show
-		v.size += 6
+	if c.Failure.Diagnosed || len(v.failedCases) == 0 { // rank these failures lower, because they have at most one case to show
+		v.complexity += 6
 	}
 	if o.Context == nil && c.Suite != "proxy" && len(c.Failure.Offending) > 0 {
 		v.Facts = append(v.Facts, detail{"Request", c.offendingCommands(), true})
 	}
 	switch {
-	case len(v.failed) == 0:
+	case len(v.failedCases) == 0:
 		v.Facts = append(v.Facts, detail{"Failure", strings.Split(strings.TrimSpace(o.Evidence), "\n"), len(c.Failure.Cases) > 0})
-	case v.failed[0].Client.Kind != "":
-		v.Facts = appendDetail(v.Facts, "When", stepText(&v.failed[0]))
-		v.cases, v.Table = o.Observations, newFailureTable(o.Observations, fullLimits)
-		v.Facts = appendDetail(v.Facts, "Traffic", v.Table.to)
+	case v.failedCases[0].Client.Kind != "":
+		v.Facts = appendDetail(v.Facts, "When", stepText(&v.failedCases[0]))
+		v.allCases, v.Table = o.Observations, newFailureTable(o.Observations, fullLimits)
+		v.Facts = appendDetail(v.Facts, "Traffic", v.Table.destination)
 	default:
-		v.Facts = append(v.Facts, caseDetails(v.failed, len(o.Observations)-len(v.failed))...)
+		v.Facts = append(v.Facts, caseDetails(v.failedCases, len(o.Observations)-len(v.failedCases))...)
 	}
-	if v.needs != "" {
-		v.Findings = appendDetail(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.needs)
+	if v.neededSettings != "" {
+		v.Findings = appendDetail(v.Findings, "Trigger", "this is the smallest scenario that fails; it passes without "+v.neededSettings)
 	}
 	v.Findings = appendDetail(v.Findings, "Note", context.Notes...)
 	if o.SetUp {
@@ -285,7 +286,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 	})
 }
 
-// triggeringSettings returns the settings that a failure needs, except the setting that requirement id is about.
+// triggeringSettings returns the settings in needs, except the obvious one that requirement id is about, such as session affinity.
 func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {
@@ -450,10 +451,10 @@ func observationText(o *verdict.Observation) string {
 
 // sentence summarizes the failure in one sentence, without naming the requirement.
 func (v *failureView) sentence() string {
-	if len(v.failed) == 0 {
+	if len(v.failedCases) == 0 {
 		return v.unstructuredSentence()
 	}
-	c := &v.failed[0]
+	c := &v.failedCases[0]
 	text := fmt.Sprintf("expected %s, observed %s", observationText(&c.Expected), observationText(&c.Observed))
 	if c.Client.Kind != "" {
 		text = fmt.Sprintf("%s to %s: %s", clientLabel(&c.Client), destinationLabel(&c.Destination), text)
@@ -465,10 +466,10 @@ func (v *failureView) sentence() string {
 
 // shortSentence is like sentence, but omits the API server's message if the text would be too long for the summary.
 func (v *failureView) shortSentence() string {
-	if len(v.failed) == 0 || len(v.sentence()) <= maxSummarySentenceLength {
+	if len(v.failedCases) == 0 || len(v.sentence()) <= maxSummarySentenceLength {
 		return v.sentence()
 	}
-	c := &v.failed[0]
+	c := &v.failedCases[0]
 	if status, ok := strings.CutPrefix(c.Facts.Observed, "http-"); ok && c.Subject != "" {
 		return visible(fmt.Sprintf("%s: expected %s, observed status %s", c.Subject, observationText(&c.Expected), status))
 	}
@@ -477,12 +478,12 @@ func (v *failureView) shortSentence() string {
 
 // relatedDetails returns the "Also" section, which lists the other requirements and checks that the failure affects.
 func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
-	if b.related == 0 {
+	if b.relatedItems == 0 {
 		var counts []string
 		if n := len(v.Also); n > 0 {
 			counts = append(counts, counted(n, "more requirement")+" failed")
 		}
-		if n := max(len(v.Blocked), len(v.stopped)); n > 0 {
+		if n := max(len(v.Blocked), len(v.unreachedMusts)); n > 0 {
 			counts = append(counts, fmt.Sprint(n, " inconclusive"))
 		}
 		if n := len(v.OtherChecks); n > 0 {
@@ -498,7 +499,7 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 		for i, id := range ids {
 			texts[i] = string(id)
 		}
-		return shortList(texts, b.related)
+		return shortList(texts, b.relatedItems)
 	}
 	var also []string
 	if len(v.Also) > 0 {
@@ -507,13 +508,13 @@ func (v *failureView) relatedDetails(b displayLimits) (facts []detail) {
 	if len(v.Blocked) > 0 {
 		also = append(also, "inconclusive until this is fixed: "+names(v.Blocked))
 	}
-	if n := len(v.OtherChecks); n > 0 && b.related < fullLimits.related {
+	if n := len(v.OtherChecks); n > 0 && b.relatedItems < fullLimits.relatedItems {
 		also = append(also, "failed in "+counted(n, "more check"))
 	} else if n > 0 {
 		also = append(also, fmt.Sprintf("failed in %s: %s", counted(n, "more check"), shortList(v.OtherChecks, 1)))
 	}
-	if len(v.stopped) > 0 && len(v.Blocked) == 0 {
-		also = append(also, "this failure stopped a check, which leaves MUST requirements inconclusive: "+names(v.stopped))
+	if len(v.unreachedMusts) > 0 && len(v.Blocked) == 0 {
+		also = append(also, "this failure stopped a check, which leaves MUST requirements inconclusive: "+names(v.unreachedMusts))
 	}
 	return appendDetail(nil, "Also", also...)
 }

@@ -17,7 +17,7 @@ func failedResultUsing(id spec.ID, kinds ...[]string) check.Result {
 	return r
 }
 
-// A failure that used a feature is blocked by a failed requirement of that feature, unless another failure explains that requirement too.
+// If a failed check used a broken optional feature, that feature's failed requirement blocks the check, unless it has another cause itself.
 func TestFeaturesExplainFailures(t *testing.T) {
 	external, policy := failedResultUsing(spec.ProxyExternalIPReachable), spec.ProxyExternalLocalDrops
 	for name, test := range map[string]struct {
@@ -36,7 +36,7 @@ func TestFeaturesExplainFailures(t *testing.T) {
 		}, nil},
 	} {
 		r := Build(Run{Planned: len(test.results)}, test.results)
-		r.Revision = 2 // only older reports have this rule
+		r.Revision = 2 // only older reports let a broken feature block other failures
 		r = r.recomputed()
 		i := slices.IndexFunc(r.Checks, func(c CheckVerdict) bool { return c.Check == test.results[1].Check })
 		c := r.Checks[i]

@@ -35,13 +35,13 @@ var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Line breaks in the template are only for readability, and no text spans one, so they are removed.
+	// Remove the template's line breaks. They are only for readability, and never separate two words.
 	lines := strings.Split(filled, "\n")
 	return template.New("report.html").Funcs(words.Functions).Funcs(template.FuncMap{
 		"said":  Said,
 		"css":   func() template.CSS { return template.CSS(pageCSS) },                    //nolint:gosec // a file of this package
 		"js":    func() template.JS { return template.JS(script) + template.JS(pageJS) }, //nolint:gosec // files of the program
-		"time":  shortTime,
+		"time":  formatTwoDecimalSeconds,
 		"class": ClassOf,
 		"fill":  func(class string) string { return fallbackColorByClass[class] },
 		"join":  func(texts []string) string { return strings.Join(texts, ", ") },
@@ -223,7 +223,8 @@ func (c *CheckVerdict) classAndResult(id spec.ID) (class, named string) {
 	return cssClassAndResult(on, on == check.NonConformant && c.For(id).KnownDeviation != nil)
 }
 
-// primaryRequirement returns the requirement under which the page shows the check: the first with its worst result, preferably one it reached.
+// primaryRequirement returns the requirement under which the page shows the check's details: the one with the worst result. Among equals, it
+// prefers the first that is not blocked.
 func (c *CheckVerdict) primaryRequirement() spec.ID {
 	rank := func(id spec.ID) int {
 		on := c.VerdictOn(id)
@@ -239,7 +240,7 @@ func (c *CheckVerdict) primaryRequirement() spec.ID {
 func formatConvergenceTimes(all []check.Convergence) string {
 	var texts []string
 	for _, g := range groupBy(all, func(c check.Convergence) string { return c.What }) {
-		text := g[0].What + ": " + shortTime(slices.MaxFunc(g, func(a, b check.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
+		text := g[0].What + ": " + formatTwoDecimalSeconds(slices.MaxFunc(g, func(a, b check.Convergence) int { return cmp.Compare(a.Seconds, b.Seconds) }).Seconds)
 		if len(g) > 1 {
 			text += fmt.Sprintf(" at most, %d times", len(g))
 		}

@@ -19,7 +19,7 @@ func (r *Report) RequirementsJUnit() ([]byte, error) {
 }
 
 // RequirementIDs returns a format like RequirementsJUnit in which each test case is named by its ID only, because TestRail limits the length of
-// names. TestGrid would pick up the file because of its name, so the format is opt-in.
+// names. The format is opt-in, because TestGrid would also read a file named junit_*.xml.
 func RequirementIDs() Face {
 	return Face{"requirement-ids", "junit_requirements.xml", func(r *Report) ([]byte, error) {
 		return r.requirementsJUnit(func(id spec.ID, _ string) string { return string(id) })
@@ -86,7 +86,7 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	case v.KnownDeviation:
 		result = "known deviation"
 	case v.isUntestedOrInapplicable():
-	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.onlyInterrupted(v.ID):
+	case v.Verdict == check.Unknown && r.stoppedAfterFailure() && r.wasOnlyInterrupted(v.ID):
 		result = "not tested"
 	case v.Level != spec.Must:
 		result += ", but only a " + string(v.Level)
@@ -101,8 +101,8 @@ func (r *Report) requirementCase(v RequirementVerdict) junitCase {
 	return junitCase{Skipped: m}
 }
 
-// onlyInterrupted reports whether every check that left requirement id inconclusive was interrupted by the end of the run.
-func (r *Report) onlyInterrupted(id spec.ID) bool {
+// wasOnlyInterrupted reports whether every check that left requirement id inconclusive was interrupted by the end of the run.
+func (r *Report) wasOnlyInterrupted(id spec.ID) bool {
 	return !slices.ContainsFunc(r.checksOf(id), func(c *CheckVerdict) bool {
 		return c.Result.VerdictOn(id) == check.Unknown && !r.hasReason(c, verdict.Interrupted)
 	})

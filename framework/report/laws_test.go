@@ -83,7 +83,7 @@ func (r *randomizedRun) checkThatFailedMust() (name string) {
 }
 
 func verdictsAsJSON(r *Report) string {
-	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), blockedChecks(r)}
+	all := []any{r.ExitCode(), r.Verdict, r.Requirements, r.Profiles, r.Objections, r.Summary, r.CutOff(), describeBlockedChecks(r)}
 	return string(asJSON(all))
 }
 

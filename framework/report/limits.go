@@ -11,17 +11,17 @@ import (
 
 // Size limits for reading a report. Each is at least ten times what a run of all suites writes.
 const (
-	maxReportSize    = 64 << 20
-	maxJSONValues    = 1_500_000 // the maximum number of JSON values
-	maxResults       = 20_000    // the maximum length of a top-level list, such as checks
-	maxListLength    = 100_000   // the maximum length of any other list; a /16 has fewer addresses
-	maxDepth         = 32
-	maxItemsPerCheck = 200 // the maximum number of requirements, features or cases in one check
-	maxProblems      = 100
+	maxReportSize         = 64 << 20
+	maxJSONValues         = 1_500_000
+	maxTopLevelListLength = 20_000  // the maximum length of a top-level list, such as checks
+	maxListLength         = 100_000 // the maximum length of any other list; a /16 has fewer addresses
+	maxDepth              = 32
+	maxItemsPerCheck      = 200 // the maximum number of requirements, features or cases in one check
+	maxProblems           = 100
 )
 
-// checkLimits counts the values of a JSON text, or of JSON lines, without allocating them. A few bytes of JSON can
-// decode into a large struct, so the size of the text does not bound memory. Syntax errors are left to the decoder.
+// checkLimits returns an error if a JSON text, or JSON lines, has too many values. It counts them without allocating, because a few bytes of
+// JSON can decode into a large struct. Syntax errors are left to the decoder.
 func checkLimits(data []byte) error {
 	if bytes.HasPrefix(data, []byte("PK\x03\x04")) {
 		return errors.New("it is a zip archive; unzip it and specify the directory with report.json")
@@ -65,7 +65,7 @@ func checkLimits(data []byte) error {
 		}
 		limit := maxListLength
 		if depth <= 2 {
-			limit = maxResults
+			limit = maxTopLevelListLength
 		}
 		entries[depth]++
 		if entries[depth] > limit {
@@ -88,7 +88,7 @@ func (c *CheckVerdict) exceedsListLimits() bool {
 	return n > maxItemsPerCheck
 }
 
-// exceedsListLimits reports whether a list that is searched once per requirement or check exceeds its limit.
+// exceedsListLimits reports whether the report has a list that is too long to be searched once for every requirement or check.
 func (r *Report) exceedsListLimits() bool {
 	n := len(r.Candidate.Capabilities)
 	if s := r.Selection; s != nil {

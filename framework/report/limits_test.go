@@ -12,12 +12,12 @@ import (
 func TestCountsAreLimited(t *testing.T) {
 	list := func(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 	for want, checks := range map[string]string{
-		"more than 20000 entries":    list("{}", maxResults+1),
+		"more than 20000 entries":    list("{}", maxTopLevelListLength+1),
 		"more than 100000 entries":   `[{"evidence":` + list("null", maxListLength+1) + "}]",
 		"JSON values":                list(`{"evidence":`+list("{}", 1000)+"}", 1000),
 		"levels deep":                strings.Repeat("[", 100),
 		"more than 200 requirements": `[{"requirements":` + list(`"alloc-unique"`, maxItemsPerCheck+1) + "}]",
-		"has no requirement":         list(`{"check":"\",[{"}`, maxResults), // this input is within the size limits
+		"has no requirement":         list(`{"check":"\",[{"}`, maxTopLevelListLength), // this input is within the size limits
 	} {
 		if _, err := Decode([]byte(`{"schemaVersion":2,"checks":` + checks + "}")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

@@ -21,14 +21,14 @@ type Log struct {
 	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.
 	ShowKnownDeviations bool
 	// Brief writes a failure in one line, for callers that end with WriteFailures.
-	Brief    bool
-	failures int
-	failed   []spec.ID       // the requirements of the failures that were written
-	reported map[string]bool // the reasons that were already printed, keyed by normalizeReason(reason)
-	// lines counts the lines written, and last is when the latest line was written. pending lists the failures that are not printed yet.
-	lines   int
-	last    time.Time
-	pending []string
+	Brief              bool
+	failureCount       int
+	failedRequirements []spec.ID       // the requirements of the failures that were written
+	printedReasons     map[string]bool // the reasons that were already printed, keyed by normalizeReason(reason)
+	// lastPrintTime and lineCount drive the rate limit. pendingFailures lists the failures that the limit has delayed.
+	lineCount       int
+	lastPrintTime   time.Time
+	pendingFailures []string
 }
 
 // A brief log prints unthrottledLines lines and then only one line per logInterval, because one bug can fail many requirements.
@@ -39,18 +39,18 @@ const (
 
 // allowLines reports whether the rate limit allows printing now, and if so counts the new lines. The first failure is never delayed.
 func (l *Log) allowLines(lines int) bool {
-	if first := l.failures == 1 && len(l.pending) == 1; l.Brief && !first && l.lines+lines > unthrottledLines && time.Since(l.last) < logInterval {
+	if first := l.failureCount == 1 && len(l.pendingFailures) == 1; l.Brief && !first && l.lineCount+lines > unthrottledLines && time.Since(l.lastPrintTime) < logInterval {
 		return false
 	}
-	l.lines, l.last = l.lines+lines, time.Now()
+	l.lineCount, l.lastPrintTime = l.lineCount+lines, time.Now()
 	return true
 }
 
 // flush prints the pending failures, if the rate limit allows it.
 func (l *Log) flush(w io.Writer) {
-	if len(l.pending) > 0 && l.allowLines(1) {
-		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pending, 2)))
-		l.pending = nil
+	if len(l.pendingFailures) > 0 && l.allowLines(1) {
+		fmt.Fprintf(w, "%sfailed%s  %s\n", l.Palette.Red, l.Palette.Reset, visible(shortList(l.pendingFailures, 2)))
+		l.pendingFailures = nil
 	}
 }
 
@@ -71,28 +71,28 @@ func (l *Log) Write(w io.Writer, c *CheckVerdict) {
 	case c.Verdict == check.NonConformant:
 		for _, v := range c.failureViews() {
 			id := v.Requirement.ID
-			if id != "" && (!c.Violates(id) || slices.Contains(l.failed, id)) || c.For(id).KnownDeviation != nil {
+			if id != "" && (!c.Violates(id) || slices.Contains(l.failedRequirements, id)) || c.For(id).KnownDeviation != nil {
 				continue
 			}
-			l.failed = append(append(l.failed, id), v.Also...)
-			l.failures++
-			if l.Brief || l.failures > maxFullFailures {
-				l.pending = append(l.pending, cmp.Or(string(id), c.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
+			l.failedRequirements = append(append(l.failedRequirements, id), v.Also...)
+			l.failureCount++
+			if l.Brief || l.failureCount > maxFullFailures {
+				l.pendingFailures = append(l.pendingFailures, cmp.Or(string(id), c.Titled())+parenthesizedSuffix(string(v.Requirement.Level)))
 				l.flush(w)
 			} else {
 				fmt.Fprint(w, v.text(p, briefLimits))
 			}
 		}
-	case c.Verdict == check.Unknown && !l.reported[normalizeReason(c.Reason)]:
+	case c.Verdict == check.Unknown && !l.printedReasons[normalizeReason(c.Reason)]:
 		const word = "inconclusive"
 		lines := slices.Concat(wrapWithPrefixes(word+"  ", "      ", c.Titled()), wrapWithPrefixes("    ", "    ", strings.Join(strings.Fields(c.Reason), " ")))
 		if !l.allowLines(len(lines)) { // the final summary prints the reason anyway
 			return
 		}
-		if l.reported == nil {
-			l.reported = map[string]bool{}
+		if l.printedReasons == nil {
+			l.printedReasons = map[string]bool{}
 		}
-		l.reported[normalizeReason(c.Reason)] = true
+		l.printedReasons[normalizeReason(c.Reason)] = true
 		fmt.Fprintln(w, p.Yellow+word+p.Reset+strings.TrimPrefix(strings.Join(lines, "\n"), word))
 	}
 }
@@ -130,10 +130,10 @@ func (r *Report) WriteReasons(w io.Writer, p Palette) {
 
 // counted formats a count with its noun: "1 check", "2 checks".
 func counted(n int, thing string) string {
-	return fmt.Sprintf("%d %s", n, plural(n, thing))
+	return fmt.Sprintf("%d %s", n, pluralize(n, thing))
 }
 
-func plural(n int, noun string) string {
+func pluralize(n int, noun string) string {
 	if n == 1 {
 		return noun
 	}

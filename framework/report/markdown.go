@@ -18,7 +18,7 @@ func (r *Report) Markdown() ([]byte, error) {
 	var b strings.Builder
 	o := r.Overview()
 	fmt.Fprintf(&b, "# %s: %s\n\n%s\n\n", MarkdownText(r.Title()), MarkdownText(r.headline().String()), MarkdownText(r.Sentence()))
-	r.summaryMarkdown(&b)
+	r.writeMarkdownSummary(&b)
 	// Later runs look for this line to recognize the file as generated and safe to overwrite.
 	fmt.Fprintf(&b, "\nSuite %s, catalogue %s, tier %s, seed %d, started %s.", MarkdownText(r.SuiteVersion), o.Catalogue, MarkdownText(r.Candidate.Tier), r.Seed, r.Started.Format("2006-01-02 15:04:05 MST"))
 	if cni := r.Candidate.Components["cni"]; cni != "" {
@@ -28,13 +28,13 @@ func (r *Report) Markdown() ([]byte, error) {
 		fmt.Fprintf(&b, " Network programming latency over %s: p50 %.2f s, p99 %.2f s, max %.2f s.", counted(t.Changes, "change"), t.P50, t.P99, t.Max)
 	}
 	b.WriteString("\n")
-	r.failuresMarkdown(&b)
-	r.listMarkdown(&b, "Failed", func(v RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })
-	r.listMarkdown(&b, "Inconclusive", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
-	r.picturesMarkdown(&b)
-	r.listMarkdown(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
-	r.listMarkdown(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
-	r.listMarkdown(&b, "Not tested, and not required of one cluster", func(v RequirementVerdict) bool { return v.OutOfScope })
+	r.writeMarkdownFailures(&b)
+	r.writeRequirementTable(&b, "Failed", func(v RequirementVerdict) bool { return v.Verdict == check.NonConformant && !v.KnownDeviation })
+	r.writeRequirementTable(&b, "Inconclusive", func(v RequirementVerdict) bool { return v.Verdict == check.Unknown })
+	r.writeCIDRPictures(&b)
+	r.writeRequirementTable(&b, "Known deviations", func(v RequirementVerdict) bool { return v.KnownDeviation })
+	r.writeRequirementTable(&b, "Not tested", func(v RequirementVerdict) bool { return v.Verdict == check.NotJudged && !v.OutOfScope })
+	r.writeRequirementTable(&b, "Not tested, and not required of one cluster", func(v RequirementVerdict) bool { return v.OutOfScope })
 	if len(r.Profiles) > 0 && b.Len() < maxMarkdownSize-4<<10 {
 		b.WriteString("\n## Profiles\n\n| profile | result | passed | failed | known deviations | inconclusive | not tested | not applicable |\n|---|---|--:|--:|--:|--:|--:|--:|\n")
 		for _, p := range r.ProfileResults() {
@@ -42,12 +42,12 @@ func (r *Report) Markdown() ([]byte, error) {
 			fmt.Fprintf(&b, "| %s | %s | %d | %d | %d | %d | %d | %d |\n",
 				MarkdownText(string(p.Profile)), MarkdownText(p.Result().String()), n.Conformant, n.Unexcused(), n.KnownDeviations, n.Unknown, n.NotJudged, n.NotApplicable)
 		}
-		r.notApplicableMarkdown(&b)
+		r.writeNotApplicableReasons(&b)
 	}
 	return []byte(b.String()), nil
 }
 
-func (r *Report) summaryMarkdown(b *strings.Builder) {
+func (r *Report) writeMarkdownSummary(b *strings.Builder) {
 	b.WriteString("| behavior | result |\n|---|---|\n")
 	for _, x := range r.Behaviors() {
 		fmt.Fprintf(b, "| %s | %s |\n", words.Say(x.Name), MarkdownText(x.String()))
@@ -69,8 +69,8 @@ func (r *Report) summaryMarkdown(b *strings.Builder) {
 // preElementEscaper escapes text in a pre element, where Markdown has no effect.
 var preElementEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", "@", "&#64;")
 
-// failuresMarkdown writes the first failures as the terminal shows them.
-func (r *Report) failuresMarkdown(b *strings.Builder) {
+// writeMarkdownFailures writes the first failures as the terminal shows them.
+func (r *Report) writeMarkdownFailures(b *strings.Builder) {
 	views := r.failureViews()
 	for i, v := range views[:min(len(views), maxSummaryFailures)] {
 		text := preElementEscaper.Replace(v.text(Palette{}, briefLimits))
@@ -84,8 +84,8 @@ func (r *Report) failuresMarkdown(b *strings.Builder) {
 	}
 }
 
-// picturesMarkdown draws the Service CIDRs as plain text, if there is room.
-func (r *Report) picturesMarkdown(b *strings.Builder) {
+// writeCIDRPictures draws the Service CIDRs as plain text, if there is room.
+func (r *Report) writeCIDRPictures(b *strings.Builder) {
 	pictures, width := r.cidrPictures(), 0
 	if len(pictures) == 0 || b.Len() > maxMarkdownSize-8<<10 {
 		return
@@ -95,15 +95,15 @@ func (r *Report) picturesMarkdown(b *strings.Builder) {
 	}
 	b.WriteString("\n## Allocated addresses\n\nThe addresses that one check was allocated from each Service CIDR: `#` all, `+` some, `.` none. ")
 	b.WriteString("Those that were already in use or reserved are not shown, and the bands are not drawn to scale.\n\n```text\n")
-	fmt.Fprintf(b, "%*s   %-*s upper band\n", width, "", lowerColumns, "lower")
+	fmt.Fprintf(b, "%*s   %-*s upper band\n", width, "", lowerBandWidth, "lower")
 	for _, p := range pictures {
 		fmt.Fprintf(b, "%-*s  %s  %s: %s\n", width, p.CIDR, p.text(), p.Result, p.Words())
 	}
 	b.WriteString("```\n")
 }
 
-// listMarkdown writes a table of the requirements that satisfy include, truncated to fit maxMarkdownSize.
-func (r *Report) listMarkdown(b *strings.Builder, title string, include func(RequirementVerdict) bool) {
+// writeRequirementTable writes a table of the requirements that satisfy include, truncated to fit maxMarkdownSize.
+func (r *Report) writeRequirementTable(b *strings.Builder, title string, include func(RequirementVerdict) bool) {
 	var rows []string
 	for _, v := range r.Results() {
 		if !include(v) {
@@ -146,14 +146,14 @@ func (r *Report) Why(id spec.ID, verdict check.Verdict) string {
 		if why := c.alsoUnknown(id); verdict == check.Unknown && why != "" {
 			return oneLine(why)
 		}
-		// In older reports, a requirement that a check did not reach is unknown, even if it stopped at a known deviation.
+		// Older reports say "unknown" for a requirement that a check did not reach because of a known deviation, so accept that verdict too.
 		hasVerdict := c.VerdictOn(id) == verdict || verdict == check.Unknown && c.found().VerdictOn(id) == verdict
 		if !hasVerdict || unexcused && c.KnownDeviation != nil {
 			continue
 		}
 		switch {
 		case verdict == check.NotJudged && c.Gap(id) != nil:
-			return oneLine(c.Gap(id).Reason) + needsSuffix(c.Gap(id).TestedBy)
+			return oneLine(c.Gap(id).Reason) + remedySuffix(c.Gap(id).TestedBy)
 		case c.KnownDeviation != nil && !r.format().NoSymptoms && c.Failure != nil:
 			return oneLine(c.KnownDeviation.Reason) + " In this run: " + c.lineForRequirement(id)
 		case c.KnownDeviation != nil:
@@ -178,8 +178,8 @@ func MarkdownText(text string) string {
 	return markdownEscaper.Replace(visible(strings.Join(strings.Fields(text), " ")))
 }
 
-// notApplicableMarkdown lists why requirements of the tested profiles are not applicable, truncated to fit maxMarkdownSize.
-func (r *Report) notApplicableMarkdown(b *strings.Builder) {
+// writeNotApplicableReasons lists why requirements of the tested profiles are not applicable, truncated to fit maxMarkdownSize.
+func (r *Report) writeNotApplicableReasons(b *strings.Builder) {
 	for i, n := range r.WhyNotApplicable() {
 		line := fmt.Sprintf("- %s, %d not applicable: %s\n", MarkdownText(string(n.Profile)), len(n.IDs), MarkdownText(n.Why))
 		if i == 0 {

@@ -13,7 +13,7 @@ import (
 
 // Part is the report of one cluster or one shard of a run.
 type Part struct {
-	// ServiceCIDR is the cluster's Service CIDR, or two joined by a comma. It is empty for a shard, because shards have no checks in common.
+	// ServiceCIDR is the cluster's Service CIDR, or two joined by a comma. It is empty for a shard, whose results need no label to tell them apart.
 	ServiceCIDR string
 	Report      *Report
 }
@@ -28,7 +28,7 @@ func Merge(run Run, parts []Part) *Report {
 	run.Candidate.Tier = tier
 	var results []check.Result
 	tested := map[[2]string]bool{}      // checks that some part tested
-	withTraffic := map[[2]string]bool{} // checks listed by a part with a data plane, whose reason for "not tested" is preferred
+	withTraffic := map[[2]string]bool{} // checks listed by a cluster with a data plane; only such a cluster's "not tested" results are kept
 	for _, p := range parts {
 		for _, c := range p.Report.Checks {
 			name := [2]string{c.Suite, c.Check}

@@ -12,7 +12,7 @@ func (r *Report) explainingMisconfigurations(v *failureView) (explanations []str
 	for _, m := range r.Candidate.Misconfigurations {
 		otherClient := func(f bug.Facts) bool { return m.From != "" && f.From != m.From }
 		unexplained := func(c verdict.Case) bool { return otherClient(c.Facts) || slices.ContainsFunc(c.Similar, otherClient) }
-		if m.Requirement == v.Requirement.ID && !slices.ContainsFunc(v.failed, unexplained) {
+		if m.Requirement == v.Requirement.ID && !slices.ContainsFunc(v.failedCases, unexplained) {
 			explanations = append(explanations, m.Explanation)
 		}
 	}

@@ -23,8 +23,8 @@ func (r *Report) NotApplicableOf(profile spec.Profile) (n int) {
 	return n
 }
 
-// WhyNotApplicable returns why requirements of the tested profiles are not applicable, since a profile may pass on few
-// requirements. The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
+// WhyNotApplicable returns why requirements of the tested profiles do not apply, which shows readers how much a profile's pass leaves out.
+// The reasons are sorted by profile, and then most frequent first. It returns nil for schema version 1.
 func (r *Report) WhyNotApplicable() (all []NotApplying) {
 	notApplicable := r.notApplicableRequirements()
 	for _, p := range r.Profiles {

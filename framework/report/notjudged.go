@@ -46,7 +46,7 @@ func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 		return nil
 	}
 	ids := slices.Concat(r.Selection.Unasked, r.Missing)
-	if r.Selection.Quick { // in a quick run, the two lists overlap
+	if r.Selection.Quick { // in a quick run the two lists overlap, so remove duplicates
 		ids = union(ids)
 	}
 	return slices.DeleteFunc(ids, func(id spec.ID) bool {
@@ -59,8 +59,8 @@ func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 	})
 }
 
-// missingEvidence returns the missing requirements that prevent a full pass. In a --quick run, it omits those whose missing checks only add
-// more examples.
+// missingEvidence returns the requirements whose missing check results prevent a full pass. A --quick run deliberately skips checks that only
+// add more examples, so those do not count.
 func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
 	return slices.DeleteFunc(r.missingRequirements(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
@@ -76,7 +76,7 @@ func (r *Report) verdictsWithoutResults() (all []RequirementVerdict) {
 	return all
 }
 
-// Unjudged is an applicable requirement that was not tested. Why is the reason, and By is what a run needs to test it, such as "--slow".
+// Unjudged is an applicable requirement that was not tested. The field Why holds the reason, and By holds the remedy, such as "--slow".
 type Unjudged struct {
 	ID  spec.ID
 	Why string
@@ -135,10 +135,10 @@ func (r *Report) WhyNotJudged() (all []Unjudging) {
 	return all
 }
 
-// judgedBy returns " (needs ...)" with what a run needs to test the check, or "" if that is not known.
-func (c *CheckVerdict) judgedBy() string { return needsSuffix(c.JudgedBy) }
+// judgedBy returns a message suffix that says how to get the check tested, such as " (needs --slow)". It returns "" if that is not known.
+func (c *CheckVerdict) judgedBy() string { return remedySuffix(c.JudgedBy) }
 
-func needsSuffix(by string) string {
+func remedySuffix(by string) string {
 	if by == "" {
 		return ""
 	}

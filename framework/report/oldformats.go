@@ -31,8 +31,8 @@ func (c *CheckVerdict) toLegacy() legacy.Check {
 	return old
 }
 
-// migrate adjusts the arguments of verdict.Decide, so that an old report keeps the meaning that it had when it was written.
-func (r *Report) migrate(records []verdict.Record, claim *verdict.Claim, policy *verdict.Policy, catalogue *spec.Catalogue) {
+// applyLegacyRules adjusts the arguments of verdict.Decide, so that an old report keeps the meaning that it had when it was written.
+func (r *Report) applyLegacyRules(records []verdict.Record, claim *verdict.Claim, policy *verdict.Policy, catalogue *spec.Catalogue) {
 	r.format().MigratePolicy(policy)
 	if !r.format().NoFacts {
 		return
@@ -60,7 +60,7 @@ func (r *Report) recomputed() *Report {
 	return fresh
 }
 
-// followsEarliestRules reports whether the stored verdicts are correct if unreached requirements count as unknown; see legacy.LastUnreachedUnknown.
+// followsEarliestRules reports whether the stored verdicts follow the oldest rules, which legacy.LastUnreachedUnknown describes.
 func (r *Report) followsEarliestRules() bool {
 	if !r.format().NoSymptoms || catalogues.Version(r.Catalogue) > legacy.LastUnreachedUnknown {
 		return false
@@ -132,7 +132,7 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// OnlyPathsLost reports whether the check is blocked on requirement id only by failures of other, optional features. In a report of
+// OnlyPathsLost reports whether the only failures that block this check on requirement id are in other, optional features. In a report of
 // revision 2, the check is then ignored for that requirement, so it does not lower the verdict that other checks give.
 func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	return legacy.OnlyPathsLost(catalogue, id, c.BlockedBy[id])
@@ -146,7 +146,7 @@ func (r *Report) outcomes(c *CheckVerdict) []check.Outcome {
 	return c.found().Recorded()
 }
 
-// effect returns c.Effect, or computes it for an old report that does not store it.
+// effect returns the verdict that check c contributes to the run. That is c.Effect, except in an old report, which does not store it.
 func (r *Report) effect(c *CheckVerdict, must map[spec.ID]bool) check.Verdict {
 	if r.format().NoReasons {
 		return c.onMusts(func(id spec.ID) bool { return must[id] })
@@ -159,7 +159,6 @@ func (r *Report) wasRetried(c *CheckVerdict) bool {
 	return len(c.Attempts) > 0 || r.format().NoReasons && slices.ContainsFunc(c.Evidence, func(e check.Evidence) bool { return e.Name == check.EarlierAttempt })
 }
 
-// failuresIfFactsRecorded returns its argument if the report's format records the facts that identify a bug, and otherwise nil.
 func (r *Report) failuresIfFactsRecorded(failures []failure) []failure {
 	if r.format().NoFacts {
 		return nil
@@ -237,18 +236,18 @@ func (x *Expectation) toLegacy() legacy.Entry {
 
 func (x *Expectation) isTextBased() bool { return x.toLegacy().TextBased() }
 
-// hasLegacyFormat reports whether the entry is in an earlier format. That includes entries for a generated check, which give only the check's name.
+// hasLegacyFormat reports whether the expectations entry is in an earlier format: it matches text, or gives only the name of a generated check.
 func (x *Expectation) hasLegacyFormat() bool {
 	return x.isTextBased() || !x.Typed() && x.Check != "" && (x.Intermittent || x.Reason == failedInBaselineReason)
 }
 
-// migrated returns a copy of the expectations entry in the current format, describing bug b in the given check.
-func (x Expectation) migrated(b bug.Bug, check string) Expectation {
+// inCurrentFormat returns a copy of the expectations entry in the current format, describing bug b in the given check.
+func (x Expectation) inCurrentFormat(b bug.Bug, check string) Expectation {
 	x.Requirement, x.Pattern, x.Check, x.Symptom, x.Cases = b.Requirement, b.Pattern, check, "", nil
 	return x
 }
 
-// impliedEntries returns extra entries for checks that hit the bug of a user's old-format entry but are not named by that entry.
+// impliedEntries returns extra expectations entries, so that an old-format entry also covers its bug in checks that the entry does not list.
 func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 	var matches []legacy.Match[Expectation]
 	for _, x := range run.Expectations.Deviations {
@@ -258,25 +257,25 @@ func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
 		}
 	}
 	legacy.Extend(matches, legacyFailures(m.failures()), m.passedIDs, func(origin Expectation, b bug.Bug, check string) {
-		if x := origin.migrated(b, check); !slices.Contains(implied, x) {
+		if x := origin.inCurrentFormat(b, check); !slices.Contains(implied, x) {
 			implied = append(implied, x)
 		}
 	})
 	return implied
 }
 
-// Provisional reports whether an entry in an earlier format may yet cover a failure, once the run has all its results.
+// Provisional reports whether c's failure may still become a known deviation, because old-format entries are widened when the run ends.
 func (l *Live) Provisional(c *CheckVerdict) bool {
 	return slices.ContainsFunc(l.run.Expectations.Deviations, func(x Expectation) bool { return x.Own && x.hasLegacyFormat() }) && legacy.MayExtendTo(&c.Result)
 }
 
-// renamedEntries returns an entry for each failed case that a user's entry describes under a former requirement name.
+// renamedEntries returns extra expectations entries for failed cases that the user's file lists under the requirement's former ID.
 func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
 	for _, o := range result.Recorded() {
 		for _, c := range o.Observations {
 			i := slices.IndexFunc(run.Expectations.Deviations, func(x Expectation) bool { return !x.expired(run.Started) && x.coversRenamed(run, result, &o, &c) })
 			if i >= 0 {
-				renamed = append(renamed, new(run.Expectations.Deviations[i].migrated(bug.Bug{Requirement: o.Requirement, Pattern: c.Facts.Pattern()}, "")))
+				renamed = append(renamed, new(run.Expectations.Deviations[i].inCurrentFormat(bug.Bug{Requirement: o.Requirement, Pattern: c.Facts.Pattern()}, "")))
 			}
 		}
 	}
@@ -291,7 +290,7 @@ func (x *Expectation) coversRenamed(run *Run, result *check.Result, o *check.Out
 	return x.toLegacy().CoversRenamed(legacy.Failure{Outcome: o, Result: result}, c, describes, run.Expectations.Format >= currentFormat)
 }
 
-// showsUnderFormerName reports whether the entry, in any file format, covers a failure of the run under a former requirement name.
+// showsUnderFormerName reports whether expectations entry x covers a failure that earlier releases reported under x's requirement.
 func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	run := &Run{Candidate: m.Candidate}
 	return slices.ContainsFunc(m.outcomes, func(f failure) bool {
@@ -301,7 +300,7 @@ func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	})
 }
 
-// asCopyOf returns x with the bug pattern of the given built-in entry, if x was copied from an earlier release's version of that entry.
+// asCopyOf upgrades an entry that the user copied from an earlier release's built-in list: it returns x with the published entry's bug pattern.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
 		return x

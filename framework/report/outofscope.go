@@ -65,8 +65,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// skipsOnlyOptionalFeatures reports whether each requirement that c left untested belongs to an optional feature that is claimed only
-// through a wider profile, or would provision an unclaimed load balancer. If c did not run, only its first requirement counts.
+// skipsOnlyOptionalFeatures reports whether everything that c left untested is optional. A requirement is optional if only a wider profile
+// claims its feature, or if it needs a load balancer and those are not claimed. If c did not run, only its first requirement counts.
 func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false
@@ -121,10 +121,10 @@ func (r *Report) capabilityExemption(d *catalogues.Check) Exemption {
 	return ""
 }
 
-// controlPlaneExemption returns the exemption of a check that needs a different control plane, or "". A result that asks for another Service CIDR is
-// exempt only if the check passed on some CIDR, or needs added ServiceCIDRs, which a cluster is not required to allocate from.
+// controlPlaneExemption returns the exemption of a check that needs a different control plane, or "". A check that needs another Service CIDR
+// is exempt only if it passed on some CIDR, or if it must add ServiceCIDR objects, which a cluster need not allocate from.
 func (r *Report) controlPlaneExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	// The extra API servers that checks start alongside an existing cluster have no nodes.
+	// Such a check needs an API server that it can restart. Next to an existing cluster, that is an extra server, which has no nodes for traffic.
 	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
 		return ComponentControl
 	}
@@ -184,8 +184,8 @@ func (c *CheckVerdict) leftUntested() bool {
 	return slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged })
 }
 
-// exemptChecks marks the results that are out of scope. The marks are stored, like known deviations, so that reading a
-// report needs no index of its catalogue. Package bundle verifies them.
+// exemptChecks sets OutOfScope on the results that one ordinary cluster cannot test. The report stores that field, so readers need no check
+// definitions to compute it. Package bundle verifies it.
 func (r *Report) exemptChecks(definitions func() map[string][]catalogues.Check) {
 	for i := range r.Checks {
 		c := &r.Checks[i]

@@ -44,7 +44,7 @@ func (r *Report) Overview() Overview {
 	}
 	o.Subject, _ = subjectAndEnvironment(&r.Candidate, r.Submitter)
 	o.Subject = visible(o.Subject)
-	o.Scope, o.ShortScope, o.Core = r.scope()
+	o.Scope, o.ShortScope, o.Core = r.describeScope()
 	if networks := r.describeNetworks(); networks != "" && !r.format().NoScope {
 		o.Scope += "; " + networks
 	}
@@ -128,11 +128,10 @@ func subjectAndEnvironment(c *candidate.Description, s *Submitter) (name, enviro
 	return name, environment + proxy + mode
 }
 
-// maxShortScopeProfiles is how many profiles a short scope names.
 const maxShortScopeProfiles = 3
 
-// scope describes the claimed suites and profiles, omitting profiles without results. core reports whether the whole core profile is included.
-func (r *Report) scope() (full, short string, core bool) {
+// describeScope describes the claimed suites and profiles, omitting profiles without results. core reports whether the whole core profile is included.
+func (r *Report) describeScope() (full, short string, core bool) {
 	s := cmp.Or(r.Selection, &Selection{})
 	suites := "all suites: "
 	if len(s.ClaimedSuites) > 0 {
@@ -174,7 +173,7 @@ func (r *Report) scope() (full, short string, core bool) {
 		return suites + "no profiles", suites + "no profiles", false
 	}
 	core = slices.Contains(names, string(spec.ProfileCore))
-	if whole := spec.ProfileDistribution; slices.Contains(names, string(whole)) && s.covers(catalogue, whole) { // the profile's name replaces the names of its parts
+	if whole := spec.ProfileDistribution; slices.Contains(names, string(whole)) && s.covers(catalogue, whole) { // list the profile instead of its parts
 		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(whole.Parts(), spec.Profile(name)) })
 	}
 	if !core {
@@ -205,7 +204,6 @@ func (r *Report) TestedServiceCIDRs() (all []string) {
 	return all
 }
 
-// maxScopeCIDRs is how many Service CIDRs the scope names.
 const maxScopeCIDRs = 4
 
 // describeNetworks names the Service CIDRs and IP families that were tested. It returns "" if the report does not record them.
@@ -219,9 +217,9 @@ func (r *Report) describeNetworks() string {
 	}
 	text := strings.Join(families, " and ")
 	if len(cidrs) > 0 {
-		text += " on " + plural(len(cidrs), "Service CIDR") + " " + shortList(cidrs, maxScopeCIDRs)
+		text += " on " + pluralize(len(cidrs), "Service CIDR") + " " + shortList(cidrs, maxScopeCIDRs)
 	}
-	// The extra API servers that checks start can use an IP family that the cluster lacks.
+	// Checks can start extra API servers with an IP family that the cluster lacks, so say which family carried the traffic.
 	if own := r.trafficFamilies(); len(families) > 1 && len(own) == 1 {
 		text += "; traffic over " + own[0] + " only"
 	}
@@ -273,7 +271,6 @@ func (r *Report) Sentence() string {
 	return strings.Join(texts, " ")
 }
 
-// scopeSentences returns the sentences that state the scope of the verdict.
 func (r *Report) scopeSentences() (all []words.Phrase) {
 	if r.format().NoUntested {
 		all = append(all, words.Say("old-schema"))

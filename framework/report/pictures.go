@@ -10,12 +10,12 @@ import (
 
 type histogram struct {
 	*TimeToConsistency
-	Bars    []bar
+	Bars    []histogramBar
 	Words   string
 	Summary words.Phrase
 }
 
-type bar struct {
+type histogramBar struct {
 	X, Height, Y int
 	Count        int
 	Label        string
@@ -39,7 +39,7 @@ func (r *Report) histogram() *histogram {
 		counts[at]++
 	}
 	t := r.TimeToConsistency
-	h := &histogram{TimeToConsistency: t, Summary: words.Say("times-summary", t.Changes, shortTime(t.P50), shortTime(t.P99), shortTime(t.Max))}
+	h := &histogram{TimeToConsistency: t, Summary: words.Say("times-summary", t.Changes, formatTwoDecimalSeconds(t.P50), formatTwoDecimalSeconds(t.P99), formatTwoDecimalSeconds(t.Max))}
 	most := max(1, slices.Max(counts))
 	var texts []string
 	for i, n := range counts {
@@ -52,10 +52,10 @@ func (r *Report) histogram() *histogram {
 			height = max(height, 2)
 			texts = append(texts, fmt.Sprintf("%s: %d", label, n))
 		}
-		h.Bars = append(h.Bars, bar{X: i * barWidth, Height: height, Y: barHeight - height, Count: n, Label: label})
+		h.Bars = append(h.Bars, histogramBar{X: i * barWidth, Height: height, Y: barHeight - height, Count: n, Label: label})
 	}
 	h.Words = strings.Join(texts, ", ")
 	return h
 }
 
-func shortTime(seconds float64) string { return fmt.Sprintf("%.2f s", seconds) }
+func formatTwoDecimalSeconds(seconds float64) string { return fmt.Sprintf("%.2f s", seconds) }

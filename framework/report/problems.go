@@ -121,7 +121,7 @@ func (r *Report) validateIDsAndVerdicts(catalogue *spec.Catalogue) []error {
 	return nil
 }
 
-// withoutVerdicts returns a copy of the report that is ready for conclude: it has the check results, and no verdict derived from them.
+// withoutVerdicts returns a copy of the report with only the check results, so that the verdicts can be derived from them again.
 func (r *Report) withoutVerdicts() *Report {
 	fresh := *r
 	fresh.Summary, fresh.Profiles, fresh.Requirements, fresh.Roots = Summary{}, nil, nil, nil
@@ -142,7 +142,7 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 		got, want any
 	}{
 		{"verdict", r.Verdict, want.Verdict}, {"requirements", r.Requirements, want.Requirements}, {"summary", r.Summary, want.Summary},
-		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", blockedChecks(r), blockedChecks(want)},
+		{"profiles", r.Profiles, want.Profiles}, {"roots", r.Roots, want.Roots}, {"blockedBy", describeBlockedChecks(r), describeBlockedChecks(want)},
 		{"timeToConsistency", r.TimeToConsistency, want.TimeToConsistency}, {"exitCode", r.StoredExitCode, want.StoredExitCode},
 		{"objections", r.Objections, want.Objections},
 	} {
@@ -153,8 +153,8 @@ func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 	return problems
 }
 
-// blockedChecks lists the blocked checks and what blocks them.
-func blockedChecks(r *Report) (all []any) {
+// describeBlockedChecks lists the blocked checks and what blocks them.
+func describeBlockedChecks(r *Report) (all []any) {
 	for _, c := range r.Checks {
 		if c.Verdict == check.Blocked || len(c.BlockedBy) > 0 || len(c.Excused) > 0 || c.Effect != "" {
 			all = append(all, []any{c.Check, c.ServiceCIDR, c.Verdict, c.Effect, c.BlockedBy, slices.Sorted(maps.Keys(c.Excused))})

@@ -12,7 +12,7 @@ type ProfileVerdict struct {
 	Profile spec.Profile `json:"profile"`
 	// Verdict is the worst verdict of its MUST requirements, ignoring known deviations. It is InPart if none failed but one is untested.
 	Verdict check.Verdict `json:"verdict"`
-	// Requirements counts its requirements by verdict. NotApplicable is 0 before Revision 1; NotApplicableOf works for every report.
+	// Requirements counts the profile's requirements by verdict. Its NotApplicable is 0 before revision 1; use Report.NotApplicableOf instead.
 	Requirements Counts `json:"requirements"`
 	// MustsNotJudged is the number of its applicable MUST requirements that were not tested.
 	MustsNotJudged int `json:"mustsNotJudged,omitempty"`
@@ -32,8 +32,8 @@ func (r *Report) countsToward(p spec.Profile, v *RequirementVerdict) bool {
 // can be tested, such as what kube-proxy does on a node without IPVS.
 var essentialCapabilityByProfile = map[spec.Profile]spec.Capability{spec.ProfileIPVS: spec.IPVS, spec.FeatureDualStack: spec.DualStack}
 
-// ProfileStandings returns Profiles for display: a profile is not tested, rather than conformant, if the candidate lacks its
-// essential capability. Reports store these verdicts from Revision 2 on.
+// ProfileStandings returns r.Profiles, adjusted for display. If the implementation lacks the capability that a profile is about, such as IPVS,
+// the profile is shown as not tested rather than conformant. From revision 2 on, reports already store these verdicts.
 func (r *Report) ProfileStandings() []ProfileVerdict {
 	all := slices.Clone(r.Profiles)
 	for i := range all {

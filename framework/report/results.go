@@ -9,10 +9,10 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file maps stored verdicts to the six results that are displayed. See words.Result.
+// This file maps the verdicts stored in a report to the six results that users see, such as "passed". See words.Result.
 
-// Results returns Requirements for display: a blocked requirement has failed if one of its own cases did, and is
-// inconclusive otherwise. BlockedBy still names the cause.
+// Results returns r.Requirements, adjusted for display. A blocked requirement is shown as failed if one of its cases failed, and otherwise as
+// inconclusive. Its BlockedBy field still gives the cause.
 func (r *Report) Results() []RequirementVerdict {
 	all := slices.Clone(r.Requirements)
 	for i := range all {
@@ -30,7 +30,7 @@ func (r *Report) Results() []RequirementVerdict {
 	return all
 }
 
-// ResultsByID returns Results, indexed by requirement ID.
+// ResultsByID returns the output of r.Results, keyed by requirement ID.
 func (r *Report) ResultsByID() map[spec.ID]RequirementVerdict {
 	return (&Report{Requirements: r.Results()}).ByID()
 }
@@ -81,7 +81,7 @@ func (r *Report) mustCounts() Counts {
 	return r.countResults(func(v RequirementVerdict) bool { return v.Level == spec.Must })
 }
 
-// ProfileResults is like ProfileStandings, but counts blocked requirements as failed or inconclusive, as Results does.
+// ProfileResults is like ProfileStandings, but counts each blocked requirement as either failed or inconclusive.
 func (r *Report) ProfileResults() []ProfileVerdict {
 	all := r.ProfileStandings()
 	for i := range all {
@@ -103,8 +103,8 @@ func qualifiedResult(v check.Verdict) words.Phrase {
 	return words.Result(v)
 }
 
-// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from Standing if nothing was tested, or if no check
-// failed and the run still exits with an error.
+// Conclusion returns the verdict of the run, adjusted to agree with its exit code. It differs from r.Standing() if nothing was tested, or if
+// the run exits with an error although no check failed.
 func (r *Report) Conclusion() check.Verdict {
 	switch code := r.ExitCode(); {
 	case code != ExitConformant && code != ExitNonConformant:

@@ -22,7 +22,7 @@ type Invocation struct {
 	Cluster string `json:"cluster"`
 }
 
-// countResults returns a copy of parts in which the last invocation's Results is set so that all Results add up to the given total.
+// withResultCounts returns a copy of parts in which the last invocation is credited with the results that the earlier ones did not produce.
 func countResults(parts []Invocation, results int) []Invocation {
 	parts = slices.Clone(parts)
 	for i := range parts {
@@ -73,8 +73,8 @@ func (r *Report) Resume(run *Run) (kept []check.Result, err error) {
 	return kept, nil
 }
 
-// UnknownAttempts returns the attempts of the checks that are unknown, keyed by check.DisplayName, for the run that repeats them. Their Go
-// type is not a stable API.
+// UnknownAttempts returns the attempts of each inconclusive check, keyed by check.DisplayName, so that a resumed run can keep them. The type
+// verdict.Attempt is not a stable API.
 func (r *Report) UnknownAttempts() map[string][]verdict.Attempt {
 	all := map[string][]verdict.Attempt{}
 	for i := range r.Checks {

@@ -16,8 +16,8 @@ import (
 // This file determines whether one run tested the cases that failed in another run. Only then can a comparison show that a bug is fixed or new.
 // Reruns, merges, diffs and the notes about known deviations all use these rules.
 
-// dependsOnSeed reports whether the cases of a failure depend on the seed and the sample size. In the proxy suite, only generated checks
-// choose their cases at random.
+// dependsOnSeed reports whether the cases of a failure depend on the seed and the sample size. In the proxy suite, that is true only of the
+// failures of generated checks, which are marked Incidental.
 func (f failure) dependsOnSeed() bool {
 	return f.Incidental || f.Varies && f.check.Suite != string(spec.Proxy)
 }
@@ -28,11 +28,11 @@ func (f failure) isAboutAllocatedValue() bool {
 		slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.Observed == bug.Duplicate })
 }
 
-// foundByChance reports whether a check of another requirement happened to see a wrong allocation. That check allocates too few values for
-// a later pass to show a fix.
+// foundByChance reports whether a check of another requirement happened to see a wrongly allocated IP or port. Such a check allocates
+// few values, so passing it later does not prove a fix.
 func (f failure) foundByChance() bool { return f.Incidental && f.isAboutAllocatedValue() }
 
-// SampledFailures returns the requirements that failed in a sampling check, so that a later pass of that check may not prove a fix.
+// SampledFailures returns the requirements whose failure was found by random sampling. A later pass may be luck, so it may not prove a fix.
 func (r *Report) SampledFailures() (ids []spec.ID) {
 	for _, f := range r.failures() {
 		if f.knownDeviation() == nil && (f.foundByChance() || f.Varies && f.check.Suite == string(spec.Allocation)) {
@@ -44,7 +44,7 @@ func (r *Report) SampledFailures() (ids []spec.ID) {
 
 // rerunFocus returns the --focus patterns that reproduce the failures of a check.
 func (c *CheckVerdict) rerunFocus() []string {
-	patterns := []string{c.focus()}
+	patterns := []string{c.focusPattern()}
 	for _, f := range c.failures() {
 		if f.isAboutAllocatedValue() && c.Requirements[0] != f.Requirement {
 			patterns = append(patterns, string(f.Requirement)+":?*") // this pattern selects the checks dedicated to the requirement
@@ -60,7 +60,7 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) 
 	if c == nil || !c.passedOrFailed() {
 		return notRepeatedReason
 	}
-	outcomes, state := c.found().Recorded(), verdict.Held // a generated check has no outcome for a requirement that it never saw broken
+	outcomes, state := c.found().Recorded(), verdict.Held // the default is a pass, because a generated check records only the requirements it saw broken
 	if i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == f.Requirement }); i >= 0 {
 		state = outcomes[i].State
 	} else if c.Failure != nil && !c.Failure.Diagnosed {
@@ -75,14 +75,14 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) 
 		return fmt.Sprintf("the cases that failed need --seed %d", failedRun.Seed)
 	case f.dependsOnSeed() && !own.generatesCasesOf(failedRun):
 		return "the check ran with smaller samples or on other Service CIDRs"
-	case state != verdict.Violated && (f.foundByChance() || f.Varies && state == verdict.Bounded) && !m.heldInFull(f.Requirement, c.ServiceCIDR):
+	case state != verdict.Violated && (f.foundByChance() || f.Varies && state == verdict.Bounded) && !m.passedInFull(f.Requirement, c.ServiceCIDR):
 		return fmt.Sprintf("a sample can miss the bug; all of --focus %s must pass, which may take --slow", f.Requirement)
 	}
 	return ""
 }
 
-// heldInFull reports whether requirement id passed on more evidence than a small sample, and failed only as a known deviation, if at all.
-func (m *matcher) heldInFull(id spec.ID, cidr string) bool {
+// passedInFull reports whether requirement id passed on more than a small sample, and has no failures other than known deviations.
+func (m *matcher) passedInFull(id spec.ID, cidr string) bool {
 	return !slices.ContainsFunc(m.outcomes, func(f failure) bool {
 		return f.Requirement == id && f.State == verdict.Violated && f.knownDeviation() == nil
 	}) &&
@@ -92,22 +92,22 @@ func (m *matcher) heldInFull(id spec.ID, cidr string) bool {
 // resultOfSameCheck returns this run's result for the check that produced f in the other run, or nil.
 func (m *matcher) resultOfSameCheck(f failure, other *matcher) *CheckVerdict {
 	name := catalogues.StableName(other.Catalogue, f.check.Check)
-	results := m.byName()[name]
+	results := m.resultsByCheck()[name]
 	if i := slices.IndexFunc(results, func(c *CheckVerdict) bool { return c.ServiceCIDR == f.check.ServiceCIDR }); i >= 0 {
 		return results[i]
 	}
-	// On kind, a check that runs once has the Service CIDR of whichever cluster ran it, or none if there was only one cluster.
-	if len(results) == 1 && len(other.byName()[name]) == 1 && m.experiment().ServiceCIDRs == other.experiment().ServiceCIDRs {
+	// If each run has just one result for the check, pair them whatever their Service CIDR, which on kind depends on the cluster that ran it.
+	if len(results) == 1 && len(other.resultsByCheck()[name]) == 1 && m.experiment().ServiceCIDRs == other.experiment().ServiceCIDRs {
 		return results[0]
 	}
 	return nil
 }
 
-// whyNotCleared explains why this run does not show that a failure of the other run is gone. It returns "" if its cases ran again and passed.
+// whyNotCleared explains why this run does not prove that failure f of the other run is fixed. It returns "" if f's cases ran again and passed.
 func (m *matcher) whyNotCleared(f failure, other *matcher) string {
 	c := m.resultOfSameCheck(f, other)
 	switch {
-	case c == nil && m.clearedByOwnChecks(f, other):
+	case c == nil && m.clearedByDedicatedChecks(f, other):
 		return ""
 	case c != nil && c.found().Violates(f.Requirement):
 		return "the check still fails"
@@ -115,10 +115,10 @@ func (m *matcher) whyNotCleared(f failure, other *matcher) string {
 	return m.whyNotTried(c, f, other.experiment())
 }
 
-// clearedByOwnChecks reports whether the checks dedicated to f's requirement show that f is fixed. It applies if an unrelated check found f by
-// chance, because --focus cannot select that check in advance. The dedicated checks must have failed in the other run, and now pass in full.
-func (m *matcher) clearedByOwnChecks(f failure, other *matcher) bool {
-	if !f.foundByChance() || f.check.Requirements[0] == f.Requirement || !m.heldInFull(f.Requirement, f.check.ServiceCIDR) {
+// clearedByDedicatedChecks reports whether failure f, which an unrelated check found by chance, is shown to be fixed. A run with --focus may
+// not repeat that check. So it is enough that the checks dedicated to f's requirement failed in the other run, and now pass in full.
+func (m *matcher) clearedByDedicatedChecks(f failure, other *matcher) bool {
+	if !f.foundByChance() || f.check.Requirements[0] == f.Requirement || !m.passedInFull(f.Requirement, f.check.ServiceCIDR) {
 		return false
 	}
 	own := slices.DeleteFunc(slices.Clone(other.outcomes), func(g failure) bool {
@@ -127,7 +127,7 @@ func (m *matcher) clearedByOwnChecks(f failure, other *matcher) bool {
 	return len(own) > 0 && !slices.ContainsFunc(own, func(g failure) bool { return m.whyNotCleared(g, other) != "" })
 }
 
-// splitRegressions splits the failed requirements into regressions and the rest. A bug is a regression if an earlier run tried one of its failures.
+// splitRegressions splits the failed requirements into regressions, whose bug an earlier run would have found, and those it did not try.
 func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) (regressed, untried []spec.ID) {
 	earlier := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !tried(f) })
 	bugs := slices.DeleteFunc(r.bugsOf(failures), func(b bug.Bug) bool {
@@ -143,19 +143,19 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 	return union(regressed), slices.DeleteFunc(union(untried), func(id spec.ID) bool { return slices.Contains(regressed, id) })
 }
 
-// retestedCasesOf reports whether the run tried the cases that an expectations entry covers. These are the cases of the baseline's run if the
-// file records that run, and otherwise the cases of every check that can fail the requirement.
+// retestedCasesOf reports whether this run tried the cases that expectations entry x covers. If the expectations file records the run that it
+// was made from, this run must repeat that run's cases. Otherwise it must run every check that can fail the entry's requirement.
 func (m *matcher) retestedCasesOf(x *Expectation) bool {
 	concerned := func(name string) bool { return x.appliesTo(name, &m.Candidate) }
 	if slices.ContainsFunc(m.unfinishedChecks()[x.Requirement], concerned) {
 		return false
 	}
-	fromBaseline := x.Own && m.baseline != nil
+	fromBaseline := x.Own && m.baselineRun != nil
 	if fromBaseline {
-		if !m.experiment().generatesCasesOf(*m.baseline) {
+		if !m.experiment().generatesCasesOf(*m.baselineRun) {
 			return false
 		}
-		if m.ranWholeSelection() && m.experiment().includes(*m.baseline) {
+		if m.ranWholeSelection() && m.experiment().includes(*m.baselineRun) {
 			return true
 		}
 	}
@@ -164,14 +164,14 @@ func (m *matcher) retestedCasesOf(x *Expectation) bool {
 		return true
 	}
 	return (x.Check != "" || !slices.Contains(s.Unasked, x.Requirement)) && !slices.ContainsFunc(m.missingChecks(), func(d check.Declaration) bool {
-		// A baseline also has the bugs that a check met in passing: in any write of a Service, or in its traffic.
+		// A baseline also lists bugs found by chance, so any check that writes a Service or sends its traffic may have found this one.
 		inPassing := fromBaseline && (d.Suite == string(spec.Proxy) || !strings.HasPrefix(string(x.Requirement), "proxy-"))
 		return (inPassing || slices.ContainsFunc(d.CanFail(), x.bug().Names)) && concerned(d.Name)
 	})
 }
 
-// bugIsFixed reports whether the run shows that the bug of entry x is fixed. It returns false while any failure remains that may be the same bug, because
-// one bug can have several entries, and which of them a generated check matches depends on the rest of the file.
+// bugIsFixed reports whether the run shows that the bug of expectations entry x is fixed. It returns false while a similar failure remains,
+// because one bug can have several entries, and a generated check may have matched another of them.
 func (m *matcher) bugIsFixed(x *Expectation) bool {
 	if !m.passedIDs[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
 		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retestedCasesOf(x) {

@@ -61,7 +61,7 @@ func checkMergeable(earlier, later *Report) error {
 		"submitter", "candidate.implementation", "candidate.version", "candidate.tier",
 		"selection.profiles", "selection.features", "selection.claimedSuites", "selection.serviceCIDRs",
 	}
-	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // a run without a data plane has not identified the proxy
+	if earlier.Candidate.Has(spec.DataPlane) == later.Candidate.Has(spec.DataPlane) { // compare the proxies only if both runs or neither had one
 		same = append(same, "candidate.dataPlane", "candidate.proxyMode", "candidate.declarations")
 	}
 	settings := func(r *Report) map[string]json.RawMessage {
@@ -72,10 +72,9 @@ func checkMergeable(earlier, later *Report) error {
 	if name, x, y := firstDifference(settings(earlier), settings(later)); name != "" {
 		return fmt.Errorf("%s is %s in the first and %s in the second", name, x, y)
 	}
-	return earlier.Selection.sameExpectations(later.Selection)
+	return earlier.Selection.checkSameExpectations(later.Selection)
 }
 
-// mergeSelections returns a selection that covers both runs.
 func mergeSelections(earlier, later *Report) *Selection {
 	s, next := *earlier.Selection, later.Selection
 	s.MergedRuns, s.RerunFlags, s.MaxWaitSeconds = max(1, s.MergedRuns)+1, next.RerunFlags, max(s.MaxWaitSeconds, next.MaxWaitSeconds)
@@ -119,7 +118,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 	m, first := later.newMatcher(), earlier.newMatcher()
 	for _, old := range earlier.Checks {
 		old.Seed = cmp.Or(old.Seed, earlier.Seed)
-		// On kind, a check that runs once has the Service CIDR of whichever cluster ran it, or none if there was only one cluster.
+		// If each run has just one result for the check, pair them whatever their Service CIDR, which on kind depends on the cluster that ran it.
 		once := results[old.Check] == 2 && later.NotRun == 0
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
 		why := "the later run did not decide it on the same Service CIDR"
@@ -134,14 +133,14 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 			r.Checks[i] = old
 		}
 		if old.Red() && slices.ContainsFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check }) {
-			r.noteExpectation("%s keeps its earlier result: %s", old.focus(), why)
+			r.noteExpectation("%s keeps its earlier result: %s", old.focusPattern(), why)
 		}
 	}
 	sortChecks(r.Checks)
 }
 
-// whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. The merged report
-// determines an exit code, so a failure is cleared only by a run with the same seed, even if its cases do not seem to depend on the seed.
+// whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. Only a run with the same seed
+// can clear a failure, even one that seems independent of the seed. The rule is strict because the merged report determines an exit code.
 func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
@@ -159,8 +158,8 @@ func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun b
 	return ""
 }
 
-// withoutClearedFailures returns the earlier result of a check that this run did not repeat. It removes the result's failures if the check
-// ran to its end, found them all while testing other requirements, and the checks dedicated to the failed requirements have since passed.
+// withoutClearedFailures returns the earlier result of a check that this run did not repeat, without its failures if they are now fixed. They
+// count as fixed if the check ran to its end and found them all by chance, and the checks dedicated to those requirements have since passed.
 func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
@@ -169,7 +168,7 @@ func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) Check
 	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
 	for _, o := range old.found().Recorded() {
 		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
-		case o.State == verdict.Violated && m.clearedByOwnChecks(f, first):
+		case o.State == verdict.Violated && m.clearedByDedicatedChecks(f, first):
 			c.Requirements = slices.DeleteFunc(c.Requirements, func(id spec.ID) bool { return id == o.Requirement })
 		case o.State == verdict.Violated, o.State == verdict.NotReached:
 			return old
@@ -200,7 +199,7 @@ func (c *CheckVerdict) retryText() string {
 	if i < 0 || c.Red() || c.Verdict == check.Blocked {
 		return ""
 	}
-	return printable(check.DisplayName(c.focus(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
+	return printable(check.DisplayName(c.focusPattern(), c.ServiceCIDR) + " failed before a retry: " + oneLine(c.Attempts[i].Evidence) + "\n")
 }
 
 func (r *Report) retryItems() (items []summaryItem) {

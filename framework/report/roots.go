@@ -77,7 +77,7 @@ func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	})
 }
 
-// found returns the check's original result: a verdict of "blocked" is changed back to non-conformant or unknown.
+// found returns the result as the check reported it, undoing any later change of its verdict from non-conformant or unknown to "blocked".
 func (c *CheckVerdict) found() *check.Result {
 	r := c.Result
 	switch {

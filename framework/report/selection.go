@@ -22,9 +22,9 @@ type Selection struct {
 	// ClaimedSuites are the suites that the candidate claims. Empty means all.
 	ClaimedSuites []string `json:"claimedSuites,omitempty"`
 	Slow          bool     `json:"slow,omitempty"`
-	// Quick is set if only the checks of --quick ran.
+	// Quick is set if the run was limited to the checks that --quick selects.
 	Quick bool `json:"quick,omitempty"`
-	// Smoke is set if the run stopped after the first pass of the quick checks.
+	// Smoke is set if the run stopped after one round of the --quick checks.
 	Smoke bool `json:"smoke,omitempty"`
 	// ExploreSeconds is how long the run tested random histories (--explore) instead of running the catalogue's checks.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
@@ -85,8 +85,8 @@ func (s *Selection) covers(catalogue *spec.Catalogue, p spec.Profile) bool {
 	})
 }
 
-// sameExpectations returns an error unless two runs had the same known deviations. Earlier releases recorded only the file's name.
-func (s *Selection) sameExpectations(other *Selection) error {
+// checkSameExpectations returns an error unless two runs had the same known deviations. Earlier releases recorded only the file's name.
+func (s *Selection) checkSameExpectations(other *Selection) error {
 	switch byContent := s.ExpectationsDigest != "" && other.ExpectationsDigest != ""; {
 	case byContent && s.ExpectationsDigest != other.ExpectationsDigest:
 		return fmt.Errorf("the expectations files had different content: %q in the first and %q in the second", s.Expectations, other.Expectations)
@@ -100,11 +100,11 @@ func (s *Selection) ofShard() bool { return s != nil && s.Shard != nil }
 
 // Verdicts that only a run or a group of requirements can have. Each replaces "conformant" where that would overstate the result.
 const (
-	// InPart is the verdict of a run that tested only part of the claim, and passed that part.
+	// InPart is the verdict of a run that tested only some of the claimed requirements, and passed those.
 	InPart check.Verdict = "conformant-in-part"
-	// AsExpected is the verdict of a run whose failures are all covered, some of them only by the user's own known deviations.
+	// AsExpected is the verdict of a run whose failures are all known deviations, at least one of them from the user's expectations file.
 	AsExpected check.Verdict = "fails-as-expected"
-	// Unlisted is the verdict of a run in which a known deviation did not occur, so the list must be corrected.
+	// Unlisted is the verdict of a run in which a known deviation did not occur, so its entry must be removed from the expectations file.
 	Unlisted check.Verdict = "unexpected-pass"
 )
 

@@ -37,7 +37,7 @@ func MergeShards(shards []ShardReport) (*Report, error) {
 		}
 	}
 	slices.SortStableFunc(shards, func(a, b ShardReport) int { return cmp.Compare(a.Selection.Shard.Index, b.Selection.Shard.Index) })
-	if err := checkComplete(shards); err != nil {
+	if err := checkShardsComplete(shards); err != nil {
 		return nil, err
 	}
 	first := shards[0].Report // prefer a shard with a data plane, which has the proxy's known deviations
@@ -116,11 +116,11 @@ func (s ShardReport) checkSameRun(o ShardReport) error {
 	if a.Plan != b.Plan {
 		return fmt.Errorf("%s and %s are from different runs: they divided the clusters and checks differently; give every shard the same binary and flags", o.Path, s.Path)
 	}
-	if err := o.Selection.sameExpectations(s.Selection); err != nil {
+	if err := o.Selection.checkSameExpectations(s.Selection); err != nil {
 		return fmt.Errorf("%s and %s are from different runs: %w", o.Path, s.Path, err)
 	}
 	first, second := o.sharedFields(), s.sharedFields()
-	if a.Plan != "" { // the shards had different clusters, and some of those clusters may have had no proxy
+	if a.Plan != "" { // the shards had different clusters, some perhaps without a proxy, so compare fewer fields
 		differs := func(name string, _ json.RawMessage) bool {
 			switch name {
 			case "candidate.implementation", "candidate.version", "candidate.tier":
@@ -143,7 +143,7 @@ func (s ShardReport) checkSameRun(o ShardReport) error {
 func (s ShardReport) sharedFields() map[string]json.RawMessage {
 	c := s.Candidate
 	c.Nobody, c.Surroundings, c.BackendPorts = nil, nil, spec.PortRange{}
-	if c.Admission != nil { // a rejection message may name an object, which differs between shards
+	if c.Admission != nil { // blank the rejection messages, because they may name objects that differ between shards
 		admission := *c.Admission
 		admission.Refused, admission.Restrictions = maps.Clone(admission.Refused), maps.Clone(admission.Restrictions)
 		for r := range admission.Restrictions {
@@ -156,7 +156,7 @@ func (s ShardReport) sharedFields() map[string]json.RawMessage {
 	}
 	selection := *s.Selection
 	selection.Shard, selection.Arguments, selection.RerunFlags, selection.JUnitProperties = nil, nil, nil, nil
-	selection.Expectations, selection.ExpectationsDigest = "", "" // compared separately, by sameExpectations
+	selection.Expectations, selection.ExpectationsDigest = "", "" // compared separately, by checkSameExpectations
 	all := map[string]json.RawMessage{}
 	add := func(prefix string, of any) {
 		fields := map[string]json.RawMessage{}
@@ -203,8 +203,8 @@ func diffExcerpt(value, other json.RawMessage) string {
 	return visible(lead + strings.ToValidUTF8(text, "") + trail)
 }
 
-// checkComplete returns an error if one of the sorted shards is duplicated or missing, or if two shards have the same check.
-func checkComplete(shards []ShardReport) error {
+// checkShardsComplete returns an error if one of the sorted shards is duplicated or missing, or if two shards have the same check.
+func checkShardsComplete(shards []ShardReport) error {
 	for i, s := range shards {
 		if i > 0 && shards[i-1].Selection.Shard.Index == s.Selection.Shard.Index {
 			return fmt.Errorf("%s and %s are both shard %s", shards[i-1].Path, s.Path, s.Selection.Shard)

@@ -42,7 +42,6 @@ func shardsOf(t fatalReporter, run Run, results []check.Result, n int, shardOf f
 	return shards
 }
 
-// fatalReporter has the methods of testing.T and rapid.T that these helpers need.
 type fatalReporter interface {
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
@@ -93,7 +92,7 @@ func randomRun(t *rapid.T) (Run, []check.Result) {
 	}, results
 }
 
-// With a random seed, the 20 inputs that -short generates may miss a kind of run that a test requires. -rapid.seed overrides this seed.
+// Fix the seed, because with a random seed the 20 inputs of -short may miss a kind of run that a test needs. The flag -rapid.seed overrides it.
 func init() { _ = flag.Set("rapid.seed", "1") }
 
 // The merged report must equal, byte for byte, what one process would have written. Blocking, known deviations, unexpected

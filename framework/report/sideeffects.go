@@ -11,9 +11,9 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failsOwnBehavior reports whether q makes its behavior fail. It returns false if q's failures are probably side effects of a bug in another
-// behavior; q's behavior is then inconclusive. This affects neither the exit code nor a profile.
-func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
+// failsItsBehavior reports whether requirement q makes its spec.Behavior fail. It returns false if q's failures are probably side effects of a
+// bug in another behavior, which leaves q's behavior inconclusive. The result affects neither the exit code nor a profile.
+func (r *Report) failsItsBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
 	case !q.Broken:
 		return false
@@ -23,7 +23,7 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 		return false
 	case q.ID == spec.AllocBandOffsetFormula && r.provesOffsetWrong(), q.Verdict != verdict.Blocked:
 		return true
-	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // the checks of the band order assume that the band offset is right
+	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // a wrong band offset also fails the band order checks
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
@@ -32,8 +32,8 @@ func (r *Report) failsOwnBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 	})
 }
 
-// failsOnlyIndirectly reports whether the failures of requirement id are probably side effects. That is so if none of them is direct
-// evidence against id's behavior, while some other behavior has a failure that is direct evidence.
+// failsOnlyIndirectly reports whether the failures of requirement id are probably side effects of another bug. They are if none of them shows
+// directly that id's spec.Behavior is broken, while another failure shows that a different behavior is.
 func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	for _, f := range r.failures() {
 		switch behavior := spec.BehaviorOf(f.Requirement); {
@@ -47,8 +47,8 @@ func (r *Report) failsOnlyIndirectly(id spec.ID) (elsewhere bool) {
 	return elsewhere
 }
 
-// isEvidenceAgainst reports whether a wrong result can show that a behavior is broken. A valid request that is rejected as invalid, for example,
-// shows neither a conflict nor the order of the bands.
+// isEvidenceAgainst reports whether failed case c can show that the behavior is broken. For example, if the API server rejects a valid request as
+// invalid, that says nothing about whether it allocates unique IPs, or from which band.
 func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 	invalid := c.Observed == bug.Status(http.StatusUnprocessableEntity)
 	switch behavior {

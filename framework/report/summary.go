@@ -28,10 +28,10 @@ type summaryItem struct {
 
 // Limits on the summary. The report files have the rest.
 const (
-	maxSummaryItems          = 5   // the maximum number of items in most rows
-	maxSummaryFailures       = 10  // the maximum number of items in the row of failures
-	maxSummaryIDs            = 3   // the maximum number of requirement IDs in one item
-	maxSummarySentenceLength = 240 // the maximum length of the sentence about one failure
+	maxSummaryItems          = 5
+	maxSummaryFailures       = 10
+	maxSummaryIDs            = 3
+	maxSummarySentenceLength = 240
 	maxSummaryTextLength     = 600
 )
 
@@ -76,7 +76,7 @@ func (r *Report) summary() []summaryRow {
 		leaks = itemsOf(verbatim(r.ResidueLine()))
 	}
 	return slices.DeleteFunc([]summaryRow{
-		{"failed", "bad", r.failedItems()},
+		{"failed", "bad", r.failureItems()},
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"retried", "unknown", truncateItems(maxSummaryItems, r.retryItems())},
 		{"known-deviation", "known", r.knownDeviationItems()},
@@ -90,11 +90,11 @@ func (r *Report) summary() []summaryRow {
 	}, func(row summaryRow) bool { return len(row.Items) == 0 })
 }
 
-func (r *Report) failedItems() (items []summaryItem) {
+func (r *Report) failureItems() (items []summaryItem) {
 	reported := map[spec.ID]bool{}
 	for _, v := range r.failureViews() {
 		id, sentence := v.Requirement.ID, verbatim(v.shortSentence())
-		if len(v.failed) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // the details are printed with the full failure instead
+		if len(v.failedCases) == 0 && len(v.Check.Failure.Cases) == 0 || len(v.shortSentence()) > maxSummarySentenceLength { // if the sentence is missing details or too long, quote the requirement instead
 			sentence = words.Say("does-not-hold", verbatim(v.Requirement.Statement))
 		}
 		item := summaryItem{Text: words.Say("labelled", idWithLevel(id), sentence), Anchor: "failure-" + string(id)}
@@ -322,7 +322,6 @@ func (r *Report) knownDeviationItems() (items []summaryItem) {
 	return items
 }
 
-// joinPhrases joins one or more phrases into a list.
 func joinPhrases(all []words.Phrase) words.Phrase {
 	if len(all) == 1 {
 		return all[0]

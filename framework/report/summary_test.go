@@ -78,7 +78,7 @@ func TestAFailureIsNamedWithItsBehavior(t *testing.T) {
 
 func TestEveryExemptionHasItsWords(t *testing.T) {
 	for need, exemption := range exemptionByCapability {
-		if !slices.ContainsFunc(exemptionLabels, func(x exemptionLabel) bool { return x.exemption == exemption && words.Has(x.key) }) {
+		if !slices.ContainsFunc(exemptionLabels, func(x exemptionLabel) bool { return x.exemption == exemption && words.Has(x.translationKey) }) {
 			t.Errorf("%s: the summary would not count %s", need, exemption)
 		}
 	}

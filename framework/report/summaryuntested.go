@@ -13,16 +13,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// maxNamedUntested is the largest group of untested requirements that is listed by ID. Larger groups are only counted.
-const maxNamedUntested = 2
+// maxUntestedListedByID is the largest group of untested requirements that is listed by ID. Larger groups are only counted.
+const maxUntestedListedByID = 2
 
 // untestedGroup is a group of untested requirements and traffic paths that share a remedy (what a run needs to test them) or else a reason.
 type untestedGroup struct {
 	remedy, reason string
-	// whole lists the requirements that were not tested at all, and inPart the MUST requirements that passed but were tested only in part.
-	whole, inPart []spec.ID
-	// paths counts, for each traffic path, the checks that omitted it.
-	paths map[string]int
+	// untested lists the requirements that were not tested at all. partlyTested lists the MUST requirements that passed but were tested only in part.
+	untested, partlyTested []spec.ID
+	// checkCountByPath counts, for each traffic path, the checks that omitted it.
+	checkCountByPath map[string]int
 }
 
 // untestedItems returns the summary items for untested requirements that are in scope, grouped by what the user must do to test them.
@@ -36,26 +36,26 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	}
 	isMust := func(id spec.ID) bool { q := r.catalogue().Get(id); return q == nil || q.Level == spec.Must }
 	for _, u := range r.untestedGroups() {
-		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.inPart) == 0 && !slices.ContainsFunc(u.whole, isMust) {
-			continue // listing this group would suggest that the certificate requires testing it
+		if r.Selection.names(string(spec.ProfileDistribution)) && !r.Selection.Partial() && len(u.partlyTested) == 0 && !slices.ContainsFunc(u.untested, isMust) {
+			continue // the group has no MUST, and listing it would suggest that a certificate needs it
 		}
 		heading := verbatim(u.reason)
 		if u.remedy != "" {
 			heading = words.Say("needs", verbatim(remedyText(u.remedy)))
 		}
 		var parts []words.Phrase
-		if len(u.whole) > maxNamedUntested {
-			parts = append(parts, words.Count("n-requirements", len(u.whole)))
-		} else if len(u.whole) > 0 {
-			parts = append(parts, verbatim(formatIDList(u.whole)))
+		if len(u.untested) > maxUntestedListedByID {
+			parts = append(parts, words.Count("n-requirements", len(u.untested)))
+		} else if len(u.untested) > 0 {
+			parts = append(parts, verbatim(formatIDList(u.untested)))
 		}
-		if len(u.inPart) > maxNamedUntested {
-			parts = append(parts, words.Say("part-of", words.Count("n-musts", len(u.inPart))))
-		} else if len(u.inPart) > 0 {
-			parts = append(parts, words.Say("part-of", formatIDList(u.inPart)))
+		if len(u.partlyTested) > maxUntestedListedByID {
+			parts = append(parts, words.Say("part-of", words.Count("n-musts", len(u.partlyTested))))
+		} else if len(u.partlyTested) > 0 {
+			parts = append(parts, words.Say("part-of", formatIDList(u.partlyTested)))
 		}
-		for _, path := range slices.Sorted(maps.Keys(u.paths)) {
-			part := words.Count("in-checks", u.paths[path])
+		for _, path := range slices.Sorted(maps.Keys(u.checkCountByPath)) {
+			part := words.Count("in-checks", u.checkCountByPath[path])
 			part.Args = append(part.Args, verbatim(path))
 			parts = append(parts, part)
 		}
@@ -85,29 +85,29 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 		}
 		i := slices.IndexFunc(all, func(u *untestedGroup) bool { return u.remedy == remedy && u.reason == reason })
 		if i < 0 {
-			i, all = len(all), append(all, &untestedGroup{remedy: remedy, reason: reason, paths: map[string]int{}})
+			i, all = len(all), append(all, &untestedGroup{remedy: remedy, reason: reason, checkCountByPath: map[string]int{}})
 		}
 		return all[i]
 	}
 	for _, x := range r.NotJudged() {
 		if !x.OutOfScope {
 			u := group(x.By, cmp.Or(x.Why, "no check ran"))
-			u.whole = append(u.whole, x.ID)
+			u.untested = append(u.untested, x.ID)
 		}
 	}
 	for _, o := range r.partlyTestedOutcomes() {
 		u := group(o.TestedBy, o.Evidence)
-		u.inPart = append(u.inPart, o.Requirement)
+		u.partlyTested = append(u.partlyTested, o.Requirement)
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // restrictedItems lists the paths that the cluster forbids
-				group(o.TestedBy, o.Reason).paths[o.Path]++
+			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // leave out the paths that the cluster forbids; see restrictedItems
+				group(o.TestedBy, o.Reason).checkCountByPath[o.Path]++
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *untestedGroup) int {
-		return cmp.Or(min(1, len(b.remedy))-min(1, len(a.remedy)), len(b.whole)+len(b.inPart)-len(a.whole)-len(a.inPart))
+		return cmp.Or(min(1, len(b.remedy))-min(1, len(a.remedy)), len(b.untested)+len(b.partlyTested)-len(a.untested)-len(a.partlyTested))
 	})
 	return all
 }
@@ -129,8 +129,8 @@ func (r *Report) partlyTestedOutcomes() (all []check.Outcome) {
 }
 
 type exemptionLabel struct {
-	exemption Exemption
-	key       string
+	exemption      Exemption
+	translationKey string
 }
 
 // exemptionLabels are in the order in which the summary lists them.
@@ -140,7 +140,7 @@ var exemptionLabels = []exemptionLabel{
 	{SCTPTraffic, "for-sctp"}, {MoreDepth, "for-depth"}, {OptionalFeature, "for-optional-feature"}, {Restricted, "for-restricted"},
 }
 
-// outOfScopeItems returns a summary item that counts the out-of-scope requirements, each under the exemption of its first exempt check.
+// outOfScopeItems returns a summary item that counts the out-of-scope requirements by Exemption. Each requirement is counted once.
 func (r *Report) outOfScopeItems() []summaryItem {
 	counts, left := map[Exemption]int{}, r.ByID()
 	for i := range r.Checks {
@@ -155,7 +155,7 @@ func (r *Report) outOfScopeItems() []summaryItem {
 	var all []words.Phrase
 	for _, x := range exemptionLabels {
 		if n := counts[x.exemption]; n > 0 {
-			all = append(all, words.Say(x.key, n))
+			all = append(all, words.Say(x.translationKey, n))
 		}
 	}
 	if len(all) == 0 {

@@ -15,8 +15,8 @@ import (
 // timelinePicture shows which backend answered which client during a check. It has a lane for each client, and a column from each change to
 // the next. Horizontal positions are in percent, so that the picture fits any screen width while its text keeps its size.
 type timelinePicture struct {
-	Columns []timeColumn
-	Lanes   []timeLane
+	Columns []timelineColumn
+	Lanes   []timelineLane
 	Legend  []legendEntry
 	Height  int
 	To      string // the destination, if all clients used the same one
@@ -24,26 +24,26 @@ type timelinePicture struct {
 	LeftOut []words.Phrase // notes on the lanes and changes that exceeded the recording limits
 }
 
-type timeColumn struct {
+type timelineColumn struct {
 	X        float64
 	Number   int
 	At, What string
 }
 
-type timeLane struct {
+type timelineLane struct {
 	Client, To string
 	Y, BoxY    int // vertical positions of the label and of the boxes
-	Boxes      []timeBox
+	Boxes      []timelineBox
 	Cells      []string // the results in each column, for the table
 }
 
-type timeBox struct {
+type timelineBox struct {
 	X, Width float64
-	Bands    []band // a stacked band for each result, sized by its share of the probes
+	Bands    []resultStripe // a stacked stripe for each result, sized by its share of the probes
 	Label    string
 }
 
-type band struct {
+type resultStripe struct {
 	Class     string
 	Y, Height float64 // in percent
 }
@@ -71,7 +71,7 @@ func newTimelinePicture(t *check.Timeline) *timelinePicture {
 	p := &timelinePicture{Caption: words.Say("timeline-of-clients"), Height: laneHeight * len(t.Lanes)}
 	width := 100 / float64(len(marks))
 	for i, m := range marks {
-		p.Columns = append(p.Columns, timeColumn{X: roundToHundredths(float64(i) * width), Number: i + 1, At: formatSeconds(m.At), What: m.What})
+		p.Columns = append(p.Columns, timelineColumn{X: roundToHundredths(float64(i) * width), Number: i + 1, At: formatSeconds(m.At), What: m.What})
 	}
 	legend := legendOf(t.Lanes)
 	p.Legend = slices.SortedFunc(maps.Values(legend), func(a, b legendEntry) int {
@@ -81,7 +81,7 @@ func newTimelinePicture(t *check.Timeline) *timelinePicture {
 	places := map[string]bool{}
 	for i, l := range t.Lanes {
 		places[l.To] = true
-		lane := timeLane{Client: l.Client, To: l.To, Y: i*laneHeight + laneTextHeight, BoxY: i*laneHeight + laneTextHeight + 4, Cells: make([]string, len(marks))}
+		lane := timelineLane{Client: l.Client, To: l.To, Y: i*laneHeight + laneTextHeight, BoxY: i*laneHeight + laneTextHeight + 4, Cells: make([]string, len(marks))}
 		for k := range marks {
 			var in []check.Segment
 			for _, s := range l.Segments {
@@ -177,7 +177,7 @@ func columnTimeSpans(lanes []check.Lane, columns int) (begin, end []float64) {
 }
 
 // layOutBoxes places a lane's segments in a column, to scale but with a minimum width. If no time passed, they get equal widths.
-func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timeBox) {
+func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timelineBox) {
 	n := len(segments)
 	if n == 0 {
 		return nil
@@ -193,13 +193,13 @@ func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x
 			to = min(max(to, from+least), x+width-least*float64(n-i-1)) // keep the minimum width
 		}
 		at = to
-		box := timeBox{X: roundToHundredths(from), Width: roundToHundredths(to - from)}
+		box := timelineBox{X: roundToHundredths(from), Width: roundToHundredths(to - from)}
 		kinds, probes := probeResultsOf(s)
 		y := 0.0
 		var labels []string
 		for _, k := range kinds {
 			share := 100 * float64(probes[k]) / float64(s.Shots())
-			box.Bands = append(box.Bands, band{legend[k].Class, roundToHundredths(y), roundToHundredths(share)})
+			box.Bands = append(box.Bands, resultStripe{legend[k].Class, roundToHundredths(y), roundToHundredths(share)})
 			y += share
 			labels = append(labels, legend[k].Letter)
 		}

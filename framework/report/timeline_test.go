@@ -61,7 +61,7 @@ func TestATimelineIsDrawnToScaleAndCanBeSeen(t *testing.T) {
 	if len(boxes) != 4 || boxes[0].Label != "A B" || boxes[1].Label != "B app-10" || boxes[2].Label != "✕ dropped" {
 		t.Fatalf("boxes %+v", boxes)
 	}
-	if bands := boxes[0].Bands; len(bands) != 2 || bands[0] != (band{"b0", 0, 25}) || bands[1] != (band{"b1", 25, 75}) {
+	if bands := boxes[0].Bands; len(bands) != 2 || bands[0] != (resultStripe{"b0", 0, 25}) || bands[1] != (resultStripe{"b1", 25, 75}) {
 		t.Errorf("shares %+v", bands)
 	}
 	// The second column spans two seconds, so half a second takes a quarter of it. A millisecond still gets the minimum width.
@@ -101,7 +101,7 @@ func TestBoxesStayInTheirColumn(t *testing.T) {
 	}
 }
 
-// crowdedTimeline returns a timeline with forty segments in one of two columns. The last segment starts late.
+// crowdedTimeline returns a timeline with forty segments in one of two columns. Segment i starts at apart*i*i seconds.
 func crowdedTimeline(apart float64) *check.Timeline {
 	t := &check.Timeline{Marks: []check.Mark{{What: "a"}, {What: "b"}}, Lanes: []check.Lane{{Client: "c", To: "t"}}}
 	for i := range 40 {

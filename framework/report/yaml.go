@@ -29,7 +29,6 @@ type summaryReport struct {
 	KnownDeviations  []deviationEntry  `json:"knownDeviations,omitempty"`
 }
 
-// testedEnvironment describes the tested implementation and its environment.
 type testedEnvironment struct {
 	ControlPlane string            `json:"controlPlane"`
 	DataPlane    string            `json:"dataPlane,omitempty"`

@@ -109,7 +109,7 @@ func Sum(dir string) error {
 // Is reports whether dir is a bundle directory.
 func Is(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, SumsFile))
-	_, noManifest := os.Stat(filepath.Join(dir, ManifestFile)) // other tools write a SHA256SUMS too
+	_, noManifest := os.Stat(filepath.Join(dir, ManifestFile)) // require the manifest too, because other tools also write SHA256SUMS
 	return !errors.Is(errors.Join(err, noManifest), fs.ErrNotExist)
 }
 
@@ -131,9 +131,9 @@ type Suite struct {
 	Program string
 	// ReadClaim reads an implementation file.
 	ReadClaim func(data []byte) (Claim, error)
-	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify reads that set from the catalogue.
+	// Claimed returns the claimed requirements that have a check. It may be nil, because Verify gets them from the catalogue instead.
 	Claimed func(c Claim) map[spec.ID]bool
-	// Checks returns the names of the checks that a run with the given selection has results for. Verify only tests whether the field is nil.
+	// Checks returns the names of the checks that the given selection runs. Verify never calls it, and only tests whether it is nil.
 	Checks func(*report.Selection) []string
 }
 

@@ -58,12 +58,12 @@ var legacyReasons = []legacyReason{
 }
 
 type legacyReason struct {
-	holds    func(skippedCheck) bool
-	patterns func() []*regexp.Regexp
+	isJustified func(skippedCheck) bool
+	patterns    func() []*regexp.Regexp
 }
 
-func newLegacyReason(holds func(skippedCheck) bool, formats ...string) legacyReason {
-	return legacyReason{holds, sync.OnceValue(func() (all []*regexp.Regexp) {
+func newLegacyReason(isJustified func(skippedCheck) bool, formats ...string) legacyReason {
+	return legacyReason{isJustified, sync.OnceValue(func() (all []*regexp.Regexp) {
 		verbs := strings.NewReplacer("%s", "(.*?)", "%v", "(.*?)", "%d", `(\d+)`, "%q", `"(.*?)"`)
 		for _, format := range formats {
 			all = append(all, regexp.MustCompile("(?s)^"+verbs.Replace(regexp.QuoteMeta(format))+"$"))
@@ -75,29 +75,29 @@ func newLegacyReason(holds func(skippedCheck) bool, formats ...string) legacyRea
 // maxReasonLength limits the length of the untrusted text that the patterns are matched against.
 const maxReasonLength = 16 << 10
 
-// justifiedByText is like isSkipJustified, but for an old result that has a reason text and no reason code.
-func (a *resultVerifier) justifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
+// isSkipJustifiedByText is like isSkipJustified, but for an old result that has a reason text and no reason code.
+func (a *resultVerifier) isSkipJustifiedByText(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if len(c.Reason) > maxReasonLength {
 		return false
 	}
 	for _, r := range legacyReasons {
 		for _, pattern := range r.patterns() {
 			if m := pattern.FindStringSubmatch(c.Reason); m != nil {
-				return r.holds(skippedCheck{a, c, d, m[1:]})
+				return r.isJustified(skippedCheck{a, c, d, m[1:]})
 			}
 		}
 	}
-	// Schema 1 also uses "not applicable" for whatever a run could not test, so a schema 1 report is at best conformant in part.
+	// Schema 1 also used "not applicable" for whatever a run could not test, so accept any other text. Such a report is at best conformant in part.
 	return a.acceptUnverified(formatOf(a.Report).NoUntested)
 }
 
-// Below revision 3, any unclaimed requirement made its whole check not applicable.
+// isLegacyFeatureUnclaimed also accepts the rule of reports below revision 3: one unclaimed requirement made the whole check not applicable.
 func (s skippedCheck) isLegacyFeatureUnclaimed() bool {
-	return s.isFeatureUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutFeature()
+	return s.isFeatureUnclaimed() || formatOf(s.Report).NoSymptoms && s.reasonNamesUnclaimedFeature()
 }
 
 func (s skippedCheck) isLegacyProfileUnclaimed() bool {
-	return s.isProfileUnclaimed() || formatOf(s.Report).NoSymptoms && s.leavesOutProfile()
+	return s.isProfileUnclaimed() || formatOf(s.Report).NoSymptoms && s.reasonNamesUnclaimedProfile()
 }
 
 func (s skippedCheck) lacksLegacyCapability() bool {
@@ -107,7 +107,8 @@ func (s skippedCheck) lacksLegacyCapability() bool {
 	return s.lacksCapability()
 }
 
-// Below revision 3, no profile overrode a declaration. In schema 1, a missing declaration also made a check not applicable.
+// isLegacyDeclaredOtherwise accepts two older rules. Below revision 3, a declaration applied even if a claimed profile required another value.
+// In schema 1, a missing declaration also made a check not applicable.
 func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
 	if f := formatOf(s.Report); f.NoSymptoms {
 		return s.acceptUnverified(s.declaresAnotherValue() && (s.reasonArgs[2] != "" || f.NoUntested))
@@ -115,8 +116,8 @@ func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
 	return s.isDeclaredOtherwise()
 }
 
-// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check, in a report below revision
-// 3. A result in that format names only one known deviation, but each requirement diagnosed as failed needs its own.
+// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check. It is for reports below revision
+// 3, whose results store only one known deviation, so it looks up a deviation for every requirement diagnosed as failed.
 func (a *resultVerifier) kubernetesFailsByDefault(c *report.CheckVerdict) bool {
 	if formatOf(a.Report).NoScope || c.KnownDeviation == nil {
 		return false

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// skippedCheck is a "not applicable" result that is being verified. values holds the arguments parsed from its reason text.
+// skippedCheck is a "not applicable" result that is being verified. reasonArgs holds the arguments parsed from its reason text.
 type skippedCheck struct {
 	*resultVerifier
 	result     *report.CheckVerdict
@@ -24,13 +24,13 @@ type skippedCheck struct {
 // isSkipJustified reports whether c's reason for being "not applicable" is true, given the check's definition d and the claimed features.
 func (a *resultVerifier) isSkipJustified(c *report.CheckVerdict, d *catalogues.Check) bool {
 	if code := c.Recorded()[0].Reason; code != "" && !formatOf(a.Report).NoReasons {
-		return skippedCheck{a, c, d, nil}.reasonCodeHolds(code)
+		return skippedCheck{a, c, d, nil}.isReasonCodeTrue(code)
 	}
-	return a.justifiedByText(c, d)
+	return a.isSkipJustifiedByText(c, d)
 }
 
-// reasonCodeHolds reports whether the "not applicable" reason code is true for some version, feature or CIDR that it could refer to.
-func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
+// isReasonCodeTrue reports whether the "not applicable" reason code is true for some version, feature or CIDR that it could refer to.
+func (s skippedCheck) isReasonCodeTrue(code verdict.Reason) bool {
 	try := func(condition func(skippedCheck) bool, reasonArgs ...string) bool {
 		s.reasonArgs = reasonArgs
 		return condition(s)
@@ -74,7 +74,7 @@ func (s skippedCheck) reasonCodeHolds(code verdict.Reason) bool {
 	}
 }
 
-// acceptUnverified returns its argument. If that is true, it also counts the result among those that only repeating the run could confirm.
+// acceptUnverified returns plausible unchanged. If that is true, it counts the result as one that only repeating the run could confirm.
 func (a *resultVerifier) acceptUnverified(plausible bool) bool {
 	if plausible {
 		a.unverifiableCount++
@@ -91,11 +91,11 @@ func (a *resultVerifier) rejectionMessage(feature string) string {
 }
 
 func (a *resultVerifier) claimsFeature(feature string) bool {
-	return a.scope.Allows(feature, a.index.Requirements) && !slices.Contains(a.scope.Unserved, feature)
+	return a.claim.Allows(feature, a.index.Requirements) && !slices.Contains(a.claim.Unserved, feature)
 }
 
 func (a *resultVerifier) claimsRequirement(id spec.ID) bool {
-	return a.scope.Includes(a.index.Requirements.Get(id))
+	return a.claim.Includes(a.index.Requirements.Get(id))
 }
 
 // firstUnclaimedRequirement returns the first requirement of a check that is outside the claim, or nil.
@@ -113,22 +113,22 @@ func (s skippedCheck) isForOtherVersion() bool {
 	return err == nil && slices.Contains(s.check.Versions, s.reasonArgs[0]) && s.reasonArgs[1] == s.Candidate.Version && !admits(s.reasonArgs[1])
 }
 
-func (s skippedCheck) leavesOutFeature() bool {
+func (s skippedCheck) reasonNamesUnclaimedFeature() bool {
 	q := s.firstUnclaimedRequirement(s.result)
 	return q != nil && q.Feature == s.reasonArgs[0] && !s.claimsFeature(q.Feature)
 }
 
-func (s skippedCheck) leavesOutProfile() bool {
+func (s skippedCheck) reasonNamesUnclaimedProfile() bool {
 	q := s.firstUnclaimedRequirement(s.result)
 	return q != nil && string(q.Profile) == s.reasonArgs[0] && s.claimsFeature(q.Feature)
 }
 
 func (s skippedCheck) isFeatureUnclaimed() bool {
-	return s.leavesOutFeature() && !s.claimsRequirement(s.result.Requirements[0])
+	return s.reasonNamesUnclaimedFeature() && !s.claimsRequirement(s.result.Requirements[0])
 }
 
 func (s skippedCheck) isProfileUnclaimed() bool {
-	return s.leavesOutProfile() && !slices.ContainsFunc(s.result.Requirements, s.claimsRequirement)
+	return s.reasonNamesUnclaimedProfile() && !slices.ContainsFunc(s.result.Requirements, s.claimsRequirement)
 }
 
 func (s skippedCheck) isFeatureRejected() bool {
@@ -142,7 +142,7 @@ func (s skippedCheck) usesRejectedFeature() bool {
 
 // usesUnclaimedFeature reports whether the features named in the skip reason are unclaimed. Only a run could show that the check really uses them.
 func (s skippedCheck) usesUnclaimedFeature() bool {
-	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.scope.Profiles, q.AlsoIn) {
+	if q := s.index.Requirements.Get(s.check.Requirements[0]); q.ID == spec.ProxyHairpin && slices.Contains(s.claim.Profiles, q.AlsoIn) {
 		return false // a claimed profile requires hairpin traffic, whatever the implementation declares
 	}
 	everywhere := map[spec.Declarable]string{spec.HostAccess: "served", spec.Hairpin: "every-address"}
@@ -163,7 +163,7 @@ func (s skippedCheck) lacksCapability() bool {
 	if s.reasonArgs[0] != c.Implementation || !slices.Contains(s.check.Needs, missing) {
 		return false
 	}
-	// A run on several clusters reports their combined capabilities, but a cluster without nodes has none of kube-proxy's capabilities.
+	// On several clusters, the report lists their combined capabilities. So one cluster, such as one without nodes, may still have lacked this one.
 	if c.Has(missing) && len(s.cidrsByCheck[s.check.Name]) > 1 && slices.Contains(s.check.Needs, spec.DataPlane) {
 		return s.acceptUnverified(check.NotApplicableWithout(&candidate.Description{}, missing))
 	}
@@ -186,7 +186,7 @@ func (s skippedCheck) declaresAnotherValue() bool {
 }
 
 func (s skippedCheck) isDeclaredOtherwise() bool {
-	return s.acceptUnverified(spec.RequiredBy(s.scope.Profiles, spec.Declarable(s.reasonArgs[0])) == "" && s.reasonArgs[2] != "" && s.declaresAnotherValue())
+	return s.acceptUnverified(spec.RequiredBy(s.claim.Profiles, spec.Declarable(s.reasonArgs[0])) == "" && s.reasonArgs[2] != "" && s.declaresAnotherValue())
 }
 
 func (s skippedCheck) declaresNoLoadBalancers() bool {
@@ -207,7 +207,7 @@ func (s skippedCheck) cidrInReason() (netip.Prefix, bool) {
 	return p, err == nil && (s.result.ServiceCIDR == "" || slices.Contains(strings.Split(s.result.ServiceCIDR, ","), p.String()))
 }
 
-// hasUnusableCIDR reports whether the CIDR is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
+// hasUnusableCIDR reports whether the CIDR in the skip reason is outside the sizes that every kube-apiserver accepts, 2^3 to 2^20 addresses.
 func (s skippedCheck) hasUnusableCIDR() bool {
 	p, ok := s.cidrInReason()
 	hostBits := p.Addr().BitLen() - p.Bits()

@@ -64,11 +64,11 @@ func compareJUnit(data []byte, r *report.Report) error {
 		if len(text) > maxCase || xml.Unmarshal(slices.Concat([]byte(start), text, []byte("</testcase>")), &got) != nil {
 			return fmt.Errorf("no valid test case for check %q", c.DisplayName())
 		}
-		id, _, _ := strings.Cut(c.Check, ": ") // a check that has moved to another requirement keeps its name
+		id, _, _ := strings.Cut(c.Check, ": ") // compare only the ID in the name, which stays even if the check moves to another requirement
 		same := strings.HasPrefix(got.Name, id) && strings.HasSuffix(got.Name, check.DisplayName("", c.ServiceCIDR)) &&
 			(got.Outcome == nil) == (c.Verdict == check.Conformant)
 		if same && c.Verdict == check.NotApplicable {
-			same = stripControls(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == stripControls(c.Reason)
+			same = stripControlCharacters(strings.TrimPrefix(got.Outcome.Message, "not applicable: ")) == stripControlCharacters(c.Reason)
 		}
 		if !same {
 			return fmt.Errorf("check %q has a different result", c.DisplayName())
@@ -77,7 +77,7 @@ func compareJUnit(data []byte, r *report.Report) error {
 	return nil
 }
 
-// stripControls removes control characters, because XML cannot hold some of them.
-func stripControls(text string) string {
+// stripControlCharacters removes control characters, because XML cannot hold some of them.
+func stripControlCharacters(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), "")
 }

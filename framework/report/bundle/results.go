@@ -18,14 +18,13 @@ import (
 // resultVerifier compares the check results of a report with the index of its catalogue.
 type resultVerifier struct {
 	*report.Report
-	index *catalogues.Index
-	claim *report.Selection
-	scope verdict.Claim
+	index     *catalogues.Index
+	selection *report.Selection
+	claim     verdict.Claim
 	// unverifiableCount counts the "not applicable" results whose reason can be confirmed only by repeating the run.
 	unverifiableCount int
 	findings          []string
-	// cidrs maps each check's name to the Service CIDRs of its results.
-	cidrsByCheck map[string][]string
+	cidrsByCheck      map[string][]string
 }
 
 func (a *resultVerifier) addFinding(format string, args ...any) {
@@ -35,8 +34,8 @@ func (a *resultVerifier) addFinding(format string, args ...any) {
 // VerifyResults verifies a decoded report against its catalogue: every check exists and tests the right requirements,
 // every known deviation was published, "not applicable" follows from the claim, and a complete run lacks no check.
 func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
-	a := &resultVerifier{Report: r, claim: cmp.Or(r.Selection, &report.Selection{}), cidrsByCheck: map[string][]string{}}
-	a.scope = verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features, Unserved: r.Candidate.Unserved}
+	a := &resultVerifier{Report: r, selection: cmp.Or(r.Selection, &report.Selection{}), cidrsByCheck: map[string][]string{}}
+	a.claim = verdict.Claim{Profiles: a.selection.Profiles, Features: a.selection.Features, Unserved: r.Candidate.Unserved}
 	for _, c := range r.Checks {
 		a.cidrsByCheck[c.Check] = append(a.cidrsByCheck[c.Check], c.ServiceCIDR)
 	}
@@ -51,7 +50,7 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 	}
 	a.findings = formatOf(r).Mismatches(catalogues.Version(r.Catalogue))
 	for _, feature := range r.Candidate.Unserved {
-		if a.scope.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
+		if a.claim.ListsFeature(feature) || !slices.Contains(check.ProbedFeatures(), feature) {
 			a.addFinding("feature %s was left out as not served, but the claim requires it", feature)
 		}
 	}
@@ -73,14 +72,14 @@ func VerifyResults(r *report.Report, suite Suite) (findings, notes []string) {
 func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 	known := a.index.Checks[c.Check]
 	matching := slices.DeleteFunc(slices.Clone(known), func(d catalogues.Check) bool {
-		return d.Suite != c.Suite || !a.sameRequirements(d.Requirements, c)
+		return d.Suite != c.Suite || !a.hasDeclaredRequirements(d.Requirements, c)
 	})
 	switch {
 	case len(known) == 0:
 		a.addFinding("check %q is not in the catalogue", c.Check)
 	case len(matching) == 0:
 		a.addFinding("check %q has a different suite or different requirements in the catalogue", c.Check)
-	case !listAllows(a.claim.ClaimedSuites, c.Suite):
+	case !listAllows(a.selection.ClaimedSuites, c.Suite):
 		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
 	case c.Verdict == check.NotApplicable:
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.isSkipJustified(c, &d) }) {
@@ -97,7 +96,7 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 		a.addFinding("check %q is out of scope for a reason that does not follow from the catalogue and the cluster: %s", c.DisplayName(), c.OutOfScope)
 	}
 	for _, x := range c.Deviations() {
-		if (!x.Own || a.claim.Expectations == "published") && !a.isPublishedDeviation(c, *x) {
+		if (!x.Own || a.selection.Expectations == "published") && !a.isPublishedDeviation(c, *x) {
 			a.addFinding("no published known deviation of %s covers check %q", x.Requirement, c.DisplayName())
 		}
 	}
@@ -108,8 +107,8 @@ func (a *resultVerifier) isWronglyInapplicable(o check.Outcome) bool {
 	return o.State == verdict.Inapplicable && a.claimsRequirement(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
-// sameRequirements reports whether c lists the declared requirements, followed only by requirements that it diagnosed as failed or unknown.
-func (a *resultVerifier) sameRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
+// hasDeclaredRequirements reports whether c lists the declared requirements, followed only by requirements that it diagnosed as failed or unknown.
+func (a *resultVerifier) hasDeclaredRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
 		failed := c.Failure != nil && c.Failure.Diagnosed && slices.Contains(c.Failure.Violated, id)
@@ -132,7 +131,7 @@ func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.E
 	if x.Universal && formatOf(a.Report).NoSymptoms {
 		return a.kubernetesFailsByDefault(c)
 	}
-	if x.Universal { // report.Decode has already verified that the symptom matches
+	if x.Universal { // report.Decode has already matched the entry's symptom against the failure
 		return c.CoveredBy(&x, &a.Candidate, a.Started) && slices.ContainsFunc(a.index.Deviations, func(d catalogues.Deviation) bool {
 			return d.Default() && d.Requirement == x.Requirement && d.Check == x.Check && d.Versions == x.Versions && d.Symptom == x.Symptom && d.Pattern == x.Pattern
 		})
@@ -145,7 +144,7 @@ func (a *resultVerifier) isPublishedDeviation(c *report.CheckVerdict, x report.E
 }
 
 func (a *resultVerifier) verifyCompleteness() {
-	claimed, planned := map[spec.ID]bool{}, verdict.Claim{Profiles: a.claim.Profiles, Features: a.claim.Features}
+	claimed, planned := map[spec.ID]bool{}, verdict.Claim{Profiles: a.selection.Profiles, Features: a.selection.Features}
 	for _, c := range a.Checks {
 		for _, id := range c.Requirements {
 			if q := a.index.Requirements.Get(id); q != nil && planned.Includes(q) {
@@ -154,22 +153,22 @@ func (a *resultVerifier) verifyCompleteness() {
 		}
 	}
 	// On tiers other than lab and reference, and with --service-cidr, checks use the cluster's Service CIDRs instead of the ones they declare.
-	ownCIDRs := len(a.claim.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
+	ownCIDRs := len(a.selection.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
 	for _, name := range slices.Sorted(maps.Keys(a.index.Checks)) {
 		definitions := a.index.Checks[name]
 		covered := func(d catalogues.Check) bool {
 			return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return !slices.Contains(a.cidrsByCheck[name], cidr) })
 		}
 		switch {
-		case !listAllows(a.claim.ClaimedSuites, definitions[0].Suite):
+		case !listAllows(a.selection.ClaimedSuites, definitions[0].Suite):
 		case len(a.cidrsByCheck[name]) == 0:
 			a.addFinding("check %q has no result", name)
 		case ownCIDRs && !slices.ContainsFunc(definitions, covered):
 			a.addFinding("check %q needs a result for each of %v", name, definitions[0].ServiceCIDRs)
 		}
 	}
-	if len(a.findings) == 0 && a.claim.Claimed != len(claimed) {
-		a.addFinding("selection.claimed is %d, but the claim covers %d requirements", a.claim.Claimed, len(claimed))
+	if len(a.findings) == 0 && a.selection.Claimed != len(claimed) {
+		a.addFinding("selection.claimed is %d, but the claim covers %d requirements", a.selection.Claimed, len(claimed))
 	}
 }
 

@@ -43,7 +43,7 @@ func Verify(files Files, suite Suite) (r *report.Report, findings, notes []strin
 	all = append(all, verifyClaim(files, r, suite)...)
 	results, notes := VerifyResults(r, suite)
 	all = slices.Concat(all, results, verifyDeviations(r))
-	if !r.Interrupted && r.NotRun == 0 { // otherwise verifySelection has reported the cause
+	if !r.Interrupted && r.NotRun == 0 { // for an unfinished run, verifySelection has already added a finding
 		all = append(all, Uncovered(r)...)
 	}
 	if m != nil && m.Program == suite.Program {
@@ -177,8 +177,8 @@ func verifyDeviations(r *report.Report) (findings []string) {
 	return truncateFindings(findings)
 }
 
-// Uncovered returns a line for each claimed profile that is not certified: a MUST in scope was not tested, or the profile is claimed by
-// name and its essential requirements were not tested.
+// Uncovered returns a message for each claimed profile that cannot be certified. That happens if one of its in-scope MUST requirements was
+// not tested, or if the profile is explicitly claimed and its essential requirements were not tested.
 func Uncovered(r *report.Report) (lines []string) {
 	untested := r.UntestedClaims()
 	for _, p := range r.Profiles {

@@ -33,7 +33,6 @@ func changeCount(rnd *rand.Rand, c *report.Counts, more ...*int) {
 	**pickRandom(rnd, append(more, &c.Conformant, &c.NonConformant, &c.KnownDeviations, &c.Blocked, &c.Unknown, &c.NotJudged, &c.NotApplicable)) += 1 - 2*rnd.IntN(2)
 }
 
-// reportMutations holds functions that each tamper with one part of a report.
 var reportMutations = map[string]func(*rand.Rand, *report.Report){
 	"run verdict":         func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &r.Verdict) },
 	"profile verdict":     func(rnd *rand.Rand, r *report.Report) { changeVerdict(rnd, &pickRandom(rnd, r.Profiles).Verdict) },

@@ -64,7 +64,6 @@ func (r Row) Differs() bool {
 // Differs reports whether the implementations declare different values.
 func (d Declared) Differs() bool { return len(distinctValues(d.Values, "")) > 1 }
 
-// distinctValues returns the distinct values that are not in ignored, sorted.
 func distinctValues(values []string, ignored ...string) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(values))), func(v string) bool { return slices.Contains(ignored, v) })
 }

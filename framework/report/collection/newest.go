@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/report/catalogues"
 )
 
-const newestHead = `
+const newestTableHeader = `
 ## The six behaviors
 
 The newest result of each implementation, in each mode that was tested with that catalogue. Later catalogues test more.
@@ -24,7 +24,7 @@ A report of one component, such as a proxy, does not cover the behaviors of the 
 // version, newest first.
 func newestTable(all []Entry) string {
 	var b, others strings.Builder
-	b.WriteString(newestHead + "| implementation | catalogue | verdict |")
+	b.WriteString(newestTableHeader + "| implementation | catalogue | verdict |")
 	for _, behavior := range spec.Behaviors() {
 		fmt.Fprintf(&b, " %s |", words.Say(behavior.Name))
 	}

@@ -15,9 +15,9 @@ import (
 // earlierReports is the data of the page that lists reports of earlier catalogues, which cannot be compared with the current reports.
 type earlierReports []reportRow
 
-const earlierTitle = "earlier"
+const earlierPageTitleKey = "earlier"
 
-func (earlierReports) title() string { return words.Say(earlierTitle).String() }
+func (earlierReports) title() string { return words.Say(earlierPageTitleKey).String() }
 
 // splitByCatalogue splits the entries into those that use the newest catalogue among them, and the older ones.
 func splitByCatalogue(all []collection.Entry) (current []collection.Entry, older earlierReports) {
@@ -65,7 +65,7 @@ func legendSymbols() []resultSymbol {
 	}
 }
 
-// claimsPartOfProfile reports whether profile p has a requirement in the report whose feature is not claimed.
+// claimsPartOfProfile reports whether the run claims only some of the features that the requirements of profile p belong to.
 func claimsPartOfProfile(r *report.Report, p spec.Profile) bool {
 	return r.Selection != nil && len(r.Selection.Features) > 0 && slices.ContainsFunc(r.Requirements, func(v report.RequirementVerdict) bool {
 		q := spec.Default().Get(v.ID)

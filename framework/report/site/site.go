@@ -30,8 +30,8 @@ import (
 // Start is the site's home page.
 const Start = "index.html"
 
-// earlierPage is the page that lists the reports of all catalogues but the newest.
-const earlierPage = "earlier.html"
+// earlierReportsPage is the page that lists the reports of all catalogues but the newest.
+const earlierReportsPage = "earlier.html"
 
 // markerFile is a file that only this package writes. It identifies a directory as a site, which may be replaced.
 const markerFile = "site.js"
@@ -60,7 +60,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	}
 	s := &builder{files: map[string][]byte{}, templates: t}
 	current, older := splitByCatalogue(all)
-	s.newest, s.earlier = newestEntries(current), older
+	s.newestEntries, s.earlierRows = newestEntries(current), older
 	style, err := report.Style()
 	if err != nil {
 		return nil, err
@@ -78,16 +78,16 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 		}
 		s.files[archivePath(e)] = e.Archive
 	}
-	if err := s.write(Start, "overview.html", s.overview()); err != nil {
+	if err := s.writePage(Start, "overview.html", s.buildOverview()); err != nil {
 		return nil, err
 	}
-	if len(s.earlier) > 0 {
-		if err := s.write(earlierPage, "earlier.html", s.earlier); err != nil {
+	if len(s.earlierRows) > 0 {
+		if err := s.writePage(earlierReportsPage, "earlier.html", s.earlierRows); err != nil {
 			return nil, err
 		}
 	}
 	for _, name := range implementationNames(all) {
-		if err := s.write(implementationPage(name), "implementation.html", s.implementation(name, all)); err != nil {
+		if err := s.writePage(implementationPage(name), "implementation.html", s.buildImplementationPage(name, all)); err != nil {
 			return nil, err
 		}
 	}
@@ -98,7 +98,7 @@ func Make(all []collection.Entry) (map[string][]byte, error) {
 	}
 	for i := range spec.Default().Requirements {
 		r := &spec.Default().Requirements[i]
-		if err := s.write(requirementPage(r.ID), "requirement.html", newRequirementView(r, all, lines, verdicts)); err != nil {
+		if err := s.writePage(requirementPage(r.ID), "requirement.html", newRequirementView(r, all, lines, verdicts)); err != nil {
 			return nil, err
 		}
 	}
@@ -139,10 +139,10 @@ func implementationPage(name string) string  { return "implementations/" + name 
 func requirementPage(id spec.ID) string      { return "requirements/" + string(id) + ".html" }
 
 type builder struct {
-	files     map[string][]byte
-	templates *template.Template
-	newest    []*collection.Entry
-	earlier   earlierReports
+	files         map[string][]byte
+	templates     *template.Template
+	newestEntries []*collection.Entry
+	earlierRows   earlierReports
 }
 
 // pageFrame is the data of the layout that all pages share.
@@ -157,14 +157,14 @@ type pageFrame struct {
 
 type titledPage interface{ title() string }
 
-func (s *builder) write(name, of string, page titledPage) error {
+func (s *builder) writePage(name, of string, page titledPage) error {
 	var out bytes.Buffer
 	f := pageFrame{Title: page.title(), Up: strings.Repeat("../", strings.Count(name, "/")), Page: page}
 	switch page.(type) {
 	case *overview:
-		f.Word = overviewTitle
+		f.Word = overviewTitleKey
 	case earlierReports:
-		f.Word = earlierTitle
+		f.Word = earlierPageTitleKey
 	}
 	if err := s.templates.ExecuteTemplate(&out, of, f); err != nil {
 		return fmt.Errorf("render %s: %w", name, err)
@@ -191,7 +191,6 @@ func implementationNames(all []collection.Entry) (names []string) {
 	return slices.Compact(names)
 }
 
-// reportRow is the table row of one report.
 type reportRow struct {
 	Name, Version, Mode  string
 	Class                string
@@ -217,7 +216,7 @@ func reportRowOf(e *collection.Entry) reportRow {
 	o := e.Report.Overview()
 	class := report.ClassOf(o.Verdict)
 	if o.Reference || o.Verdict == check.Conformant && !o.Core {
-		class = report.ClassOf(check.NotApplicable) // as on badges, green needs the core profile
+		class = report.ClassOf(check.NotApplicable) // show a neutral color, as the badge does: green is for real products that pass the core profile
 	}
 	return reportRow{
 		Name: e.Implementation, Version: e.Version, Mode: e.Mode, Class: class, Verdict: e.Report.ShortPhrase(), Report: reportPage(e), Archive: archivePath(e),
@@ -257,14 +256,14 @@ type resultGroup struct {
 	Names               []string
 }
 
-const overviewTitle = "overview"
+const overviewTitleKey = "overview"
 
-func (o *overview) title() string { return words.In(spec.Languages[0], overviewTitle) }
+func (o *overview) title() string { return words.In(spec.Languages[0], overviewTitleKey) }
 
-func (s *builder) overview() *overview {
-	o := &overview{Comparison: newComparison(s.newest), Earlier: len(s.earlier)}
-	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newest))
-	for i, e := range s.newest {
+func (s *builder) buildOverview() *overview {
+	o := &overview{Comparison: newComparison(s.newestEntries), Earlier: len(s.earlierRows)}
+	byID := make([]map[spec.ID]report.RequirementVerdict, len(s.newestEntries))
+	for i, e := range s.newestEntries {
 		o.Newest = append(o.Newest, reportRowOf(e))
 		o.Columns = append(o.Columns, e.Name())
 		byID[i] = e.Report.ResultsByID()
@@ -273,7 +272,7 @@ func (s *builder) overview() *overview {
 		r := &spec.Default().Requirements[i]
 		row := requirementRow{ID: r.ID, Level: r.Level, Feature: r.Feature, Page: requirementPage(r.ID)}
 		decided := map[string]bool{}
-		for i, e := range s.newest {
+		for i, e := range s.newestEntries {
 			v, inReport := byID[i][r.ID]
 			if !inReport || v.Class() == "na" {
 				continue
@@ -291,19 +290,21 @@ func (s *builder) overview() *overview {
 		}
 		o.Requirements++
 		if len(decided) > 1 {
-			slices.SortStableFunc(row.Found, func(a, b resultGroup) int { return classOrder[a.Class] - classOrder[b.Class] })
+			slices.SortStableFunc(row.Found, func(a, b resultGroup) int { return rankByCSSClass[a.Class] - rankByCSSClass[b.Class] })
 			o.Differing = append(o.Differing, row)
 			continue
 		}
 		row.Found = nil
 		o.Agreed = append(o.Agreed, row)
 	}
-	slices.SortStableFunc(o.Differing, func(a, b requirementRow) int { return classOrder[a.Found[0].Class] - classOrder[b.Found[0].Class] })
+	slices.SortStableFunc(o.Differing, func(a, b requirementRow) int {
+		return rankByCSSClass[a.Found[0].Class] - rankByCSSClass[b.Found[0].Class]
+	})
 	return o
 }
 
-// classOrder orders the CSS classes of verdicts, worst first.
-var classOrder = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
+// rankByCSSClass orders the CSS classes of verdicts, worst first.
+var rankByCSSClass = map[string]int{"bad": 0, "unknown": 2, "known": 3, "good": 4}
 
 // addResult adds a report's result to the matching group in Found.
 func (r *requirementRow) addResult(class, verdict, why, name string) {
@@ -394,9 +395,9 @@ func timelinesByMode(entries []*collection.Entry) (all []timeline) {
 
 func (i *implementation) title() string { return i.Name }
 
-func (s *builder) implementation(name string, all []collection.Entry) *implementation {
+func (s *builder) buildImplementationPage(name string, all []collection.Entry) *implementation {
 	page := &implementation{Name: name}
-	of := map[string]*collection.Entry{} // the most recently visited entry of each mode, which is the next newer version
+	of := map[string]*collection.Entry{} // maps each mode to the next newer version's entry, since the loop goes from newest to oldest
 	var own []*collection.Entry
 	for i := range all {
 		e := &all[i]

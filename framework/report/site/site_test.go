@@ -22,16 +22,16 @@ func entryWithVerdicts(name, version string, verdicts ...check.Verdict) collecti
 }
 
 const (
-	met, broken, silent = check.Conformant, check.NonConformant, check.NotApplicable
+	passed, failed, notApplicable = check.Conformant, check.NonConformant, check.NotApplicable
 )
 
 func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 	all := []collection.Entry{
-		entryWithVerdicts("a", "v1", met, check.Unknown, met, broken, broken),
-		entryWithVerdicts("b", "v1", met, met, silent, met, broken),
-		entryWithVerdicts("c", "v1", met, met, met, met, check.NotJudged),
+		entryWithVerdicts("a", "v1", passed, check.Unknown, passed, failed, failed),
+		entryWithVerdicts("b", "v1", passed, passed, notApplicable, passed, failed),
+		entryWithVerdicts("c", "v1", passed, passed, passed, passed, check.NotJudged),
 	}
-	o := (&builder{newest: newestEntries(all)}).overview()
+	o := (&builder{newestEntries: newestEntries(all)}).buildOverview()
 	var got []string
 	for _, row := range o.Differing {
 		for _, f := range row.Found {
@@ -52,7 +52,7 @@ func TestOverviewBeginsWithWhatDiffersTheWorstFirst(t *testing.T) {
 }
 
 func TestTimelineHasTheOldestVersionFirstAndOnlyWhatDiffers(t *testing.T) {
-	newer, older, alone := entryWithVerdicts("a", "v2", met, met, silent), entryWithVerdicts("a", "v1", met, broken, met), entryWithVerdicts("a", "v2", met)
+	newer, older, alone := entryWithVerdicts("a", "v2", passed, passed, notApplicable), entryWithVerdicts("a", "v1", passed, failed, passed), entryWithVerdicts("a", "v2", passed)
 	alone.Mode = "other"
 	all := timelinesByMode([]*collection.Entry{&newer, &alone, &older})
 	if len(all) != 1 || !slices.Equal(all[0].Versions, []string{"v1", "v2"}) {
@@ -67,12 +67,12 @@ func TestTimelineHasTheOldestVersionFirstAndOnlyWhatDiffers(t *testing.T) {
 func TestOnlyTheNewestCatalogueIsCompared(t *testing.T) {
 	of := func(name string, v check.Verdict) collection.Entry {
 		r := check.Result{Check: string(spec.AllocUnique) + ": a", Requirements: []spec.ID{spec.AllocUnique}, Verdict: v}
-		if v == broken {
+		if v == failed {
 			r.Failure = &check.Failure{Message: "m"}
 		}
 		return collection.Entry{Implementation: name, Report: report.Build(report.Run{}, []check.Result{r})}
 	}
-	all := []collection.Entry{of("a", met), of("b", met), of("c", broken)}
+	all := []collection.Entry{of("a", passed), of("b", passed), of("c", failed)}
 	all[0].Report.Catalogue = "sha256:00"
 	current, older := splitByCatalogue(all)
 	if len(current) != 2 || len(older) != 1 || older[0].Name != "a" {

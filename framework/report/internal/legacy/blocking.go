@@ -53,8 +53,8 @@ func (d *failureIndex) failedAt(p requirementOnCIDR) bool {
 	return d.failedAnywhere[p.id]
 }
 
-// failedPrerequisites returns the failed requirements that p builds on, except those that build on another of them. A requirement of a
-// lower level never blocks p, because that would hide a failed MUST from the run's verdict.
+// failedPrerequisites returns the most basic of the failed requirements that p depends on. It omits requirements of a lower level than p,
+// because a failed SHOULD must not hide a failed MUST from the run's verdict.
 func (d *failureIndex) failedPrerequisites(p requirementOnCIDR) []spec.ID {
 	weight := d.levelRank(p.id)
 	below := slices.DeleteFunc(slices.Clone(d.catalogue.Foundations(p.id)), func(id spec.ID) bool { return d.levelRank(id) < weight || !d.failedAt(requirementOnCIDR{id, p.cidr}) })
@@ -93,7 +93,7 @@ func (r *run) resolveBlockedRoots() {
 		if open[id] {
 			return []spec.ID{id}
 		}
-		if seen[id] { // a check that did not reach a requirement may be blocked by that same requirement
+		if seen[id] { // stop at a cycle: a check that did not reach a requirement may be blocked by that same requirement
 			return nil
 		}
 		seen[id] = true
@@ -136,7 +136,8 @@ func (d *failureIndex) blockCheck(x *Check) {
 	}
 }
 
-// isSelfDiagnosed reports whether the check identified which requirement it failed. That failure then explains the check's unknown requirements.
+// isSelfDiagnosed reports whether the check itself identified which requirement failed. If so, that failure also blocks the check's other,
+// inconclusive requirements.
 func (d *failureIndex) isSelfDiagnosed(x *Check) bool {
 	return !d.NoScope && x.Failure != nil && x.Failure.Diagnosed
 }
@@ -161,7 +162,7 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 				by = append(by, v)
 			}
 		}
-	case f.SetUp && id == f.Violated[0]: // the setup depends on the prerequisites of all the check's requirements
+	case f.SetUp && id == f.Violated[0]: // a setup failure can come from a prerequisite of any of the check's requirements
 		for _, own := range f.Undecided {
 			by = append(by, d.failedPrerequisites(requirementOnCIDR{own, x.ServiceCIDR})...)
 		}
@@ -194,17 +195,16 @@ func (d *failureIndex) testsFeature(r *check.Result, feature string) bool {
 	})
 }
 
-// violation is a requirement that a check failed.
 type violation struct {
 	requirementOnCIDR
-	by *Check
+	check *Check
 }
 
-// hasOwnCause reports whether v is a root cause: no failed prerequisite blocks it, and at least one of its failed cases uses no other
-// broken feature (a feature with an unblocked violation). Only root causes can explain other failures that use their feature, so that two
-// features never explain each other.
-func (d *failureIndex) hasOwnCause(v violation) bool {
-	return d.isUnblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.by.Result), func(kind []string) bool {
+// isRootCause reports whether no other failure explains v: no prerequisite of v failed, and at least one of v's failed cases uses no other
+// broken feature. A feature is broken if it has an unblocked violation. Only root causes may explain the failures that use their feature,
+// so two features never explain each other.
+func (d *failureIndex) isRootCause(v violation) bool {
+	return d.isUnblocked(v) && slices.ContainsFunc(d.featuresUsedByCase(v.check.Result), func(kind []string) bool {
 		return !slices.ContainsFunc(kind, d.featureHasUnblockedViolation)
 	})
 }
@@ -226,7 +226,7 @@ func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	ids, ok := d.rootCauses[feature]
 	if !ok {
 		for _, v := range d.violationsByFeature[feature] {
-			if !slices.Contains(ids, v.id) && d.hasOwnCause(v) {
+			if !slices.Contains(ids, v.id) && d.isRootCause(v) {
 				ids = append(ids, v.id)
 			}
 		}
@@ -235,8 +235,8 @@ func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	return ids
 }
 
-// rootCausesViaFeatures returns the requirements that may explain the check's failure on p through an optional feature that it uses. These are the
-// feature's requirements whose failure no other failure explains. It returns nil unless every kind of failed case uses such a feature.
+// rootCausesViaFeatures returns the failed requirements of optional features that may explain why check x failed p, because x uses those
+// features. It returns only root causes, and returns nil unless every kind of failed case uses a broken feature.
 func (d *failureIndex) rootCausesViaFeatures(x *Check, p requirementOnCIDR) (roots []spec.ID) {
 	weight := d.levelRank(p.id)
 	for _, kind := range d.featuresUsedByCase(x.Result) {
@@ -255,7 +255,7 @@ func (d *failureIndex) rootCausesViaFeatures(x *Check, p requirementOnCIDR) (roo
 	return sortedUnique(roots)
 }
 
-// OnlyPathsLost reports whether the requirements that block id in a check all belong to other, optional features.
+// OnlyPathsLost reports whether all the blockers of requirement id belong to optional features other than id's feature.
 func OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID, blockers []spec.ID) bool {
 	own := catalogue.Get(id)
 	return own != nil && len(blockers) > 0 && !slices.ContainsFunc(blockers, func(root spec.ID) bool {

@@ -50,18 +50,18 @@ func (x Entry) Rule(hasFacts bool) func(*check.Outcome) bool {
 			return false
 		}
 		same := o.Requirement == x.Requirement
-		if (same || o.SetUp) && (x.Symptom == "" || nonEmptyAndAll(o.Cases, symptom.MatchString)) &&
-			(x.Cases == nil || len(*x.Cases) == 0 || nonEmptyAndAll(o.Signatures(), func(s verdict.Signature) bool { return slices.Contains(*x.Cases, s) })) {
+		if (same || o.SetUp) && (x.Symptom == "" || hasItemsAndAllMatch(o.Cases, symptom.MatchString)) &&
+			(x.Cases == nil || len(*x.Cases) == 0 || hasItemsAndAllMatch(o.Signatures(), func(s verdict.Signature) bool { return slices.Contains(*x.Cases, s) })) {
 			return true
 		}
-		// A check that was later rewritten as a scenario reports its failure under the requirement that it diagnoses.
+		// Also match a check that has since been rewritten as a scenario, and so reports the failure under a different requirement.
 		diagnosed := o.Incidental && !o.SetUp && x.Check != "" && !strings.Contains(x.Check, "generated: ") && o.Facts(false)[0].Breaks != ""
 		failed := slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
-		return hasFacts && (same || diagnosed) && nonEmptyAndAll(failed, x.describesTraffic)
+		return hasFacts && (same || diagnosed) && hasItemsAndAllMatch(failed, x.describesTraffic)
 	}
 }
 
-func nonEmptyAndAll[T any](list []T, predicate func(T) bool) bool {
+func hasItemsAndAllMatch[T any](list []T, predicate func(T) bool) bool {
 	return len(list) > 0 && !slices.ContainsFunc(list, func(item T) bool { return !predicate(item) })
 }
 
@@ -145,8 +145,8 @@ type Match[X any] struct {
 	Ran bool
 }
 
-// Extend calls add for each check that hits the bug of an old entry but is not named by that entry, because the check is newer or hit the bug while
-// testing something else. The bug of an entry is derived from the cases that the entry matches in this run.
+// Extend widens old-format expectations entries. It calls add for each check that hits an entry's bug but is not listed in the entry, because
+// the check is newer or was testing something else. An entry's bug is derived from the cases that the entry matches in this run.
 func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bool, add func(origin X, b bug.Bug, check string)) {
 	var matched []Failure
 	var toGroup []bug.Failure
@@ -175,7 +175,7 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 		then, cases, candidates := catalogues.OfVersion(version).Checks[f.Result.Check], f.Facts(false), bugs
 		if len(then) == 0 {
 			candidates = slices.Concat(bugs, absent)
-			// A text-based entry does not give the extent of a bug. A newer generated check may find it under settings that no earlier check had.
+			// An old entry does not say which settings trigger its bug, so also accept a similar failure that a newer generated check found.
 			if i := slices.IndexFunc(matched, f.resembles); i >= 0 && f.Result.Failure != nil && f.Result.Failure.Diagnosed {
 				candidates = append(candidates, bug.GroupLoosely(f.ToGroup, passed)...)
 				if _, ok := origins[f.Requirement]; !ok {
@@ -184,7 +184,7 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 			}
 		}
 		for _, b := range candidates {
-			if len(then) == 0 { // a newer check may hit the same bug in more ways; the earlier checks still detect other bugs
+			if len(then) == 0 { // the check is newer than the entry and may hit its bug in more ways, so widen the pattern
 				b.When, b.From, b.To, b.Value = b.When.Essential(), "", "", ""
 				if b.When != "" && cases[0].From != "" {
 					b.Also = bug.SetOf(b.Also, bug.Set(f.Requirement))
@@ -198,8 +198,8 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 	}
 }
 
-// resembles reports whether f and other may be the same bug, which different generated checks can report under different requirements. They
-// must fail the same requirement, or other must break the requirement of f's first case: directly, or with the same result and destination.
+// resembles reports whether f and other may be the same bug, although generated checks reported them under different requirements. It compares
+// their requirements, and also the requirement, wrong result and destination of f's first case.
 func (f Failure) resembles(other Failure) bool {
 	c := f.Facts(false)[0]
 	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.Facts(false), func(d bug.Facts) bool {
@@ -207,13 +207,13 @@ func (f Failure) resembles(other Failure) bool {
 	})
 }
 
-// MayExtendTo reports whether Extend may add an entry for the result.
+// MayExtendTo reports whether the function Extend may make an old-format expectations entry cover the result r.
 func MayExtendTo(r *check.Result) bool {
 	return r.Failure != nil && r.Failure.Diagnosed || len(catalogues.OfVersion(lastCatalogueWithSymptoms).Checks[r.Check]) == 0
 }
 
-// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. The caller
-// sets describes if the entry matches the check and the facts of the case, and hasFormat if its file has a format field.
+// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. The parameter
+// describes says whether the entry matches the check and the case's facts. hasFormat says whether the entry's file has a format field.
 func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bool) bool {
 	names := func(ids ...spec.ID) bool { return slices.ContainsFunc(ids, x.Names) }
 	switch {
@@ -221,7 +221,7 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 		return true
 	case hasFormat:
 		return false
-	case len(c.Breaks) > 0: // the model-based API check finds a bug in more requests than an older file could describe
+	case len(c.Breaks) > 0: // the model-based API check is newer than the file, so match its cases more loosely
 		sameResult := !x.Typed() || x.Observed.Has(c.Facts.Observed)
 		return slices.ContainsFunc(slices.Concat(c.Breaks, c.Formerly), func(id spec.ID) bool {
 			return names(id) || sameResult && names(spec.Default().Foundations(id)...)
@@ -231,7 +231,7 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 	case !describes || f.SetUp || x.Request == "":
 		return false
 	}
-	then := catalogues.OfVersion(lastCatalogueWithoutFormat).Checks[f.Result.Check] // in that catalogue, a wrong response failed the check's first requirement
+	then := catalogues.OfVersion(lastCatalogueWithoutFormat).Checks[f.Result.Check] // back then, a wrong response failed the check's first requirement
 	return len(then) > 0 && names(then[0].Requirements[0]) && !slices.Contains(then[0].Requirements, f.Requirement)
 }
 
@@ -250,7 +250,7 @@ func Baseline(failures []Failure) (entries []Entry) {
 		x, o := Entry{Bug: bug.Bug{Requirement: f.Requirement}, Check: spec.TitledCheck(f.Result.Check)}, *f.Outcome
 		if o.State == verdict.Inconclusive {
 			x.Inconclusive, o.Cases = true, []string{o.Evidence}
-		} else if o.Incidental && !o.SetUp { // the check reported one example, but once the failure is a known deviation it reports every case, at any step
+		} else if o.Incidental && !o.SetUp { // record no cases: the check stopped at one example, but with this entry it will report many more
 			o.Cases, o.Observations = nil, nil
 		}
 		if _, listed := symptoms[x]; !listed {

@@ -32,7 +32,7 @@ func Of(schema, revision int) Format {
 // lastCatalogueByRevision maps each old report revision to the last catalogue version that was published with it.
 var lastCatalogueByRevision = []int{22, 22, 25, 26, 27, 28}
 
-// Mismatches returns one finding each if the catalogue version was never published with f's schema version, or never with f's revision.
+// Mismatches returns a message if the given catalogue version was never published with f's schema version, and another for f's revision.
 func (f Format) Mismatches(catalogue int) (findings []string) {
 	const lastWithSchema1 = 2
 	if (f.schema == 1) != (catalogue <= lastWithSchema1) {
@@ -79,7 +79,7 @@ func (f Format) Migrate(record *verdict.Record, c Check) {
 		if f.NoSymptoms && c.Known {
 			record.Deviations = append(record.Deviations, verdict.Deviation{Requirement: o.Requirement, Own: c.Own})
 		}
-		if f.NoSymptoms && o.State == verdict.Inapplicable && strings.HasPrefix(o.Evidence, "profile ") { // one unclaimed profile dropped the whole check
+		if f.NoSymptoms && o.State == verdict.Inapplicable && strings.HasPrefix(o.Evidence, "profile ") { // the unclaimed profile skipped the whole check
 			o.State = verdict.LeftOut
 		}
 	}

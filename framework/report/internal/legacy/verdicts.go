@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// LastUnreachedUnknown is the last catalogue version whose reports may call a requirement unknown, not untested, when its
-// check stopped earlier at a known deviation.
+// LastUnreachedUnknown is the last catalogue version whose reports may give the verdict "unknown" to a requirement that a check did not reach
+// because of a known deviation. Later reports say "not tested".
 const LastUnreachedUnknown = 9
 
 type run struct {
@@ -23,8 +23,8 @@ type run struct {
 	unreachedUnknown bool
 }
 
-// Decide takes the place of verdict.Decide below revision 3. It returns the verdicts of the requirements, the profiles and the
-// run, and marks the checks that are blocked. For unreachedUnknown, see LastUnreachedUnknown.
+// Decide replaces verdict.Decide for reports below revision 3. It returns the verdicts of the requirements, the profiles and the run, and
+// marks the checks that are blocked. The parameter unreachedUnknown selects the rule that LastUnreachedUnknown describes.
 func (f Format) Decide(checks []Check, claim verdict.Claim, catalogue *spec.Catalogue, unreachedUnknown bool) *verdict.Verdicts {
 	r := &run{Format: f, checks: checks, claim: claim, catalogue: catalogue, unreachedUnknown: unreachedUnknown}
 	r.markBlocked()
@@ -164,7 +164,7 @@ func (r *run) decideRun(musts verdict.Verdict) verdict.Verdict {
 	}
 	for _, c := range r.checks {
 		if !c.Blocked && (c.Verdict == check.Conformant || c.Verdict == check.NonConformant) {
-			v = worseVerdict(v, verdict.Passed) // even if the only checks that passed or failed are known deviations or below MUST level
+			v = worseVerdict(v, verdict.Passed) // the run passes even if all its tested checks are known deviations or below MUST level
 		}
 		ownDeviation = ownDeviation || c.Own && slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return r.verdictOn(&c, id) == check.NonConformant })
 	}
