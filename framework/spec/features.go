@@ -2,7 +2,7 @@ package spec
 
 import "slices"
 
-// Optional features. A check may use a feature that its requirement is not about only if the implementation claims that feature.
+// The optional features. A check may use one to test an unrelated requirement only if the implementation claims the feature.
 const (
 	FeatureDryRun              = "DryRun"
 	FeatureDualStack           = "DualStack"
@@ -27,7 +27,6 @@ const (
 	FeatureWarnings            = "Warnings"
 )
 
-// featureDependencies maps a feature to the features that it depends on.
 var featureDependencies = map[string][]string{
 	FeatureHealthCheckNodePort: {FeatureLoadBalancer},
 	FeatureSourceRanges:        {FeatureLoadBalancer},

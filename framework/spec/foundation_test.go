@@ -69,7 +69,7 @@ func TestNothingInTheCatalogueBuildsOnItself(t *testing.T) {
 	}
 }
 
-// A glob silently skips any dependency that would form a cycle, so an explicit buildsOn entry can remove dependencies by accident.
+// A glob in buildsOn silently skips any dependency that would form a cycle. This test catches a new entry that drops a dependency in that way.
 func TestTrafficRequirementsDependOnReachability(t *testing.T) {
 	c := Default()
 	basics := append(slices.Clone(c.Foundations(ProxyClusterIPReachable)), ProxyClusterIPReachable)

@@ -42,7 +42,7 @@ func (p Profile) Covers(r *Requirement) bool {
 	return r != nil && (r.Profile == p || r.AlsoIn == p || slices.Contains(p.Parts(), r.Profile))
 }
 
-// alsoIn returns the value of r.AlsoIn: ProfileDistribution, unless r is specific to kube-proxy or already in one of that profile's Parts.
+// alsoIn computes the field r.AlsoIn. It returns ProfileDistribution, or "" if r is specific to kube-proxy or that profile already includes r.
 func (r *Requirement) alsoIn() Profile {
 	if kubeProxyFeatureProfiles[r.Feature] != "" || slices.Contains(ProfileDistribution.Parts(), r.Profile) {
 		return ""
@@ -75,7 +75,6 @@ func (c *Catalogue) ClaimableProfiles() []Profile {
 // baseProfiles are the profiles that are not optional features, in display order.
 var baseProfiles = []Profile{ProfileCore, ProfileAPI, ProfileProxy, ProfileIPTables, ProfileNFTables, ProfileIPVS}
 
-// kubeProxyFeatureProfiles maps each feature that is specific to kube-proxy to its profile.
 var kubeProxyFeatureProfiles = map[string]Profile{
 	"KubeProxy": ProfileProxy, "KubeProxyIPTables": ProfileIPTables, "KubeProxyNFTables": ProfileNFTables, "KubeProxyIPVS": ProfileIPVS,
 }

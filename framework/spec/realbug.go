@@ -75,7 +75,7 @@ func RealBugs(id ID) (found []RealBug) {
 	return found
 }
 
-// AllRealBugs returns all bug reports, in file order. Callers must not modify them. Safe for concurrent use.
+// AllRealBugs returns all public bug reports, in file order. Callers must not modify them. Safe for concurrent use.
 func AllRealBugs() []RealBug { return embeddedRealBugs() }
 
 var embeddedRealBugs = sync.OnceValue(func() (all []RealBug) {

@@ -28,8 +28,8 @@ func (c *Catalogue) References(r *Requirement) (all []Reference) {
 	return all
 }
 
-// sectionURL returns the URL of a section. Pages have anchors for headings, API references have none for fields, and Kubernetes' source has a URL
-// for each file.
+// sectionURL returns the URL of a section: a heading's anchor on a web page, or a file in Kubernetes' source. API references have no anchors for
+// fields, so they get the document's URL.
 func (d *Document) sectionURL(section string) string {
 	switch {
 	case section == "":

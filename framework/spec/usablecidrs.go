@@ -24,8 +24,8 @@ const minHostBits = 2
 
 // reservedRanges are the address blocks that no network forwards, by purpose (RFC 6890).
 var reservedRanges = []struct {
-	what   string
-	ranges []netip.Prefix
+	purpose string
+	ranges  []netip.Prefix
 }{
 	{"this network", []netip.Prefix{netip.MustParsePrefix("0.0.0.0/8"), netip.MustParsePrefix("::/128")}},
 	{"loopback", []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}},
@@ -43,7 +43,7 @@ func checkServiceCIDR(p netip.Prefix) error {
 		for _, addresses := range r.ranges {
 			// netip treats IPv4-mapped addresses as IPv6, so they overlap only with ::ffff:0:0/96 and not with the IPv4 blocks.
 			if p.Overlaps(addresses) {
-				return fmt.Errorf("%s contains addresses that cannot be cluster IPs: %s (%s)", p, addresses, r.what)
+				return fmt.Errorf("%s contains addresses that cannot be cluster IPs: %s (%s)", p, addresses, r.purpose)
 			}
 		}
 	}
