@@ -11,10 +11,10 @@ import (
 
 // Entries returns known deviations that cover all failed cases and none of the cases that passed. Each entry describes one kind of wrong result.
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
-	for _, root := range mergeGroups(failures, e.passed, (*group).sharesTrigger) {
+	for _, root := range mergeGroups(failures, e.passedRequirements, (*group).sharesTrigger) {
 		var entries []Bug
 		for _, part := range root.parts {
-			left := slices.DeleteFunc(slices.Clone(part.cases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
+			left := slices.DeleteFunc(slices.Clone(part.attributedCases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
 			if len(left) > 0 {
 				for _, p := range e.patternsFor(root, part, left) {
 					entries = append(entries, Bug{Pattern: p})
@@ -31,15 +31,15 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 // attributedCase is a failed case with all its settings, and the requirement that it is attributed to.
 type attributedCase struct {
 	Facts
-	id spec.ID
+	requirement spec.ID
 	// resultDiffers is set if the check listed this case under a failure whose first case has a different result.
 	resultDiffers bool
 }
 
 func (c attributedCase) matchesBug(b Bug) bool { return b.Matches(c.Facts) }
 
-// withRequirements returns b with the requirements of the cases that it matches. If passed cases have narrowed b (narrowedByPasses), it also adds
-// the requirement that each case breaks directly, because the requirement that a generated check reports depends on what else failed.
+// withRequirements returns b with the requirements of the cases that it matches. If narrowedByPasses is set, it also adds the requirement that
+// each case breaks directly. A generated check may report that requirement in another run, depending on what else fails.
 func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	add := func(id spec.ID) {
 		b.Requirement = cmp.Or(b.Requirement, id)
@@ -48,12 +48,12 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 		}
 	}
 	for _, part := range g.parts {
-		for _, c := range part.cases {
+		for _, c := range part.attributedCases {
 			if !c.matchesBug(b) {
 				continue
 			}
 			if !narrowedByPasses || !c.resultDiffers {
-				add(c.id)
+				add(c.requirement)
 			}
 			if narrowedByPasses && c.Breaks != "" {
 				add(cmp.Or(c.Evident(), c.Breaks))
@@ -66,38 +66,38 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	return b
 }
 
-// patternsFor returns patterns for the given cases, which belong to one part of the bug root and are not yet covered by an entry.
+// patternsFor returns patterns that match the failed cases in left. The cases belong to part, which is one of the groups merged into root.
 func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Pattern {
 	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
 		return part.patternsByTrigger(left)
 	}
-	s := patternSearch{base: part.Pattern, certain: certain, doubtful: doubtful}
+	s := patternSearch{basePattern: part.Pattern, certainPasses: certain, doubtfulPasses: doubtful}
 	for _, other := range root.parts {
 		if other.Observed == part.Observed && other.isTraffic() {
-			s.base.widen(other.Pattern)
-			s.cases = append(s.cases, other.cases...)
+			s.basePattern.widen(other.Pattern)
+			s.cases = append(s.cases, other.attributedCases...)
 		}
 	}
 	return s.run()
 }
 
 func (g *group) isTraffic() bool {
-	return !slices.ContainsFunc(g.failed, func(f Facts) bool { return f.From == "" || f.To == "" })
+	return !slices.ContainsFunc(g.failedCases, func(f Facts) bool { return f.From == "" || f.To == "" })
 }
 
-// patternsByTrigger returns patterns for failed cases when there are no passed cases to compare them with. If the cases share no triggering setting, it
-// returns one pattern for each trigger, starting with the simplest case.
+// patternsByTrigger returns patterns for failed cases when there are no passed cases to compare them with. If no single setting triggers all
+// the cases, it returns one pattern for each set of triggering settings, starting with the simplest case.
 func (g *group) patternsByTrigger(left []attributedCase) (all []Pattern) {
-	if !g.isTraffic() || g.When.triggeringSettings() != "" || !g.passed {
+	if !g.isTraffic() || g.When.triggeringSettings() != "" || !g.requirementPassed {
 		return []Pattern{g.Pattern}
 	}
 	for sortBySimplicity(left); len(left) > 0; {
-		trigger, alike := left[0].When.triggeringSettings(), group{Bug: g.Bug, held: g.held, passed: true}
+		trigger, alike := left[0].When.triggeringSettings(), group{Bug: g.Bug, passedCases: g.passedCases, requirementPassed: true}
 		left = slices.DeleteFunc(left, func(c attributedCase) bool {
 			c.When = c.When.WithoutDetails()
 			if trigger.areSatisfiedBy(c.When) {
-				alike.failed = append(alike.failed, c.Facts)
+				alike.failedCases = append(alike.failedCases, c.Facts)
 			}
 			return trigger.areSatisfiedBy(c.When)
 		})
@@ -113,17 +113,17 @@ func sortBySimplicity(cases []attributedCase) {
 	})
 }
 
-// patternSearch splits a pattern until it matches no pass, by sequential covering. It takes the simplest uncovered failed case, usually
-// from a minimized scenario, and adds the properties of that case that best separate failures from passes.
+// patternSearch finds patterns that match the failed cases but no passed case, by sequential covering. It repeatedly takes the simplest
+// uncovered failed case, and narrows the base pattern by the properties of that case that best separate failures from passes.
 type patternSearch struct {
-	base              Pattern
-	cases             []attributedCase
-	certain, doubtful []terms
+	basePattern                   Pattern
+	cases                         []attributedCase
+	certainPasses, doubtfulPasses []caseBitSet
 }
 
 // condition requires a setting, or excludes one kind of client or destination.
 type condition struct {
-	excluded terms
+	excluded caseBitSet
 	setting  Settings
 	// weight is lower for a setting that is less likely to trigger a bug.
 	weight float64
@@ -131,32 +131,32 @@ type condition struct {
 
 func (s *patternSearch) run() (all []Pattern) {
 	sortBySimplicity(s.cases)
-	s.certain, s.doubtful = s.base.excludedBits().filter(s.certain), s.base.excludedBits().filter(s.doubtful)
-	kinds := make([]terms, len(s.cases))
+	s.certainPasses, s.doubtfulPasses = s.basePattern.excludedBits().filter(s.certainPasses), s.basePattern.excludedBits().filter(s.doubtfulPasses)
+	kinds := make([]caseBitSet, len(s.cases))
 	for i, c := range s.cases {
 		kinds[i] = c.caseBits()
 	}
 	left := slices.Clone(kinds)
 	for len(left) > 0 {
 		seed := s.cases[slices.Index(kinds, left[0])]
-		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.certain), kinds)
+		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.certainPasses), kinds)
 		excluded := p.excludedBits()
-		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind terms) bool { return !excluded.overlaps(kind) })
+		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind caseBitSet) bool { return !excluded.overlaps(kind) })
 	}
 	return all
 }
 
-// unlikelyTriggers lists settings that rarely trigger a bug. They mostly follow from other settings, or from how a check is written.
+// unlikelyTriggers lists settings that rarely trigger a bug. Most are side effects of other settings, or of how a check is written.
 var unlikelyTriggers = []string{
 	"afterFirstNode", "afterSecondNode", "annotations", "endpointOnNode", "endpointOnOtherNode", "nodePorts", "portName", "protocols", "slicePorts", "unsetConditions",
 	"afterFirstClient", "afterSecondClient", "emptySlice", "externalAddresses", "fixedPort", "fixedTargetPort", "manyEndpoints", "manyPorts",
 }
 
-// conditionsOf returns all conditions that a case meets, the likeliest first.
+// conditionsOf returns all conditions that case f meets, starting with those most likely to trigger a bug.
 func conditionsOf(f Facts) (all []condition) {
 	for _, name := range SettingNames {
 		value, weight := f.When.Get(name), 1.0
-		if settingDefinitions[name].detail {
+		if settingDefinitions[name].isDetail {
 			weight *= 0.9
 		}
 		if slices.Contains(unlikelyTriggers, name) {
@@ -167,7 +167,7 @@ func conditionsOf(f Facts) (all []condition) {
 		}
 		all = append(all, condition{bitsOtherThan(name, value), Settings(name + "=" + value), weight})
 	}
-	for _, word := range slices.Concat(clients, destinations) {
+	for _, word := range slices.Concat(validClients, validDestinations) {
 		if word != f.From && word != f.To {
 			all = append(all, condition{excluded: bitOf("from", word).with(bitOf("to", word)), weight: 1})
 		}
@@ -177,7 +177,7 @@ func conditionsOf(f Facts) (all []condition) {
 }
 
 // chooseConditions greedily picks the conditions with the highest information gain until they exclude all passes, while excluding few failures.
-func chooseConditions(candidates []condition, failures, passes []terms) (chosen []condition) {
+func chooseConditions(candidates []condition, failures, passes []caseBitSet) (chosen []condition) {
 	precision := func(failures, passes int) float64 { return math.Log(float64(failures) / float64(failures+passes)) }
 	for left := passes; len(left) > 0; {
 		best, most := condition{}, math.Inf(-1)
@@ -187,7 +187,7 @@ func chooseConditions(candidates []condition, failures, passes []terms) (chosen 
 				best, most = c, gain
 			}
 		}
-		if best.weight == 0 { // the cases differ only in settings that a later release added
+		if best.weight == 0 { // no condition helps: the cases differ only in settings that this release does not know
 			break
 		}
 		chosen, failures, left = append(chosen, best), best.excluded.filter(failures), best.excluded.filter(left)
@@ -201,16 +201,17 @@ func chooseConditions(candidates []condition, failures, passes []terms) (chosen 
 	return chosen
 }
 
-func bitsExcludedBy(conditions []condition) (t terms) {
+func bitsExcludedBy(conditions []condition) (t caseBitSet) {
 	for _, c := range conditions {
 		t = t.with(c.excluded)
 	}
 	return t
 }
 
-// patternOf returns s.base narrowed by the conditions. It also adds any setting that all failures share and that excludes most doubtful passes.
-func (s *patternSearch) patternOf(conditions []condition, failures []terms) Pattern {
-	p, excluded := s.base, bitsExcludedBy(conditions)
+// patternOf returns the base pattern narrowed by the conditions. It also adds any setting that all failures share, if that excludes most of
+// the cases that may have passed by chance.
+func (s *patternSearch) patternOf(conditions []condition, failures []caseBitSet) Pattern {
+	p, excluded := s.basePattern, bitsExcludedBy(conditions)
 	for _, c := range conditions {
 		p.When.Add(c.setting)
 	}
@@ -226,7 +227,7 @@ func (s *patternSearch) patternOf(conditions []condition, failures []terms) Patt
 	if excluded.overlaps(bitsByName["to"]) {
 		p.To = to
 	}
-	for doubtful := p.excludedBits().filter(s.doubtful); ; {
+	for doubtful := p.excludedBits().filter(s.doubtfulPasses); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
 			if t := bitsOtherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.countNotExcluded(doubtful) < min(fewest, len(doubtful)) && t.countNotExcluded(failures) == len(failures) {

@@ -23,7 +23,7 @@ func TestEntriesCoverEveryFailureAndNoPass(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		draw := func(settings int) Facts {
-			f := Facts{From: clients[r.IntN(3)], To: destinations[r.IntN(3)], Observed: results[r.IntN(3)]}
+			f := Facts{From: validClients[r.IntN(3)], To: validDestinations[r.IntN(3)], Observed: results[r.IntN(3)]}
 			for range settings {
 				f.When.Flag(SettingNames[r.IntN(12)*8], true)
 			}

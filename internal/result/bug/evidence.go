@@ -9,22 +9,22 @@ import (
 
 // Evidence holds the requirements and the kinds of case that passed in a run.
 type Evidence struct {
-	// passed is the set of requirements that passed in some check.
-	passed map[spec.ID]bool
-	passes []passedKind
+	// passedRequirements is the set of requirements that passed in some check.
+	passedRequirements map[spec.ID]bool
+	passes             []passedKind
 }
 
 type passedKind struct {
-	kind                 terms
+	kind                 caseBitSet
 	rulesOut             Set
 	sampled, unconfirmed bool
-	// failedToo is set if another case of the same kind failed.
-	failedToo bool
+	// alsoFailed is set if another case of the same kind failed.
+	alsoFailed bool
 }
 
 // NewEvidence builds the evidence from the passed requirements, passed cases and failed cases of one run.
 func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Evidence {
-	e, failedKinds, seen := &Evidence{passed: passed}, map[terms]bool{}, map[Pass]bool{}
+	e, failedKinds, seen := &Evidence{passedRequirements: passed}, map[caseBitSet]bool{}, map[Pass]bool{}
 	for _, f := range failed {
 		failedKinds[f.caseBits()] = true
 	}
@@ -40,12 +40,12 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 // endpointChoiceResults lists the results that depend on which endpoint the proxy happens to choose.
 var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
-// passesRulingOut returns the kinds of case that could have produced the wrong result but never did. The second result lists those that may
-// have passed by chance. someEndpoints is set if the bug is known to affect only some endpoints.
-func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []terms) {
+// passesRulingOut returns the kinds of case that could have shown the given wrong result, but passed. Those that may have passed by chance are
+// returned separately, as doubtful. The parameter someEndpoints is set if the bug is known to affect only some endpoints.
+func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []caseBitSet) {
 	for _, p := range e.passes {
 		switch {
-		case p.failedToo || !p.rulesOut.Has(result):
+		case p.alsoFailed || !p.rulesOut.Has(result):
 		case p.unconfirmed, p.sampled && (someEndpoints || slices.Contains(endpointChoiceResults, result)):
 			doubtful = append(doubtful, p.kind)
 		default:
@@ -57,7 +57,7 @@ func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, 
 
 // Passing returns how many kinds of case match p but passed. Cases that may have passed by chance are not counted.
 func (e *Evidence) Passing(p Pattern) int {
-	kinds, excluded := map[terms]bool{}, p.excludedBits()
+	kinds, excluded := map[caseBitSet]bool{}, p.excludedBits()
 	for _, result := range p.Observed.List() {
 		certain, _ := e.passesRulingOut(result, false)
 		for _, kind := range excluded.filter(certain) {
@@ -67,28 +67,28 @@ func (e *Evidence) Passing(p Pattern) int {
 	return len(kinds)
 }
 
-// terms is a bit set over the values of all settings, clients and destinations. It represents either a kind of case, with
-// one value of each, or a condition, as the values that it excludes.
-type terms [5]uint64
+// caseBitSet has one bit for each possible value of each setting, client kind and destination kind. For a case, the bits of its values are
+// set. For a condition, the bits of the values that the condition excludes are set.
+type caseBitSet [5]uint64
 
-func (t terms) with(other terms) terms {
+func (t caseBitSet) with(other caseBitSet) caseBitSet {
 	for i := range t {
 		t[i] |= other[i]
 	}
 	return t
 }
 
-func (t terms) without(other terms) terms {
+func (t caseBitSet) without(other caseBitSet) caseBitSet {
 	for i := range t {
 		t[i] &^= other[i]
 	}
 	return t
 }
 
-func (t terms) overlaps(other terms) bool { return t.without(other) != t }
+func (t caseBitSet) overlaps(other caseBitSet) bool { return t.without(other) != t }
 
-// filter returns the kinds of case that have none of the values in t.
-func (t terms) filter(kinds []terms) (left []terms) {
+// filter treats t as a set of excluded values, and returns the kinds of case that have none of them.
+func (t caseBitSet) filter(kinds []caseBitSet) (left []caseBitSet) {
 	for _, kind := range kinds {
 		if !t.overlaps(kind) {
 			left = append(left, kind)
@@ -97,7 +97,7 @@ func (t terms) filter(kinds []terms) (left []terms) {
 	return left
 }
 
-func (t terms) countNotExcluded(kinds []terms) (n int) {
+func (t caseBitSet) countNotExcluded(kinds []caseBitSet) (n int) {
 	for _, kind := range kinds {
 		if !t.overlaps(kind) {
 			n++
@@ -109,18 +109,19 @@ func (t terms) countNotExcluded(kinds []terms) (n int) {
 // SettingNames lists, in sorted order, the setting names that the `when` field of an expectations entry accepts.
 var SettingNames = slices.Sorted(maps.Keys(settingDefinitions))
 
-// bitByValue maps a name and value to its bit, and bitsByName a name to the bits of all its values. defaultBits holds the bits of all defaults.
-var bitByValue, bitsByName, defaultBits = func() (one map[[2]string]terms, all map[string]terms, defaultBits terms) {
-	one, all = map[[2]string]terms{}, map[string]terms{}
+// bitByValue holds the bit of each setting's value, keyed by name and value. bitsByName holds all the bits of each setting. defaultBits holds
+// the bits of the default values.
+var bitByValue, bitsByName, defaultBits = func() (one map[[2]string]caseBitSet, all map[string]caseBitSet, defaultBits caseBitSet) {
+	one, all = map[[2]string]caseBitSet{}, map[string]caseBitSet{}
 	add := func(name string, values []string) {
 		for _, value := range values {
-			var t terms
+			var t caseBitSet
 			t[len(one)/64] = 1 << (len(one) % 64)
 			one[[2]string{name, value}], all[name] = t, all[name].with(t)
 		}
 	}
-	add("from", clients)
-	add("to", destinations)
+	add("from", validClients)
+	add("to", validDestinations)
 	for _, name := range SettingNames {
 		add(name, settingDefinitions[name].values)
 		defaultBits = defaultBits.with(one[[2]string{name, settingDefinitions[name].values[0]}])
@@ -128,10 +129,10 @@ var bitByValue, bitsByName, defaultBits = func() (one map[[2]string]terms, all m
 	return one, all, defaultBits
 }()
 
-func bitOf(name, value string) terms { return bitByValue[[2]string{name, value}] }
+func bitOf(name, value string) caseBitSet { return bitByValue[[2]string{name, value}] }
 
-// bitsOtherThan returns the bits of all values of the named setting except the given values. Excluding those bits allows only the given values.
-func bitsOtherThan(name string, values ...string) (t terms) {
+// bitsOtherThan returns the bits of all values of the named setting except the given values. It returns no bits if no values are given.
+func bitsOtherThan(name string, values ...string) (t caseBitSet) {
 	if len(values) > 0 {
 		t = bitsByName[name]
 	}
@@ -141,7 +142,7 @@ func bitsOtherThan(name string, values ...string) (t terms) {
 	return t
 }
 
-func (f Facts) caseBits() terms {
+func (f Facts) caseBits() caseBitSet {
 	t := defaultBits.with(bitOf("from", f.From)).with(bitOf("to", f.To))
 	for name, value := range f.When.all {
 		t = t.without(bitsByName[name]).with(bitOf(name, value))
@@ -149,7 +150,7 @@ func (f Facts) caseBits() terms {
 	return t
 }
 
-func (p Pattern) excludedBits() terms {
+func (p Pattern) excludedBits() caseBitSet {
 	t := bitsOtherThan("from", p.From.List()...).with(bitsOtherThan("to", p.To.List()...))
 	for name, value := range p.When.all {
 		t = t.with(bitsOtherThan(name, value))

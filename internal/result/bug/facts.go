@@ -68,10 +68,10 @@ func Status(code int) string { return "http-" + strconv.Itoa(code) }
 
 // The valid values of the fields of Facts. Users' files depend on them, so never rename or remove one.
 var (
-	clients      = []string{"pod", "node", "external"}
-	destinations = []string{"clusterIP", "nodePort", "externalIP", "loadBalancerIP", "healthCheckNodePort", "nodeIP", "podIP"}
-	requests     = []string{"create", "update", "patch", "apply", "delete", "get", "A", "AAAA", "CNAME", "PTR", "SRV", "TXT"}
-	results      = []string{
+	validClients      = []string{"pod", "node", "external"}
+	validDestinations = []string{"clusterIP", "nodePort", "externalIP", "loadBalancerIP", "healthCheckNodePort", "nodeIP", "podIP"}
+	validRequests     = []string{"create", "update", "patch", "apply", "delete", "get", "A", "AAAA", "CNAME", "PTR", "SRV", "TXT"}
+	validResults      = []string{
 		NoAnswer, Refused, Dropped, BrokenConnection, NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Answered,
 		PreviousService, AffinityLost, AffinityKept, Unbalanced, WrongPort, WrongSource,
 		Accepted, Missing, Unexpected, TooHigh, TooLow, WrongValue, NXDomain, Duplicate, Leaked, AlwaysReleasedTwice, Crash,

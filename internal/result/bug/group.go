@@ -24,15 +24,15 @@ type Failure struct {
 // group holds the cases that violated one requirement with the same wrong result.
 type group struct {
 	Bug
-	failed, held []Facts
-	checks       []int
+	failedCases, passedCases []Facts
+	checkIndexes             []int
 	// directCaseCount counts the failed cases that come from checks dedicated to this requirement.
 	directCaseCount int
-	// passed is false only if the requirement has dedicated checks and passed in none of them.
-	passed         bool
-	partlyAnswered bool
-	// cases lists the same cases as the field failed, but with their fine-grained settings.
-	cases []attributedCase
+	// requirementPassed is set if the requirement passed in some check, or if no check tests it directly.
+	requirementPassed bool
+	partlyAnswered    bool
+	// attributedCases holds the same cases as failedCases, but with their fine-grained settings.
+	attributedCases []attributedCase
 	// parts holds the merged groups, starting with a copy of this group from before the merge.
 	parts []*group
 }
@@ -57,11 +57,11 @@ func bugsOf(groups []*group) (bugs []Bug) {
 
 func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root, other *group) bool) (roots []*group) {
 	groups, hasOwnCheck := groupCases(failures), map[spec.ID]bool{}
-	for _, f := range failures { // a requirement without a dedicated check had no chance to pass
+	for _, f := range failures { // a requirement that no check tests directly cannot pass, so it is treated as passed below
 		hasOwnCheck[f.Requirement] = hasOwnCheck[f.Requirement] || !f.Incidental
 	}
 	for _, g := range groups {
-		g.passed = passed[g.Requirement] || !hasOwnCheck[g.Requirement]
+		g.requirementPassed = passed[g.Requirement] || !hasOwnCheck[g.Requirement]
 		g.derivePattern()
 		g.parts = []*group{new(*g)}
 	}
@@ -91,18 +91,18 @@ func groupCases(failures []Failure) (groups []*group) {
 				return id == f.Requirement || failed[id] && Level(id) >= Level(cmp.Or(c.Breaks, f.Requirement))
 			})]
 			i := slices.IndexFunc(groups, func(g *group) bool {
-				return g.Requirement == id && g.failed[0].Observed == c.Observed && g.failed[0].Field == c.Field
+				return g.Requirement == id && g.failedCases[0].Observed == c.Observed && g.failedCases[0].Field == c.Field
 			})
 			if i < 0 {
 				i, groups = len(groups), append(groups, &group{Bug: Bug{Requirement: id}})
 			}
 			g := groups[i]
 			g.partlyAnswered = g.partlyAnswered || f.PartlyAnswered && c.Observed == NoAnswer
-			g.cases = append(g.cases, attributedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
+			g.attributedCases = append(g.attributedCases, attributedCase{c, id, c.Breaks != "" && c.Observed != f.Failed[0].Observed})
 			c.When = c.When.WithoutDetails()
-			g.failed = append(g.failed, c)
-			if !slices.Contains(g.checks, f.Check) {
-				g.checks, g.held = append(g.checks, f.Check), append(g.held, f.Held...)
+			g.failedCases = append(g.failedCases, c)
+			if !slices.Contains(g.checkIndexes, f.Check) {
+				g.checkIndexes, g.passedCases = append(g.checkIndexes, f.Check), append(g.passedCases, f.Held...)
 			}
 			if id == f.Requirement && !f.Incidental {
 				g.directCaseCount++
@@ -115,27 +115,29 @@ func groupCases(failures []Failure) (groups []*group) {
 // derivePattern sets g.Pattern to what all failed cases share. If the requirement never passed, the pattern omits the kinds of client and destination and
 // the incidental settings, because nothing suggests that the bug depends on them.
 func (g *group) derivePattern() {
-	g.Pattern = g.failed[0].Pattern()
-	for _, f := range g.failed {
+	g.Pattern = g.failedCases[0].Pattern()
+	for _, f := range g.failedCases {
 		g.widen(f.Pattern())
 	}
-	heldWithout := func(p Pattern) bool { return slices.ContainsFunc(g.held, func(f Facts) bool { return !p.Matches(f) }) }
-	matters := func(p Pattern) bool { return g.passed || heldWithout(p) }
+	heldWithout := func(p Pattern) bool {
+		return slices.ContainsFunc(g.passedCases, func(f Facts) bool { return !p.Matches(f) })
+	}
+	matters := func(p Pattern) bool { return g.requirementPassed || heldWithout(p) }
 	isAPI := !strings.HasPrefix(string(g.Requirement), "proxy-")
 	g.When = g.When.filter(func(name, value string) bool {
 		switch {
 		case name == "type" && (g.To == "loadBalancerIP" || g.To == "healthCheckNodePort" || g.To == "nodePort" && value == "NodePort"),
 			name == "externalIPs" && g.To == "externalIP":
 			return false // the destination already implies this setting
-		case name == "ports" && !isAPI: // most Services have several ports, except in generated scenarios
-			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failed, func(f Facts) bool { return f.Breaks != "" })
+		case name == "ports" && !isAPI: // nearly all Services have several ports, so keep this setting only with evidence that it matters
+			return heldWithout(Pattern{When: "ports=several"}) || slices.ContainsFunc(g.failedCases, func(f Facts) bool { return f.Breaks != "" })
 		}
-		return !settingDefinitions[name].incidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
+		return !settingDefinitions[name].isIncidental || isAPI || matters(Pattern{When: Settings(name + "=" + value)})
 	})
 	if !matters(Pattern{From: g.From}) {
 		g.From = ""
 	}
-	if !matters(Pattern{To: g.To}) && g.failed[0].Evident() != "" {
+	if !matters(Pattern{To: g.To}) && g.failedCases[0].Evident() != "" {
 		g.To = ""
 	}
 }
@@ -151,7 +153,7 @@ func (p *Pattern) widen(q Pattern) {
 	p.When = Common(p.When, q.When)
 	p.From, p.To, p.Request = union(p.From, q.From), union(p.To, q.To), union(p.Request, q.Request)
 	p.Field, p.Value, p.Observed = union(p.Field, q.Field), union(p.Value, q.Value), union(p.Observed, q.Observed)
-	if len(p.From.List()) == len(clients) {
+	if len(p.From.List()) == len(validClients) {
 		p.From = ""
 	}
 	if len(p.Value.List()) > 2 { // with this many values, the bug does not depend on the value
@@ -161,48 +163,49 @@ func (p *Pattern) widen(q Pattern) {
 
 // sortKey returns a sort key that puts the most general description of a bug first.
 func (g *group) sortKey() []int {
-	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.directCaseCount), len(spec.Default().Foundations(g.Requirement)), -len(g.failed)}
+	return []int{-Level(g.Requirement), len(Set(g.When).List()), -min(1, g.directCaseCount), len(spec.Default().Foundations(g.Requirement)), -len(g.failedCases)}
 }
 
-// explains reports whether the other group shows g's bug. Its cases must have g's settings, and the two must share a check, field or dependency.
+// explains reports whether the other group shows the same bug as g. The other group's cases must have g's settings, and the two groups must
+// be linked, for example by a check, an API field or a dependency.
 func (g *group) explains(other *group) bool {
-	a, b := g.failed[0], other.failed[0]
-	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failed, func(f Facts) bool { return !g.When.areSatisfiedBy(f.When) }) {
+	a, b := g.failedCases[0], other.failedCases[0]
+	if (a.From == "") != (b.From == "") || a.Field != b.Field || slices.ContainsFunc(other.failedCases, func(f Facts) bool { return !g.When.areSatisfiedBy(f.When) }) {
 		return false
 	}
-	together := slices.ContainsFunc(other.checks, func(c int) bool { return slices.Contains(g.checks, c) })
+	together := slices.ContainsFunc(other.checkIndexes, func(c int) bool { return slices.Contains(g.checkIndexes, c) })
 	if !g.Observed.Has(b.Observed) {
 		return a.From != "" && together && g.Names(other.Requirement)
 	}
-	if !slices.ContainsFunc(other.failed, func(f Facts) bool { return g.Request.isEmptyOrHas(f.Request) && g.To.isEmptyOrHas(f.To) }) {
+	if !slices.ContainsFunc(other.failedCases, func(f Facts) bool { return g.Request.isEmptyOrHas(f.Request) && g.To.isEmptyOrHas(f.To) }) {
 		return together && g.When != ""
 	}
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. This is tested only if g's
-// cases have no trigger in common, because g would then match every other group.
+// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. It guards against g's pattern
+// matching every group, which happens if g's cases have no trigger in common. In any other situation it returns true.
 func (g *group) sharesTrigger(other *group) bool {
-	if !g.isTraffic() || !g.passed || g.When.triggeringSettings() != "" {
+	if !g.isTraffic() || !g.requirementPassed || g.When.triggeringSettings() != "" {
 		return true
 	}
 	var triggers []Settings
-	for _, f := range g.failed {
+	for _, f := range g.failedCases {
 		if !slices.ContainsFunc(triggers, func(s Settings) bool { return s.areSatisfiedBy(f.When) }) {
 			triggers = append(triggers, f.When.triggeringSettings())
 		}
 	}
-	return !slices.ContainsFunc(other.failed, func(f Facts) bool {
+	return !slices.ContainsFunc(other.failedCases, func(f Facts) bool {
 		return !slices.ContainsFunc(triggers, func(s Settings) bool { return s.areSatisfiedBy(f.When) })
 	})
 }
 
 func (g *group) merge(other *group) {
 	g.parts = append(g.parts, other)
-	for _, f := range other.failed {
+	for _, f := range other.failedCases {
 		g.widen(f.Pattern())
 	}
-	g.checks = append(g.checks, other.checks...)
+	g.checkIndexes = append(g.checkIndexes, other.checkIndexes...)
 	if other.Requirement != g.Requirement {
 		g.Also = SetOf(g.Also, Set(other.Requirement))
 	}

@@ -18,7 +18,7 @@ type Pass struct {
 	RulesOut Set
 	// Sampled is set if the case saw too few endpoint choices to rule out a wrong one.
 	Sampled bool
-	// Unconfirmed marks a pass seen while shrinking a failure. Shrinking attempts have no control cases, and failed attempts are not recorded.
+	// Unconfirmed marks a pass seen while minimizing a failure. It is weak evidence: those attempts have no control cases, and only passes are kept.
 	Unconfirmed bool
 }
 

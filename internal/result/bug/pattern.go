@@ -41,8 +41,10 @@ func (p Pattern) Matches(f Facts) bool {
 		p.Field.isEmptyOrHas(f.Field) && p.Value.isEmptyOrHas(f.Value) && p.When.areSatisfiedBy(f.When)
 }
 
-// Apart reports whether the bug p cannot be the cause of the bug q. For traffic, q must have a different result and lack p's settings, or only q
-// must show that affinity is kept. For the API, both must be missing validations of different fields, and only one may occur on create.
+// Apart reports whether bug p cannot be the cause of bug q. That holds in three situations:
+//   - Affinity outlasts its timeout in q, and p shows no sign of that.
+//   - Both are traffic bugs, and q has a different wrong result and lacks p's settings.
+//   - The API server accepts invalid values of different fields, and only one of the two bugs occurs on create.
 func (p Pattern) Apart(q Pattern) bool {
 	if q.Observed == AffinityKept && (p.To != "" || p.Observed.Has(AffinityLost)) {
 		return !p.Observed.Has(AffinityKept) && !p.Observed.Has(Unbalanced)
@@ -56,21 +58,21 @@ func (p Pattern) Apart(q Pattern) bool {
 // Names reports whether the bug lists a requirement as broken.
 func (b Bug) Names(id spec.ID) bool { return id != "" && id == b.Requirement || b.Also.Has(string(id)) }
 
-// Covers reports whether a case that failed a requirement shows the bug. An address that stays with its previous Service is the
-// same bug whichever change moved it, although each kind of change has a requirement of its own.
+// Covers reports whether case f, which failed requirement id, shows the bug. If the previous owner of an address still answers, the requirement
+// is ignored: it is one bug, although each way of moving an address has a separate requirement.
 func (b Bug) Covers(id spec.ID, f Facts) bool {
 	coversFeature := f.Observed == NoAnswer && b.NamesFeatureOf(id) && (id == spec.ProxyDualStackAddresses || f.From == "external")
 	return (b.Names(id) || b.Names(f.Breaks) || b.Names(f.Evident()) || coversFeature ||
 		f.Observed == PreviousService && b.Observed.Has(PreviousService)) && b.Matches(f) && b.Reaches(cmp.Or(f.Breaks, id))
 }
 
-// Reaches reports whether b lists a requirement whose level is at least that of id. A known deviation of a SHOULD must never cover a MUST.
+// Reaches reports whether bug b lists a requirement with at least the level of requirement id. This keeps a SHOULD's bug from covering a MUST.
 func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
 
-// NamesFeatureOf reports whether id is the reachability requirement of an optional feature, and p is about that feature. A check reports unanswered
-// traffic under id if a plain Service with the feature fails too, and otherwise under the check's own requirement.
+// NamesFeatureOf reports whether p is about the optional feature whose reachability requirement is id. This matters because a check reports
+// unanswered traffic either under id (if a plain Service with the feature fails too) or under the requirement that the check tests.
 func (p Pattern) NamesFeatureOf(id spec.ID) bool {
 	return id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
 		id == spec.ProxyExternalIPReachable && p.To.Has("externalIP") || id == spec.ProxyLoadBalancerReachable && p.To.Has("loadBalancerIP")
@@ -92,7 +94,7 @@ func (f Facts) Pattern() Pattern {
 	return Pattern{When: f.When, From: Set(f.From), To: Set(f.To), Request: Set(f.Request), Field: Set(f.Field), Value: Set(f.Value), Observed: Set(f.Observed)}
 }
 
-// Unlike returns a pattern for the case f, which p does not match. Of the detailed settings, it includes only those in which f differs from p.
+// Unlike returns a pattern that shows how case f differs from p, which does not match f. It omits the fine-grained settings that agree with p.
 func (p Pattern) Unlike(f Facts) Pattern {
 	q := f.Pattern()
 	q.When = f.When.WithoutDetails()
@@ -122,10 +124,10 @@ func (p Pattern) Problems() (problems []error) {
 			problems = append(problems, fmt.Errorf("when: unknown setting %q; docs/reference/known-deviations.md lists them", name))
 		}
 	}
-	oneOf("from", clients, p.From.List()...)
-	oneOf("to", destinations, p.To.List()...)
-	oneOf("request", requests, p.Request.List()...)
-	oneOf("observed", append(slices.Clip(results), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), statusResultPattern.MatchString)...)
+	oneOf("from", validClients, p.From.List()...)
+	oneOf("to", validDestinations, p.To.List()...)
+	oneOf("request", validRequests, p.Request.List()...)
+	oneOf("observed", append(slices.Clip(validResults), "or a status code such as http-500"), slices.DeleteFunc(p.Observed.List(), statusResultPattern.MatchString)...)
 	for _, id := range SetOf(p.Also, p.Blocks).List() {
 		if spec.Default().Get(spec.ID(id)) == nil {
 			problems = append(problems, fmt.Errorf("unknown requirement %q; `conformance list` shows them", id))

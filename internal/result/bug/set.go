@@ -42,13 +42,12 @@ func (s Set) Has(word string) bool {
 	return false
 }
 
-// isEmptyOrHas is like Has, except that the empty set matches every word.
 func (s Set) isEmptyOrHas(word string) bool { return s == "" || s.Has(word) }
 
 // MarshalJSON implements json.Marshaler.
 func (s Set) MarshalJSON() ([]byte, error) { return json.Marshal(s.List()) }
 
-// UnmarshalJSON implements json.Unmarshaler. An empty list is an error, because it would read as "none" and mean "any".
+// UnmarshalJSON implements json.Unmarshaler. It rejects an empty list, which a user would read as "none" although an empty Set matches anything.
 func (s *Set) UnmarshalJSON(data []byte) error {
 	var items []json.RawMessage
 	if json.Unmarshal(data, &items) != nil || len(items) == 0 {

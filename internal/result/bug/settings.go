@@ -9,23 +9,23 @@ import (
 	"strings"
 )
 
-// Settings describe a Service, its endpoints and a request, as a Set of "name=value". In a file they are a mapping.
+// Settings describe a Service, its endpoints and a request, as a Set of "name=value" pairs. In JSON and YAML they are a mapping.
 type Settings string
 
 // settingDefinition describes a property of a Service, its endpoints or a request that can trigger a bug.
 type settingDefinition struct {
 	// values lists the valid values. The first is the default, which Settings does not store.
 	values []string
-	// incidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the requirement also passed in
+	// isIncidental marks a setting that many checks use for unrelated reasons. It becomes part of a bug only if the requirement also passed in
 	// the same run.
-	incidental bool
-	// detail marks a fine-grained traffic setting. It becomes part of an expectations entry only to exclude a case that passed.
-	detail bool
+	isIncidental bool
+	// isDetail marks a fine-grained traffic setting. An expectations entry mentions it only where that is needed to exclude a case that passed.
+	isDetail bool
 }
 
 func essentialSetting(values ...string) settingDefinition { return settingDefinition{values: values} }
 func incidentalSetting(values ...string) settingDefinition {
-	return settingDefinition{values: values, incidental: true}
+	return settingDefinition{values: values, isIncidental: true}
 }
 
 // settingDefinitions defines all settings. Users' files depend on these names and values, so never rename or remove one.
@@ -87,7 +87,7 @@ var detailSettingNames = map[[2]string]string{
 func withDetailSettings(all map[string]settingDefinition) map[string]settingDefinition {
 	for values, names := range detailSettingNames {
 		for name := range strings.FieldsSeq(names) {
-			all[name] = settingDefinition{values: values[:], incidental: true, detail: true}
+			all[name] = settingDefinition{values: values[:], isIncidental: true, isDetail: true}
 		}
 	}
 	return all
@@ -123,7 +123,7 @@ func (s *Settings) insert(pair string) {
 	*s = Settings(strings.TrimPrefix(string(*s)+separator+pair, separator))
 }
 
-// Flag sets the named two-valued setting to its non-default value, if the Boolean argument is true.
+// Flag sets the named two-valued setting to its non-default value if the parameter on is true. Otherwise it does nothing.
 func (s *Settings) Flag(name string, on bool) {
 	if on {
 		s.Set(name, settingDefinitions[name].values[1])
@@ -169,18 +169,18 @@ func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
 
 // Essential returns the settings that are not incidental.
 func (s Settings) Essential() Settings {
-	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].incidental })
+	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isIncidental })
 }
 
 // WithoutDetails returns the settings without the fine-grained ones, which reports of revision 5 lack.
 func (s Settings) WithoutDetails() Settings {
-	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].detail })
+	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isDetail })
 }
 
 // triggeringSettings returns the settings that can trigger a bug. It omits fine-grained settings, and those that only add Service addresses.
 func (s Settings) triggeringSettings() Settings {
 	return s.filter(func(name, _ string) bool {
-		return !settingDefinitions[name].detail && name != "ports" && name != "type" && name != "externalIPs"
+		return !settingDefinitions[name].isDetail && name != "ports" && name != "type" && name != "externalIPs"
 	})
 }
 

@@ -1,4 +1,4 @@
-// Package definition describes a check as plain data, in Check, for code that reads results without running checks.
+// Package definition provides the type Check, which describes a check as plain data for code that reads results without running checks.
 package definition
 
 import "github.com/service-conformance/conformance/framework/spec"

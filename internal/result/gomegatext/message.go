@@ -52,7 +52,6 @@ func Plain(message string) string {
 // eventuallyPrefixPattern matches the prefix that Eventually puts before the message of its last attempt.
 var eventuallyPrefixPattern = regexp.MustCompile(`(?m)^Timed out after [0-9.]+s\.\n((?:.|\n)*?)\n?The function passed to Eventually failed at (?:\S*/)?([^/\s]+/[^/\s]+:\d+) with:\n`)
 
-// fieldMismatchPattern matches Gomega's prefix for a mismatch in a struct field.
 var fieldMismatchPattern = regexp.MustCompile(`Value for field '([^']*)' failed to satisfy matcher\.`)
 
 // consistOfPattern captures the expected list, without the differences that Gomega adds after it.

@@ -23,11 +23,10 @@ import (
 // Cluster tracks the Services and endpoints of a check, so that Route can find the ones that a probe targets. It is updated
 // while the check runs, whereas a Log is built only after a failure.
 type Cluster struct {
-	services map[types.NamespacedName]*trackedService
-	owners   map[serviceAddress]addressOwner
-	// serviceByList maps each EndpointSlice and Endpoints object to its Service.
-	serviceByList map[string]*trackedService
-	pods          map[candidate.PodName]*endpoint
+	services              map[types.NamespacedName]*trackedService
+	owners                map[serviceAddress]addressOwner
+	serviceByEndpointList map[string]*trackedService
+	pods                  map[candidate.PodName]*endpoint
 }
 
 // serviceAddress is an address of a Service. For a node port, ip is empty. For a cluster IP, port and protocol are zero.
@@ -40,7 +39,7 @@ type serviceAddress struct {
 // addressOwner is the Service that currently has an address, or that had the address most recently.
 type addressOwner struct {
 	*trackedService
-	kind string
+	addressKind string
 	// previous is the Service that had the address before, or nil.
 	previous *trackedService
 }
@@ -49,8 +48,8 @@ type trackedService struct {
 	corev1.Service
 	endpointLists                                 map[string][]endpoint
 	deleted, recreated, updated, endpointsChanged bool
-	// fields holds the settings of the current Service object. history holds settings that describe its past changes, such as "endpointAdded".
-	fields, history bug.Settings
+	// fieldSettings describes the current Service object. historySettings describes its past changes, such as "endpointAdded".
+	fieldSettings, historySettings bug.Settings
 	// probed is set once the Service has been probed. After that, a new EndpointSlice counts as a change.
 	probed bool
 }
@@ -93,10 +92,10 @@ func (c *Cluster) Follow(r Request) {
 		if s := c.serviceNamed(namespace, name); gone {
 			s.deleted, s.probed = true, false
 		} else if json.Unmarshal(r.Response, &now) == nil && now.Name == name {
-			c.store(s, &now)
+			c.storeService(s, &now)
 			var sent struct{ Spec corev1.ServiceSpec }
 			if r.Method == http.MethodPost && json.Unmarshal(r.Body, &sent) == nil {
-				s.history.Add(requestedValueSettings(&sent.Spec))
+				s.historySettings.Add(requestedValueSettings(&sent.Spec))
 			}
 		}
 	case "Pod":
@@ -111,29 +110,29 @@ func (c *Cluster) Follow(r Request) {
 			name = stored.Labels[discoveryv1.LabelServiceName]
 		}
 		var before []endpoint
-		was := c.serviceByList[key]
+		was := c.serviceByEndpointList[key]
 		if was != nil {
 			before, was.endpointsChanged = was.endpointLists[key], true
 			delete(was.endpointLists, key)
 		}
 		if !gone {
-			c.serviceByList[key] = c.serviceNamed(namespace, name)
-			c.serviceByList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Ports, stored.Subsets)
-			c.serviceByList[key].history.Flag("endpointAdded", was != c.serviceByList[key] && c.serviceByList[key].probed)
+			c.serviceByEndpointList[key] = c.serviceNamed(namespace, name)
+			c.serviceByEndpointList[key].endpointLists[key] = parseEndpoints(stored.Endpoints, stored.Ports, stored.Subsets)
+			c.serviceByEndpointList[key].historySettings.Flag("endpointAdded", was != c.serviceByEndpointList[key] && c.serviceByEndpointList[key].probed)
 		}
 		if was != nil {
-			was.history.Add(changedEndpointSettings(before, was.endpointLists[key]))
+			was.historySettings.Add(changedEndpointSettings(before, was.endpointLists[key]))
 		}
 	}
 }
 
-func (c *Cluster) store(s *trackedService, now *corev1.Service) {
+func (c *Cluster) storeService(s *trackedService, now *corev1.Service) {
 	s.updated = s.updated || s.Name != "" && !s.deleted && (!reflect.DeepEqual(s.Spec, now.Spec) || !labels.Equals(s.Labels, now.Labels))
 	if s.Name != "" && !s.deleted {
-		s.history.Add(changedFieldSettings(&s.Service, now))
+		s.historySettings.Add(changedFieldSettings(&s.Service, now))
 	}
-	s.fields = ServiceSettings(now)
-	s.fields.Add(serviceDetailSettings(now))
+	s.fieldSettings = ServiceSettings(now)
+	s.fieldSettings.Add(serviceDetailSettings(now))
 	s.Service, s.recreated, s.deleted = *now, s.recreated || s.deleted, false
 	for _, p := range now.Spec.Ports {
 		c.setOwner(serviceAddress{"", p.NodePort, p.Protocol}, s, "nodePort")
@@ -206,7 +205,7 @@ func (c *Cluster) recordPodChange(p *endpoint, change string) {
 	for _, s := range c.services {
 		if s.selects(p) {
 			s.endpointsChanged = true
-			s.history.Flag(change, true)
+			s.historySettings.Flag(change, true)
 		}
 	}
 }

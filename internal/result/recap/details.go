@@ -18,8 +18,8 @@ import (
 
 // This file derives the fine-grained settings of a traffic case: one for each detail that can be removed when a failing scenario is minimized.
 
-// maxContainerPortName is the maximum length of a container port's name. A Service port's name can be longer.
-const maxContainerPortName = 15
+// maxContainerPortNameLength is the maximum length of a container port's name. A Service port's name can be longer.
+const maxContainerPortNameLength = 15
 
 func serviceDetailSettings(svc *corev1.Service) (s bug.Settings) {
 	spec, ingress := &svc.Spec, svc.Status.LoadBalancer.Ingress
@@ -95,7 +95,7 @@ func (r *Route) addAddressSettings(s *trackedService, p *candidate.Probe) {
 		r.When.Flag("afterFirstPort", port > 0)
 		r.When.Flag("afterSecondPort", port > 1)
 		r.When.Flag("portName", q.Name != "")
-		r.When.Flag("longPortName", len(q.Name) > maxContainerPortName)
+		r.When.Flag("longPortName", len(q.Name) > maxContainerPortNameLength)
 		r.When.Flag("highPort", q.Port > math.MaxInt16)
 		r.When.Flag("highTargetPort", q.TargetPort.IntVal > math.MaxInt16)
 		r.When.Flag("portIsNodePort", q.Port == q.NodePort)
@@ -143,7 +143,7 @@ func (r *Route) addEndpointDetails(s *trackedService) {
 			r.When.Flag("unnumberedSlicePort", p.Port == nil)
 			r.When.Flag("unmatchedSlicePort", !slices.ContainsFunc(s.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == ptr.Deref(p.Name, "") }))
 		}
-		r.When.Flag("duplicateEndpoints", slices.ContainsFunc(r.endpoints[:i], e.sameAddress))
+		r.When.Flag("duplicateEndpoints", slices.ContainsFunc(r.endpoints[:i], e.hasSameAddress))
 		if e.Unready {
 			continue
 		}
@@ -151,25 +151,27 @@ func (r *Route) addEndpointDetails(s *trackedService) {
 			onNode++
 		}
 		serving++
-		if !e.terminating && (!r.local || e.Node == r.node) {
+		if !e.terminating && (!r.isNodeLocal || e.Node == r.node) {
 			ready++
 		}
 	}
 	r.When.Flag("servingEndpoints", serving > 1)
 	r.When.Flag("manyEndpoints", len(r.endpoints) > 2)
-	r.When.Flag("onlyTerminating", ready == 0 && (onNode > 0 || serving > 0 && !r.local))
+	r.When.Flag("onlyTerminating", ready == 0 && (onNode > 0 || serving > 0 && !r.isNodeLocal))
 	r.When.Flag("endpointOnNode", onNode > 0)
 	r.When.Flag("endpointOnOtherNode", serving > onNode)
 }
 
-func (e endpoint) sameAddress(other endpoint) bool { return slices.Equal(e.Addresses, other.Addresses) }
+func (e endpoint) hasSameAddress(other endpoint) bool {
+	return slices.Equal(e.Addresses, other.Addresses)
+}
 
 func changedEndpointSettings(was, now []endpoint) (s bug.Settings) {
 	for _, e := range was {
-		i := slices.IndexFunc(now, e.sameAddress)
+		i := slices.IndexFunc(now, e.hasSameAddress)
 		s.Flag("endpointRemoved", i < 0)
 		s.Flag("readinessChanged", i >= 0 && (now[i].Unready != e.Unready || now[i].terminating != e.terminating))
 	}
-	s.Flag("endpointAdded", slices.ContainsFunc(now, func(e endpoint) bool { return !slices.ContainsFunc(was, e.sameAddress) }))
+	s.Flag("endpointAdded", slices.ContainsFunc(now, func(e endpoint) bool { return !slices.ContainsFunc(was, e.hasSameAddress) }))
 	return s
 }

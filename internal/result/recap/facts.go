@@ -49,8 +49,8 @@ func ServiceSettings(svc *corev1.Service) (s bug.Settings) {
 }
 
 func (s *trackedService) settings() bug.Settings {
-	when := s.fields
-	when.Add(s.history)
+	when := s.fieldSettings
+	when.Add(s.historySettings)
 	when.Flag("deleted", s.deleted)
 	when.Flag("recreated", s.recreated)
 	when.Flag("updated", s.updated)
@@ -85,11 +85,11 @@ type Route struct {
 	endpoints []endpoint
 	// endpointsByPod groups the endpoints by the Pod that has their address.
 	endpointsByPod map[candidate.PodName][]endpoint
-	// previous lists the endpoints of the Service that had this address until an update removed the address.
-	previous []endpoint
-	// node is the node whose proxy handles the probe. local is set if a traffic policy keeps the probe on that node.
-	node  string
-	local bool
+	// previousEndpoints lists the endpoints of the Service that owned the probed address before an update took the address away.
+	previousEndpoints []endpoint
+	// node is the node whose proxy handles the probe. isNodeLocal is set if a traffic policy keeps the probe on that node.
+	node        string
+	isNodeLocal bool
 }
 
 // Route finds the Service that probe p targets, and returns the route from the client to that Service's endpoints.
@@ -101,7 +101,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 		o = cmp.Or(o, c.owners[serviceAddress{"", port, p.Protocol}])
 	}
 	if o.trackedService != nil {
-		r.To, r.When = o.kind, o.settings()
+		r.To, r.When = o.addressKind, o.settings()
 		r.addAddressSettings(o.trackedService, p)
 	}
 	if o.trackedService != nil && !o.deleted {
@@ -109,7 +109,7 @@ func (c *Cluster) Route(p *candidate.Probe, from, to verdict.Place) *Route {
 		r.addEndpoints(o.trackedService, p)
 	}
 	if was := o.previous; was != nil && !was.deleted && !was.recreated {
-		r.previous, _ = c.endpointsOf(was, p.To.Addr())
+		r.previousEndpoints, _ = c.endpointsOf(was, p.To.Addr())
 		r.When.Flag("updated", true)
 	}
 	r.When.Set("protocol", string(p.Protocol))
@@ -132,11 +132,11 @@ func (r *Route) addEndpoints(s *trackedService, p *candidate.Probe) {
 	if r.To == "clusterIP" {
 		policy = "internalTrafficPolicy"
 	}
-	r.local = r.When.Get(policy) == "Local" && r.node != ""
+	r.isNodeLocal = r.When.Get(policy) == "Local" && r.node != ""
 	some := func(is func(e endpoint) bool) bool { return slices.ContainsFunc(r.endpoints, is) }
 	r.When.Flag("endpointSlices", lists > 1)
 	r.When.Flag("endpoints", !some(func(e endpoint) bool { return !e.Unready }))
-	r.When.Flag("localEndpoints", r.local && !some(func(e endpoint) bool { return !e.Unready && e.Node == r.node }))
+	r.When.Flag("localEndpoints", r.isNodeLocal && !some(func(e endpoint) bool { return !e.Unready && e.Node == r.node }))
 	r.When.Flag("unreadyEndpoints", some(func(e endpoint) bool { return e.Unready }))
 	r.When.Flag("terminatingEndpoints", some(func(e endpoint) bool { return e.terminating }))
 	r.When.Flag("hints", some(func(e endpoint) bool { return e.hasHints }) || s.Spec.TrafficDistribution != nil && len(s.Spec.Selector) > 0)
@@ -171,7 +171,7 @@ func (r *Route) whyIneligible(pod candidate.PodName) string {
 		return bug.NonEndpoint
 	case none(func(e endpoint) bool { return !e.Unready }):
 		return bug.UnreadyEndpoint
-	case r.local && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }):
+	case r.isNodeLocal && (r.From == verdict.FromExternal || r.To == "clusterIP" || r.To == "nodePort") && none(func(e endpoint) bool { return e.Node == r.node }):
 		return bug.RemoteEndpoint
 	case none(func(e endpoint) bool { return !e.terminating }):
 		return bug.TerminatingEndpoint
@@ -187,7 +187,7 @@ func (r *Request) Facts(field string) bug.Facts {
 	}
 	data := r.Body
 	if r.Accepted() && r.Method != http.MethodPost {
-		data = r.Response // a patch contains only the changes
+		data = r.Response // the request may be a patch, so take the whole Service from the response
 	}
 	var svc corev1.Service
 	_ = json.Unmarshal(data, &svc) // a body that is not a Service has no settings
@@ -215,7 +215,7 @@ func (r *Request) Facts(field string) bug.Facts {
 	return f
 }
 
-// unusualNumbers lists the numeric fields of a spec, except port 80 and node ports. They tell bugs apart when no field is known to be at fault.
+// unusualNumbers lists the numeric fields of a Service spec, except port 80 and node ports. If the faulty field is unknown, they identify the bug.
 func unusualNumbers(name string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:

@@ -20,7 +20,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 			results = append(results, kinds...)
 		}
 	}
-	add(len(r.previous) > 0, bug.PreviousService)
+	add(len(r.previousEndpoints) > 0, bug.PreviousService)
 	switch {
 	case first.Pod.Name != "":
 		allowed := 0
@@ -37,7 +37,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
 		add(want.AboutSource, bug.WrongSource)
 		add(affinity && many && allowed > 1, bug.AffinityLost)
-		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // a timed session would also fail if session affinity outlasted its timeout
+		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // a case that timed the session also shows that affinity expires
 		add(!want.Sticky(first), bug.Unbalanced)
 		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
 	case first.HTTP != nil:

@@ -372,7 +372,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
 			for _, setting := range s.Settings {
-				if fields, ok := strings.CutPrefix(setting, "ports: [{"); ok && !strings.Contains(fields, "{") { // the Service has one port
+				if fields, ok := strings.CutPrefix(setting, "ports: [{"); ok && !strings.Contains(fields, "{") { // split a Service's only port into its fields
 					settings = append(settings, strings.Split(strings.TrimSuffix(fields, "}]"), ", ")...)
 				} else {
 					settings = append(settings, setting)
@@ -389,7 +389,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	for _, setting := range kept {
 		if i := slices.Index(lacking, setting); i >= 0 {
 			lacking = slices.Delete(lacking, i, i+1)
-		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // port and targetPort are always set, so a changed value counts as removed
+		} else if !strings.HasPrefix(setting, "port: ") && !strings.HasPrefix(setting, "targetPort: ") { // ports cannot be removed, only changed, so allow new values
 			return nil
 		}
 	}
@@ -405,8 +405,8 @@ func Lacking(whole, variant *verdict.Context) []string {
 	return distinct
 }
 
-// Needs formats each set of settings as "a and b". Removing any one set makes a failing scenario pass. A set that contains another set is
-// left out, because the smaller one is more precise.
+// Needs formats each set of settings as "a and b". Each set is one way to make a failing scenario pass, by removing those settings. Supersets
+// of other sets are left out, because the smaller set is more precise.
 func Needs(sets [][]string) (needs []string) {
 	contains := func(set, part []string) bool {
 		return !slices.ContainsFunc(part, func(setting string) bool { return !slices.Contains(set, setting) })

@@ -53,8 +53,8 @@ func (r *Request) Accepted() bool { return r.Code/100 == 2 }
 // allocatedValuePattern matches an address or a node port in JSON.
 var allocatedValuePattern = regexp.MustCompile(`"[0-9a-f]*[.:][0-9a-f.:]+"|[nN]odePort":[0-9]+`)
 
-// isRelatedTo reports whether r can affect the later request. That is so if r is an Action, or if it succeeded and is about the
-// same object, is not about a Service, or was allocated an address or node port that the later request mentions.
+// isRelatedTo reports whether r can affect the later request. An Action always can. A successful request can if it is about the same object
+// or a kind other than Service, or if it was allocated an address or node port that the later request mentions.
 func (r *Request) isRelatedTo(later *Request) bool {
 	kind, _, name := r.Object()
 	_, _, laterName := later.Object()
@@ -64,8 +64,8 @@ func (r *Request) isRelatedTo(later *Request) bool {
 		}))
 }
 
-// Steps describes the last writes of an API check, and collapses repeats. lastIsWrong is set if the last request is the one that failed. Requests
-// unrelated to the last one are omitted unless keepUnrelated is set. hasGaps is set if long series of requests were not fully recorded.
+// Steps describes the last writes of an API check, and collapses repeats. It omits requests that are unrelated to the last one, unless
+// keepUnrelated is set. lastIsWrong means that the last request failed the check, and hasGaps that some requests were not recorded.
 func Steps(requests []Request, lastIsWrong, keepUnrelated, hasGaps bool) *verdict.Context {
 	var steps []string
 	stored := map[string]settings{}

@@ -26,8 +26,8 @@ var wrongResultPrecedence = []string{
 // WrongResult classifies the outcomes of a failed case, and returns a kind of wrong result such as bug.NoAnswer.
 func (r *Route) WrongResult(want Expectation, outcomes []candidate.Outcome) string {
 	kind := r.wrongResultIgnoringPrevious(want, outcomes)
-	if (kind == bug.NonEndpoint || kind == bug.Unbalanced) && len(r.previous) > 0 && !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool {
-		return len(r.cluster.endpointsOfPod(r.previous, o.Pod)) == 0
+	if (kind == bug.NonEndpoint || kind == bug.Unbalanced) && len(r.previousEndpoints) > 0 && !slices.ContainsFunc(outcomes, func(o candidate.Outcome) bool {
+		return len(r.cluster.endpointsOfPod(r.previousEndpoints, o.Pod)) == 0
 	}) {
 		return bug.PreviousService
 	}
@@ -59,7 +59,7 @@ func (r *Route) classifyOutcome(want Expectation, o candidate.Outcome) string {
 	switch {
 	case o.HTTP != nil && o.Pod.Name == "":
 		return bug.Status(o.HTTP.Code)
-	case o.Pod.Name != "" && r.To == "healthCheckNodePort": // the proxy itself must answer on this port
+	case o.Pod.Name != "" && r.To == "healthCheckNodePort": // only the proxy may answer on this port, never a Pod
 		return bug.NonEndpoint
 	case o.Mishap != "", !o.Stranger && slices.Contains([]candidate.Result{candidate.Reset, candidate.Altered, candidate.TooBig}, o.Result):
 		return bug.BrokenConnection

@@ -18,19 +18,19 @@ import (
 type Recorder struct {
 	hasVirtualClock bool
 
-	mu           sync.Mutex
-	clock        time.Time // virtual time, inferred from requests and waits; zero before the first request
-	startTime    time.Time // time of the first mark or request
-	marks        []recordedMark
-	droppedMarks int // the number of marks dropped beyond maxMarks
-	lanes        []*recordedLane
-	ignored      map[netip.AddrPort]bool
+	mu               sync.Mutex
+	clock            time.Time // virtual time, inferred from requests and waits; zero before the first request
+	startTime        time.Time // time of the first mark or request
+	marks            []recordedMark
+	droppedMarkCount int // the number of marks dropped beyond maxMarks
+	lanes            []*recordedLane
+	ignoredAddresses map[netip.AddrPort]bool
 }
 
 // recordedMark is a point in the timeline at which the check changed something. Recorder.Changing creates it; Recorder.Expecting labels it.
 type recordedMark struct {
 	at          time.Time
-	what        string
+	description string
 	hasRequests bool // a request was sent between this mark and the next
 }
 
@@ -45,7 +45,7 @@ type recordedLane struct {
 
 // NewRecorder returns a Recorder for a candidate with a real or a virtual clock.
 func NewRecorder(hasVirtualClock bool) *Recorder {
-	return &Recorder{hasVirtualClock: hasVirtualClock, ignored: map[netip.AddrPort]bool{}}
+	return &Recorder{hasVirtualClock: hasVirtualClock, ignoredAddresses: map[netip.AddrPort]bool{}}
 }
 
 // maxClockSkew is the tolerated skew of a client's clock. Beyond it, requests are shifted to the time at which the check issued the probe.
@@ -65,19 +65,19 @@ func (r *Recorder) Changing() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n := len(r.marks); n > 0 && r.marks[n-1].hasRequests && r.marks[n-1].what != "" {
+	if n := len(r.marks); n > 0 && r.marks[n-1].hasRequests && r.marks[n-1].description != "" {
 		r.addMark("")
 	}
 }
 
 // Expecting labels the latest change in the timeline with a description, such as "the Service is created".
-func (r *Recorder) Expecting(what string) {
+func (r *Recorder) Expecting(description string) {
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.labelMark(what)
+	r.labelMark(description)
 }
 
 // Ignore leaves out all traffic to an address.
@@ -87,10 +87,10 @@ func (r *Recorder) Ignore(to netip.AddrPort) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ignored[to] = true
+	r.ignoredAddresses[to] = true
 }
 
-// Passed records that the duration d has elapsed. If mark is true, the wait was deliberate and is shown in the timeline.
+// Passed records that the duration d has elapsed. If the parameter mark is true, the wait was deliberate and is shown in the timeline.
 func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if r == nil {
 		return
@@ -100,32 +100,32 @@ func (r *Recorder) Passed(d time.Duration, mark bool) {
 	if !r.clock.IsZero() {
 		r.clock = r.clock.Add(d)
 	}
-	if n := len(r.marks); mark && (n == 0 || r.marks[n-1].what != "") { // otherwise the wait is part of a change that has no name yet
+	if n := len(r.marks); mark && (n == 0 || r.marks[n-1].description != "") { // do not use the wait to label a change that still awaits its description
 		r.labelMark(d.String() + " pass")
 	}
 }
 
 // labelMark sets the text of the last mark if it has none. Otherwise it adds a mark, or extends the last mark's text if no request followed.
-func (r *Recorder) labelMark(what string) {
+func (r *Recorder) labelMark(description string) {
 	n := len(r.marks)
 	switch {
-	case n > 0 && r.marks[n-1].what == "":
-		r.marks[n-1].what = what
+	case n > 0 && r.marks[n-1].description == "":
+		r.marks[n-1].description = description
 	case n == 0 || r.marks[n-1].hasRequests:
-		r.addMark(what)
-	case r.marks[n-1].what != what:
-		r.marks[n-1].what += "; " + what
+		r.addMark(description)
+	case r.marks[n-1].description != description:
+		r.marks[n-1].description += "; " + description
 	}
 }
 
-func (r *Recorder) addMark(what string) {
+func (r *Recorder) addMark(description string) {
 	if len(r.marks) == maxMarks {
-		if what != "" {
-			r.droppedMarks++
+		if description != "" {
+			r.droppedMarkCount++
 		}
 		return
 	}
-	r.marks = append(r.marks, recordedMark{at: r.now(), what: what})
+	r.marks = append(r.marks, recordedMark{at: r.now(), description: description})
 }
 
 // Sending must be called before probes are sent. It returns a function that records their outcomes.
@@ -140,7 +140,7 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		for i := range probes {
-			if !r.ignored[probes[i].To] && len(outcomes[i]) > 0 {
+			if !r.ignoredAddresses[probes[i].To] && len(outcomes[i]) > 0 {
 				r.add(&probes[i], outcomes[i], issuedAt, mark)
 			}
 		}
@@ -151,7 +151,7 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 // clock, each outcome is instead assigned to a mark by its own start time.
 func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, issuedAt time.Time, mark int) {
 	if len(r.marks) == 0 {
-		r.marks = []recordedMark{{at: issuedAt, what: "the first requests are sent"}}
+		r.marks = []recordedMark{{at: issuedAt, description: "the first requests are sent"}}
 	}
 	start, last := outcomes[0].Start, outcomes[len(outcomes)-1]
 	end := last.Start.Add(last.Duration)
@@ -180,7 +180,7 @@ func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, issuedA
 		}
 		r.marks[k].hasRequests = true
 		lane.requests = append(lane.requests, request{
-			start: max(0, at.Sub(r.startTime)), end: max(0, at.Add(o.Duration).Sub(r.startTime)), sent: o.Start.UnixNano(), mark: k, got: responseOf(&o),
+			start: max(0, at.Sub(r.startTime)), end: max(0, at.Add(o.Duration).Sub(r.startTime)), startUnixNano: o.Start.UnixNano(), markIndex: k, response: responseOf(&o),
 		})
 	}
 }
@@ -213,12 +213,12 @@ func (r *Recorder) Lost(p *candidate.Probe, o *candidate.Outcome) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ignored[p.To] {
+	if r.ignoredAddresses[p.To] {
 		return
 	}
 	requests := r.laneFor(p).requests
-	if i := slices.IndexFunc(requests, func(s request) bool { return s.sent == o.Start.UnixNano() }); i >= 0 {
-		requests[i].got = responseOf(&candidate.Outcome{Result: candidate.Dropped})
+	if i := slices.IndexFunc(requests, func(s request) bool { return s.startUnixNano == o.Start.UnixNano() }); i >= 0 {
+		requests[i].response = responseOf(&candidate.Outcome{Result: candidate.Dropped})
 	}
 }
 
@@ -244,18 +244,18 @@ func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline
 	if len(r.lanes) == 0 {
 		return nil, 0
 	}
-	t = &Timeline{MarksLeftOut: r.droppedMarks}
+	t = &Timeline{MarksLeftOut: r.droppedMarkCount}
 	place := make([]int, len(r.marks)) // maps each index in r.marks to an index in t.Marks, which omits unnamed and unused marks
 	for i, m := range r.marks {
-		if m.what != "" && (m.hasRequests || i == 0) {
-			t.Marks = append(t.Marks, Mark{At: roundedSeconds(max(0, m.at.Sub(r.startTime))), What: m.what})
+		if m.description != "" && (m.hasRequests || i == 0) {
+			t.Marks = append(t.Marks, Mark{At: roundedSeconds(max(0, m.at.Sub(r.startTime))), What: m.description})
 		}
 		place[i] = max(0, len(t.Marks)-1)
 	}
 	for _, l := range r.lanesByClient() {
 		requests += len(l.requests)
 		for i := range l.requests {
-			l.requests[i].mark = place[l.requests[i].mark]
+			l.requests[i].markIndex = place[l.requests[i].markIndex]
 		}
 		t.Lanes = append(t.Lanes, Lane{Client: describe(l.from) + l.connectionSuffix(), To: fmt.Sprintf("%s/%s%s", l.to, l.protocol, l.path), Segments: segmentsOf(l.requests)})
 	}

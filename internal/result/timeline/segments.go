@@ -11,10 +11,10 @@ import (
 // request is one recorded request, with its response and the index of the preceding timeline mark. start and end are on the
 // candidate's clock, relative to the start of the timeline.
 type request struct {
-	start, end time.Duration
-	sent       int64 // the outcome's start in Unix nanoseconds, by which Lost finds the request
-	mark       int
-	got        response
+	start, end    time.Duration
+	startUnixNano int64 // the start in Unix nanoseconds; Recorder.Lost uses it to find this request
+	markIndex     int
+	response      response
 }
 
 // response is the name of the Pod that answered, or another result such as "dropped".
@@ -23,7 +23,7 @@ type response struct {
 	answered bool
 }
 
-// maxSegmentsPerMark limits the segments between two marks. Above it, answered and unanswered requests may share a segment.
+// maxSegmentsPerMark limits the segments between two marks. To stay within this limit, answered and unanswered requests may share a segment.
 const maxSegmentsPerMark = 12
 
 // segmentsOf groups the requests of a lane into segments. A segment ends at each mark, where a backend starts or stops
@@ -31,12 +31,14 @@ const maxSegmentsPerMark = 12
 // and so does a client whose backends alternate.
 func segmentsOf(requests []request) (all []Segment) {
 	requests = slices.Clone(requests)
-	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.mark, b.mark)) })
-	for i := 1; i < len(requests); i++ { // a goroutine may issue a request before a mark, but send it after requests that follow the mark
-		requests[i].mark = max(requests[i].mark, requests[i-1].mark)
+	slices.SortStableFunc(requests, func(a, b request) int {
+		return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.markIndex, b.markIndex))
+	})
+	for i := 1; i < len(requests); i++ { // a request issued before a mark may be sent late, so keep the mark indexes in order
+		requests[i].markIndex = max(requests[i].markIndex, requests[i-1].markIndex)
 	}
 	for len(requests) > 0 {
-		n := slices.IndexFunc(requests, func(s request) bool { return s.mark != requests[0].mark })
+		n := slices.IndexFunc(requests, func(s request) bool { return s.markIndex != requests[0].markIndex })
 		if n < 0 {
 			n = len(requests)
 		}
@@ -49,7 +51,7 @@ func segmentsOf(requests []request) (all []Segment) {
 func splitIntoSegments(requests []request) []Segment {
 	var exact []Segment
 	for rest := requests; len(rest) > 0; {
-		n := slices.IndexFunc(rest, func(s request) bool { return s.got.answered != rest[0].got.answered })
+		n := slices.IndexFunc(rest, func(s request) bool { return s.response.answered != rest[0].response.answered })
 		if n < 0 {
 			n = len(rest)
 		}
@@ -67,10 +69,10 @@ func splitIntoSegments(requests []request) []Segment {
 func splitByResponse(requests []request) []Segment {
 	first, last := map[response]int{}, map[response]int{}
 	for i, s := range requests {
-		if _, seen := first[s.got]; !seen {
-			first[s.got] = i
+		if _, seen := first[s.response]; !seen {
+			first[s.response] = i
 		}
-		last[s.got] = i
+		last[s.response] = i
 	}
 	cut := map[int]bool{len(requests): true}
 	for m := range first {
@@ -84,7 +86,7 @@ func splitByResponse(requests []request) []Segment {
 		}
 		part := requests[begin:end]
 		begin = end
-		// Either of two neighbors may be a random sample of the other.
+		// Merge the part with the one before it while either could be a random sample of the other.
 		for len(parts) > 0 && (couldBeSampleOf(part, parts[len(parts)-1]) || couldBeSampleOf(parts[len(parts)-1], part)) {
 			before := parts[len(parts)-1]
 			parts = parts[:len(parts)-1]
@@ -120,24 +122,24 @@ const significanceLevel = 0.01
 func distinctResponses(requests []request) map[response]bool {
 	all := map[response]bool{}
 	for _, s := range requests {
-		all[s.got] = true
+		all[s.response] = true
 	}
 	return all
 }
 
 func segmentOf(requests []request) Segment {
-	s := Segment{After: requests[0].mark, From: roundedSeconds(requests[0].start)}
+	s := Segment{After: requests[0].markIndex, From: roundedSeconds(requests[0].start)}
 	end := requests[0].end
 	for _, r := range requests {
 		end = max(end, r.end)
 		counts := &s.Otherwise
-		if r.got.answered {
+		if r.response.answered {
 			counts = &s.Answered
 		}
 		if *counts == nil {
 			*counts = map[string]int{}
 		}
-		(*counts)[r.got.text]++
+		(*counts)[r.response.text]++
 	}
 	s.To = max(s.From, roundedSeconds(end))
 	return s

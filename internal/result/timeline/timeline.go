@@ -15,7 +15,7 @@ type Timeline struct {
 	Marks []Mark `json:"marks"`
 	// Lanes hold the results for each pair of client and destination.
 	Lanes []Lane `json:"lanes"`
-	// LanesLeftOut and MarksLeftOut count what exceeded the limits. Requests after an omitted mark are shown after the last kept mark.
+	// LanesLeftOut and MarksLeftOut count the lanes and marks dropped at the size limits. Requests after a dropped mark follow the last kept mark.
 	LanesLeftOut int `json:"lanesLeftOut,omitempty"`
 	MarksLeftOut int `json:"marksLeftOut,omitempty"`
 }

@@ -24,7 +24,7 @@ func parseRequests(text string) (requests []request) {
 			continue
 		}
 		at := time.Duration(i) * time.Millisecond
-		requests = append(requests, request{start: at, end: at + time.Millisecond, mark: mark, got: response{text: string(r), answered: r >= 'a'}})
+		requests = append(requests, request{start: at, end: at + time.Millisecond, markIndex: mark, response: response{text: string(r), answered: r >= 'a'}})
 	}
 	return requests
 }
@@ -72,7 +72,7 @@ func TestSegmentsJoinWhatClientsMetInARow(t *testing.T) {
 // A request that was issued before a mark, but sent after requests that follow the mark, also counts as following it.
 func TestARequestThatIsOvertakenFollowsTheLaterMark(t *testing.T) {
 	requests := parseRequests("a|aab")
-	requests[3].mark = 0
+	requests[3].markIndex = 0
 	if got, want := formatSegments(segmentsOf(requests)), "0:a1 1:a2 1:b1"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

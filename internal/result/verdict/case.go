@@ -137,5 +137,5 @@ type Backend struct {
 	In string `json:"in,omitempty"`
 }
 
-// OverlappingBands names the evidence that a check records if the upper band was allocated before the lower, except among concurrent requests.
+// OverlappingBands is the name of an evidence item. A check records it if the upper band was used first, apart from concurrent requests.
 const OverlappingBands = "overlap between the bands"

@@ -8,9 +8,9 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// listUnderCauses marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
+// markBlockedOutcomes marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
 // This only structures the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
-func listUnderCauses(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
+func markBlockedOutcomes(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
 	f := failureIndex{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*requirementStats{}}
 	for i, r := range records {
 		for k := range r.Outcomes {
@@ -41,11 +41,10 @@ type requirementOnCIDR struct {
 }
 
 type requirementStats struct {
-	failed, passed int
-	// settings lists the settings that all failed checks of the requirement had in common.
-	settings []string
-	// results holds the kinds of wrong result that the requirement's checks observed.
-	results map[string]bool
+	failedCount, passedCount int
+	commonSettings           []string
+	// wrongResults holds the kinds of wrong result that the requirement's checks observed.
+	wrongResults map[string]bool
 }
 
 type failureIndex struct {
@@ -63,24 +62,24 @@ func (f *failureIndex) add(o *Outcome, cidr string, v Verdict) {
 	at, e := requirementOnCIDR{o.Requirement, cidr}, f.stats[o.Requirement]
 	f.failedOnCIDR[at] = f.failedOnCIDR[at] || failed
 	if e == nil {
-		e = &requirementStats{results: map[string]bool{}}
+		e = &requirementStats{wrongResults: map[string]bool{}}
 		f.stats[at.id] = e
 	}
 	if !failed {
-		e.passed++
+		e.passedCount++
 		return
 	}
 	for _, c := range o.Facts(false) {
-		e.results[c.Observed] = true
+		e.wrongResults[c.Observed] = true
 	}
-	e.failed++
-	if e.failed == 1 {
-		e.settings = slices.Clone(o.Settings)
+	e.failedCount++
+	if e.failedCount == 1 {
+		e.commonSettings = slices.Clone(o.Settings)
 	}
-	e.settings = slices.DeleteFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
+	e.commonSettings = slices.DeleteFunc(e.commonSettings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
 }
 
-// destinationAddedBy maps a setting whose only effect is to give a Service another address to the kind of that address.
+// destinationAddedBy maps a setting that only gives a Service another address, such as a node port, to that kind of destination.
 var destinationAddedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
 // failsWithout reports whether a traffic case failed although it did not use the protocol or the address that the setting adds.
@@ -92,30 +91,30 @@ func (o *Outcome) failsWithout(setting string) bool {
 	})
 }
 
-// explains reports whether the failure of the requirement base can explain the outcome o. For that, o must have every setting that the failed checks
-// of base share. If they share none, base must have failed at least as often as it passed.
+// explains reports whether the failure of the prerequisite requirement base can explain outcome o. If the prerequisite's failures have
+// settings in common, o must have them too. Otherwise the prerequisite must have failed at least as often as it passed.
 func (f *failureIndex) explains(base spec.ID, o *Outcome) bool {
 	e := f.stats[base]
 	switch {
-	case e == nil || e.failed == 0:
+	case e == nil || e.failedCount == 0:
 		return false
 	case f.policy.IgnoreSettings || o.State != Violated:
 		return true
 	case o.Reason == Crashed:
 		return false
-	case len(e.settings) == 0:
-		return e.failed >= e.passed
+	case len(e.commonSettings) == 0:
+		return e.failedCount >= e.passedCount
 	}
-	return !slices.ContainsFunc(e.settings, func(s string) bool { return !slices.Contains(o.Settings, s) })
+	return !slices.ContainsFunc(e.commonSettings, func(s string) bool { return !slices.Contains(o.Settings, s) })
 }
 
-// hasSameWrongResult reports whether o has a kind of wrong result that the checks of the failed requirement base also observed.
+// hasSameWrongResult reports whether outcome o shows a kind of wrong result that was also observed for the prerequisite requirement base.
 func (f *failureIndex) hasSameWrongResult(base spec.ID, o *Outcome) bool {
-	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].results[c.Observed] })
+	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].wrongResults[c.Observed] })
 }
 
-// canSpreadTo reports whether the failure of requirement base can have caused outcome o of requirement id, which depends on base. Either o
-// has the same wrong result, or the intermediate requirements failed too. Within one area, it is enough that they did not pass.
+// canSpreadTo reports whether the failure of the prerequisite base can have caused outcome o of requirement id. It can if both have the same
+// wrong result, or if the requirements between them failed too. Within one spec.Area, it is enough that those did not pass.
 func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
 	if f.policy.IgnoreDistance || o.State != Violated || f.hasSameWrongResult(base, o) {
 		return true
@@ -123,7 +122,7 @@ func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
 	connected, sameArea := []spec.ID{id}, f.catalogue.Get(id).Area == f.catalogue.Get(base).Area
 	for i := 0; i < len(connected); i++ {
 		for _, next := range f.catalogue.Get(connected[i]).BuildsOn {
-			if e := f.stats[next.ID]; (e == nil && sameArea || e != nil && e.failed > 0) && !slices.Contains(connected, next.ID) {
+			if e := f.stats[next.ID]; (e == nil && sameArea || e != nil && e.failedCount > 0) && !slices.Contains(connected, next.ID) {
 				connected = append(connected, next.ID)
 			}
 		}
@@ -141,7 +140,7 @@ func (f *failureIndex) causesOf(r *Record, decisions []Decision, o *Outcome) []s
 			if len(deeper) == 0 {
 				causes = append(causes, other.Requirement)
 			}
-		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // the setup depends on the prerequisites of all the check's requirements
+		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // a prerequisite of any requirement can break the setup
 			causes = append(causes, f.failedPrerequisites(other.Requirement, r.ServiceCIDR, o)...)
 		}
 	}
@@ -150,7 +149,7 @@ func (f *failureIndex) causesOf(r *Record, decisions []Decision, o *Outcome) []s
 	})
 }
 
-// failedPrerequisites returns the deepest requirements that id builds on and whose failure explains the outcome.
+// failedPrerequisites returns the most basic prerequisites of requirement id whose failure explains outcome o.
 func (f *failureIndex) failedPrerequisites(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.failedOnCIDR[requirementOnCIDR{base, cidr}]

@@ -27,7 +27,8 @@ func (c *Claim) Implies(q *spec.Requirement) bool {
 	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludesFeature(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
-// Waives reports whether q may stay untested: its feature is optional and claimed only through a wider profile, and q is in no spec.Behavior.
+// Waives reports whether requirement q may stay untested. Its feature must be optional and claimed only through a wider profile, and q must
+// not count toward a spec.Behavior.
 func (c *Claim) Waives(q *spec.Requirement) bool {
 	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
 }

@@ -14,7 +14,7 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	for i := range records {
 		v.Outcomes = append(v.Outcomes, decideRecord(&records[i], &claim, catalogue))
 	}
-	listUnderCauses(records, v.Outcomes, policy, catalogue)
+	markBlockedOutcomes(records, v.Outcomes, policy, catalogue)
 	v.decideRequirements(records, &claim, catalogue)
 	defined := v.decideBehaviors(&claim)
 	v.decideProfiles(&claim, catalogue, defined)
@@ -102,8 +102,8 @@ func (v *Verdicts) decideRequirements(records []Record, claim *Claim, catalogue 
 	}
 }
 
-// decideGroup returns the verdict of the requirements that satisfy isMember. Only a MUST requirement or a crash can keep the group from
-// passing. The caller sets complete to false if the run is incomplete in a way that those requirements do not record.
+// decideGroup returns the combined verdict of the requirements that satisfy isMember. Only a MUST requirement or a crash can keep the group
+// from passing. The parameter complete is false if the caller already knows that the group was not fully tested.
 func (v *Verdicts) decideGroup(name string, complete bool, isMember func(*Requirement) bool) Group {
 	g := Group{Name: name, Verdict: NotApplicable}
 	for _, r := range v.Requirements {
@@ -137,7 +137,7 @@ func (g *Group) withdrawPass() {
 	}
 }
 
-// decideBehaviors computes the verdicts of the six behaviors. It reports whether all their defining requirements passed or failed.
+// decideBehaviors computes the verdict of each spec.Behavior. It reports whether every defining requirement got a conclusive result.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
 	for _, b := range spec.Behaviors() {

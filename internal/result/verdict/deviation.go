@@ -29,8 +29,9 @@ func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	return all
 }
 
-// Covers reports whether the known deviation covers one case of an outcome. A user's entry also covers its bug in the checks of other requirements.
-// A built-in entry, which certificates accept, covers only the requirements that it names, and setup failures that have its trigger.
+// Covers reports whether the known deviation covers case f of outcome o. An entry in the user's expectations file covers its bug under any
+// requirement. A built-in entry is stricter, because certificates accept it: it covers only the requirements that it lists, and setup failures
+// that have its triggering settings.
 func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	switch b := (bug.Bug{Requirement: d.Requirement, Pattern: d.Pattern}); {
 	case d.Legacy != nil:

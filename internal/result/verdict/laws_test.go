@@ -11,7 +11,6 @@ import (
 	"github.com/service-conformance/conformance/internal/testutil/effort"
 )
 
-// randomRun holds random arguments for Decide.
 type randomRun struct {
 	*rand.Rand
 	records []Record

@@ -21,7 +21,7 @@ const (
 	Inapplicable State = "not applicable"
 )
 
-// Outcome is what one run of one check has shown about one requirement.
+// Outcome is the result of one run of one check for one requirement.
 type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
@@ -39,7 +39,7 @@ type Outcome struct {
 	// Incidental marks a failure that a check found while testing something else. Such a failure may need a rare combination of settings, so it is
 	// never treated as the cause of failures in other checks.
 	Incidental bool `json:"incidental,omitempty"`
-	// SetUp marks a failure before the change that the check is about.
+	// SetUp marks a failure during the check's setup, before the change that the check is meant to test.
 	SetUp bool `json:"setUp,omitempty"`
 	// Settings are the fields that the check had set when it failed, such as "internalTrafficPolicy=Local". They are sorted.
 	Settings []string `json:"settings,omitempty"`
@@ -57,9 +57,9 @@ type Record struct {
 	OutOfScope bool
 }
 
-// Claim is what the implementation claims, and how much of it the run set out to test and finished.
+// Claim holds the profiles and features that the implementation claims to support, and how completely the run tested them.
 type Claim struct {
-	// Profiles and Features are those that are claimed by name. An empty list claims all.
+	// Profiles and Features list what the implementation explicitly claims. An empty list claims everything.
 	Profiles []spec.Profile
 	Features []string
 	// Unserved lists the features that are claimed only through a wider profile, and that the proxy does not implement.
@@ -80,7 +80,7 @@ type Claim struct {
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
-	// IgnoreSettings lets a failure block other failures that do not share its settings. IgnoreDistance lets it block a requirement however
-	// indirectly that requirement builds on it. Both are set only for old reports.
+	// IgnoreSettings lets a failure block other failures that do not share its settings. IgnoreDistance lets it block every requirement that
+	// depends on it, even indirectly. Both are set only for old reports.
 	IgnoreSettings, IgnoreDistance bool
 }
