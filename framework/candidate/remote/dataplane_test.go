@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
@@ -137,6 +139,9 @@ func fillWithDistinctValues(t *testing.T, v reflect.Value, seed string, serial *
 		return
 	case netip.AddrPort:
 		v.Set(reflect.ValueOf(netip.MustParseAddrPort(fmt.Sprintf("[fd00::%x]:%d", *serial, *serial))))
+		return
+	case resource.Quantity:
+		v.Set(reflect.ValueOf(resource.MustParse(fmt.Sprint(*serial, "m"))))
 		return
 	case time.Time:
 		v.Set(reflect.ValueOf(time.Unix(int64(*serial), 5).UTC()))
