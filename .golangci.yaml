@@ -181,7 +181,7 @@ linters:
         differential:
           list-mode: lax
           files: ["**/internal/selfcheck/differential/*.go", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlfile]
+          allow: [github.com/service-conformance/conformance/framework/candidate/apiclient, github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/internal/util/yamlfile, github.com/service-conformance/conformance/internal/util/shrink]
           deny: *everything
         differential-planes:
           list-mode: lax
@@ -191,7 +191,7 @@ linters:
         scenario:
           list-mode: lax
           files: ["**/internal/model/scenario/**", "!$test"]
-          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/steps, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile]
+          allow: [github.com/service-conformance/conformance/framework/spec, github.com/service-conformance/conformance/framework/candidate, github.com/service-conformance/conformance/internal/model/steps, github.com/service-conformance/conformance/internal/model/scenario, github.com/service-conformance/conformance/internal/util/wholefile, github.com/service-conformance/conformance/internal/util/shrink]
           deny: *everything
         tiers:
           list-mode: lax

@@ -34,11 +34,11 @@ func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) 
 
 // These patterns match the warnings that the requirements expect from an API server.
 const (
-	warnedFieldPattern           = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
-	ignoredOrDeprecatedPattern   = warnedFieldPattern + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedFieldPattern
-	nonCanonicalIPWarningPattern = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
-	unknownFieldPattern          = `(unknown|duplicate) field`
-	anyAPIWarningPattern         = ignoredOrDeprecatedPattern + "|" + nonCanonicalIPWarningPattern + "|" + unknownFieldPattern
+	warnedFieldPattern         = `(externalName|externalIPs|sessionAffinity|loadBalancerIP|PreferClose|topology-aware-hints)`
+	ignoredOrDeprecatedPattern = warnedFieldPattern + `.*(ignored|deprecated)|(ignored|deprecated).*` + warnedFieldPattern
+	nonCanonicalAddressPattern = `spec\.(loadBalancerIP|(clusterIPs|externalIPs|loadBalancerSourceRanges)\[)`
+	unknownFieldPattern        = `(unknown|duplicate) field`
+	anyAPIWarningPattern       = ignoredOrDeprecatedPattern + "|" + nonCanonicalAddressPattern + "|" + unknownFieldPattern
 )
 
 func withSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
