@@ -59,7 +59,9 @@ var _ = ginkgo.Describe("the environment variables of a container", func() {
 			expectEnvironment(ctx, net, what, candidate.Pod{}, func(g Gomega, env *containerEnv) {
 				for _, p := range svc.Spec.Ports {
 					name := "APP_SERVICE_PORT_" + strings.ToUpper(strings.ReplaceAll(p.Name, "-", "_"))
-					env.expectVariable(g, "APP", name, fmt.Sprint(p.Port), "port %s of Service %s", p.Name, svc.Name)
+					if !env.isSetByAdmission(name) {
+						g.Expect(env.variablesWithPrefix("APP")).To(HaveKeyWithValue(name, fmt.Sprint(p.Port)), "port %s of Service %s", p.Name, svc.Name)
+					}
 				}
 			})
 		}

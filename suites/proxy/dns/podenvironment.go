@@ -58,14 +58,6 @@ func (e *containerEnv) variablesWithPrefix(prefix string) map[string]string {
 	return found
 }
 
-// expectVariable asserts the value of a Service environment variable with the given prefix, unless admission has overridden the variable.
-func (e *containerEnv) expectVariable(g Gomega, prefix, name, value string, description ...any) {
-	ginkgo.GinkgoHelper()
-	if !e.isSetByAdmission(name) {
-		g.Expect(e.variablesWithPrefix(prefix)).To(HaveKeyWithValue(name, value), description...)
-	}
-}
-
 // expectEnvironment starts a pod and passes its environment variables to the callback. A container keeps the variables that it
 // started with, and a node may lag behind the API, so new pods are started until the assertions pass.
 func expectEnvironment(ctx context.Context, net *check.Network, what string, pod candidate.Pod, assert func(g Gomega, env *containerEnv)) {
@@ -95,8 +87,12 @@ func expectServiceVariables(g Gomega, env *containerEnv, prefix string, svc *cor
 	if link := fmt.Sprintf("%s_PORT_%d_%s_ADDR", prefix, svc.Spec.Ports[0].Port, svc.Spec.Ports[0].Protocol); env.isSetByAdmission(host) && env.variables[link] != "" {
 		host = link // admission has overridden _SERVICE_HOST, so read the cluster IP from the Docker link variable
 	}
-	env.expectVariable(g, prefix, host, svc.Spec.ClusterIP, "address of Service %s", svc.Name)
-	env.expectVariable(g, prefix, port, fmt.Sprint(svc.Spec.Ports[0].Port), "first port of Service %s", svc.Name)
+	if !env.isSetByAdmission(host) {
+		g.Expect(env.variablesWithPrefix(prefix)).To(HaveKeyWithValue(host, svc.Spec.ClusterIP), "address of Service %s", svc.Name)
+	}
+	if !env.isSetByAdmission(port) {
+		g.Expect(env.variablesWithPrefix(prefix)).To(HaveKeyWithValue(port, fmt.Sprint(svc.Spec.Ports[0].Port)), "first port of Service %s", svc.Name)
+	}
 }
 
 // expectLinkVariables asserts the Docker link variables for each port of a Service.
@@ -111,7 +107,9 @@ func expectLinkVariables(g Gomega, env *containerEnv, prefix string, svc *corev1
 			want[prefix+"_PORT"] = url
 		}
 		for name, value := range want {
-			env.expectVariable(g, prefix, name, value, "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
+			if !env.isSetByAdmission(name) {
+				g.Expect(env.variablesWithPrefix(prefix)).To(HaveKeyWithValue(name, value), "link variables for port %s/%s of Service %s", number, protocol, svc.Name)
+			}
 		}
 	}
 }
