@@ -59,7 +59,8 @@ var namespacedPathPattern = regexp.MustCompile(`/namespaces(?:/([^/]+)(?:/([^/]+
 
 // RoundTrip implements http.RoundTripper.
 func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.Method == http.MethodGet || request.Method == http.MethodHead || request.URL.Query().Has("dryRun") {
+	isDryRun := request.URL.Query().Has("dryRun") && request.Method != http.MethodDelete // a DELETE with a body ignores the parameter
+	if request.Method == http.MethodGet || request.Method == http.MethodHead || isDryRun {
 		return g.Next.RoundTrip(request)
 	}
 	var body []byte

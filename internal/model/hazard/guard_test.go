@@ -58,6 +58,7 @@ func TestGuardStoresOnlyOrdinaryObjects(t *testing.T) {
 		{"POST", "/api/v1/namespaces/own/configmaps", `{}`, "configmaps"},
 		{"PATCH", "/api/v1/nodes/a", `{}`, "outside its own namespaces"},
 		{"DELETE", "/api/v1/namespaces/kube-system/services/kube-dns", `{}`, "outside its own namespaces"},
+		{"DELETE", "/api/v1/namespaces/kube-system/services/kube-dns?dryRun=All", `{}`, "outside its own namespaces"},
 	} {
 		server := &echoServer{}
 		reason := sendThroughGuard(&Guard{Next: server, DryRun: true}, c.method, c.target, c.body)

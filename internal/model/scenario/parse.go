@@ -79,8 +79,8 @@ func (s *State) validateSlices() error {
 			return fmt.Errorf("slice %d: it needs a unique id, a service below %d and the family 4 or 6", slice.ID, MaxServices)
 		}
 		for _, e := range slice.Endpoints {
-			if !inRange(AllPods, e.Pod) || !inRange(Nodes, slices.Concat(e.Zones, e.Nodes)...) || slice.inHostNetwork() && e.Pod < Backends {
-				return fmt.Errorf("slice %d: pods must be below %d and of one kind, and hints below %d", slice.ID, AllPods, Nodes)
+			if !inRange(AllPods, e.Pod) || !inRange(Elsewhere+1, slices.Concat(e.Zones, e.Nodes)...) || slice.inHostNetwork() && e.Pod < Backends {
+				return fmt.Errorf("slice %d: pods must be below %d and of one kind, and hints at most %d", slice.ID, AllPods, Elsewhere)
 			}
 		}
 	}

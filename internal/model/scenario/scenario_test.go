@@ -43,6 +43,7 @@ func TestInvalidInputIsNamed(t *testing.T) {
 		{`"external":[0]`, `"external":[7]`, "external addresses must be below 4"},
 		{`"service":0,"family":4`, `"service":3,"family":4`, "slice 0"},
 		{`"pod":1`, `"address":8`, "pods must be below 8"},
+		{`"zones":[1]`, `"zones":[4]`, "hints at most 3"},
 		{`"node":0`, `"node":3`, "no such client or address"},
 		{`"node":0`, `"former":true`, "state 0: probe"},
 		{`"probes"`, `"questions":[{"type":"PTR","of":"endpoint","family":5}],"probes"`, "no such name or address"},
@@ -51,6 +52,13 @@ func TestInvalidInputIsNamed(t *testing.T) {
 		if _, err := Parse([]byte(strings.Replace(updateScenarioJSON, bad.from, bad.to, 1))); err == nil || !strings.Contains(err.Error(), bad.want) {
 			t.Errorf("%s: %v, want %s", bad.to, err, bad.want)
 		}
+	}
+}
+
+func TestAHintMayNameAZoneThatDoesNotExist(t *testing.T) {
+	s := mustParse(t, strings.Replace(updateScenarioJSON, `"zones":[1]`, `"zones":[3]`, 1))
+	if got := s.States[0].Slices[0].Endpoints[1].Zones[0]; got != Elsewhere {
+		t.Errorf("zone %d, want %d", got, Elsewhere)
 	}
 }
 

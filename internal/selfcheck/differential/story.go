@@ -318,12 +318,12 @@ func (t generator) randomPatch(path string, query url.Values, object map[string]
 	}
 	delete(object, "apiVersion")
 	delete(object, "kind")
-	for key := range object {
+	for _, key := range sortedKeys(object) {
 		fields, ok := object[key].(map[string]any)
 		if !ok {
 			continue
 		}
-		for field := range fields {
+		for _, field := range sortedKeys(fields) {
 			switch {
 			case t.oneIn(2):
 				delete(fields, field)

@@ -3,7 +3,9 @@ package differential
 import (
 	"context"
 	"encoding/json"
+	"math/rand/v2"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -54,6 +56,14 @@ func compareSequences(t *testing.T, inputs int, faults ...string) (found []rando
 		}
 	}
 	return found, tally
+}
+
+func TestASeedAlwaysGivesTheSameSequence(t *testing.T) {
+	for seed := range uint64(50) {
+		if a, b := RandomStory(rand.New(rand.NewPCG(seed, 0))), RandomStory(rand.New(rand.NewPCG(seed, 0))); !reflect.DeepEqual(a, b) {
+			t.Fatalf("seed %d gave\n%v\nand\n%v", seed, a, b)
+		}
+	}
 }
 
 func TestTheReferenceTellsTheSameStories(t *testing.T) {

@@ -148,12 +148,12 @@ func (e networkError) Error() string { return "network: " + e.errno.Error() }
 var errNoResponse = errors.New("no answer")
 
 // openBoundSocket creates a socket in the namespace and binds it to source. The kernel fills in a zero port or address.
-func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (fd int, err error) {
+func openBoundSocket(in Namespace, probe *candidate.Probe, source, to netip.AddrPort) (_ int, err error) {
 	family, protocol := unix.AF_INET, probe.Protocol
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
 	}
-	fd = -1
+	fd := -1
 	if err := in.do(func() (err error) { fd, err = newSocket(family, protocol); return err }); err != nil {
 		if fd >= 0 {
 			unix.Close(fd)
