@@ -1,5 +1,5 @@
-// Package conformance embeds the source of the agent. It is in the module's root because only a package there can embed go.mod.
-// The library is in the packages under framework.
+// Package conformance embeds the source of the agent, the program that runs in test pods. It is in the module's root because only a package there can embed
+// go.mod. The library is in the packages under framework.
 package conformance
 
 import "embed"

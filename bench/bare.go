@@ -192,8 +192,8 @@ func requestKind(verb string, code int) string {
 	return verb
 }
 
-// bareRequests is how many requests of each kind the bare client sends, and bareClients is how many it sends concurrently. That many Services fill a /20
-// Service CIDR, as the checks that send the most requests do.
+// bareRequests is how many requests of each kind the bare client sends, and bareClients is how many it sends concurrently. 4000 Services nearly fill a /20
+// Service CIDR, which matches the load of the checks that send the most requests.
 const bareRequests, bareClients = 4000, 4
 
 // measureBareClient starts an API server. It returns the CPU seconds that one request of each kind costs, and the CPU seconds of the startup.

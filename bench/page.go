@@ -72,7 +72,7 @@ var pageTemplate = template.Must(template.New("performance").Funcs(template.Func
 	},
 	"consistent": func(ms []Measurement) (out []Measurement) {
 		for _, m := range ms {
-			if m.Changes > 0 && m.Name != "reference" { // the reference runs on a virtual clock, so its times are not real
+			if m.Changes > 0 && m.Name != "reference" { // the simulated reference implementation has a virtual clock, so its times are not real
 				out = append(out, m)
 			}
 		}

@@ -120,7 +120,6 @@ func coldBuildCommand(dir string, args []string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// measure runs the case count times.
 func (c *Case) measure(bin string, count int, out io.Writer) (*Measurement, error) {
 	m := &Measurement{Name: c.Name, Command: c.command(), Date: time.Now().UTC().Truncate(time.Second), N: count, Busy: measureUtilization()}
 	dir, err := os.MkdirTemp("", "bench-")

@@ -1,5 +1,5 @@
 // Command conformance-agent is the standalone agent that runs in the pods of traffic checks. The conformance binary
-// embeds it, and offers the same as `conformance agent`.
+// embeds it, and can also act as the agent itself, with `conformance agent`.
 package main
 
 import (

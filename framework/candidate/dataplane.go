@@ -19,7 +19,7 @@ type DataPlaneRequest struct {
 	// Backends is the maximum number of pods that the check runs on one node at a time, not counting shared client pods. Zero
 	// means UsualBackends. On a cluster, the request blocks until the nodes have room for that many pods.
 	Backends int `json:"backends,omitempty"`
-	// OwnNodes is the maximum number of nodes that the check will add with NodeOwner.AddNode, so that enough spare nodes can be reserved.
+	// OwnNodes is the maximum number of nodes that the check will add with NodeOwner.AddNode, so that they can be reserved in advance.
 	OwnNodes int `json:"ownNodes,omitempty"`
 	// LoadBalancers is how many load balancers the check needs at a time. The request blocks while MaxLoadBalancers would be exceeded.
 	LoadBalancers int `json:"loadBalancers,omitempty"`
@@ -39,7 +39,7 @@ type NamespaceLender interface {
 type DataPlane interface {
 	ControlPlane
 	// Nodes returns the nodes that checks share. There are at least three, unless Description.Lacks says otherwise, and
-	// they do not change during the lease. The reference and the lab spread them over two zones.
+	// they do not change during the lease. The simulated (reference) and lab environments spread them over two zones.
 	Nodes() []Node
 	// ExternalAddresses returns IPs that only this check may use as external or load balancer IPs, at least four of
 	// each IP family of the data plane. An external client routes them to its gateway node.
@@ -114,10 +114,10 @@ type Pod struct {
 	ClientOnly bool `json:"clientOnly,omitempty"`
 	// HostNetwork pods have the addresses of their node.
 	HostNetwork bool `json:"hostNetwork,omitempty"`
-	// Narrow puts the pod behind a link with an MTU of NarrowMTU (capability narrow-links).
+	// Narrow puts the pod behind a link with a reduced MTU, NarrowMTU. It needs the capability narrow-links.
 	Narrow bool `json:"narrow,omitempty"`
 	// Outside starts the backend outside the cluster, without a Pod object or labels (capability outside-backends).
-	// It runs on the external client whose gateway is Node, at the address with the index OutsideBackend.
+	// It runs on the external machine whose gateway is Node, and listens on that machine's address number OutsideBackend.
 	Outside bool `json:"outside,omitempty"`
 	// Hostname and Subdomain set the fields of the same names in the pod's spec.
 	Hostname  string `json:"hostname,omitempty"`
@@ -163,7 +163,7 @@ const (
 	OutsideBackend = ClientAddresses - 2
 )
 
-// NarrowMTU is the MTU of a narrow link. Other links have 1500.
+// NarrowMTU is the reduced MTU of the links that Pod.Narrow and NarrowAddress select. Other links have an MTU of 1500.
 const NarrowMTU = 1300
 
 func (c Client) String() string {
@@ -201,7 +201,7 @@ type Probe struct {
 	// Reversed sends the fragments of each datagram in reverse order (with UDP and Payload), as a network that reorders
 	// packets might. The fragments of the reply are not reordered.
 	Reversed bool `json:"reversed,omitempty"`
-	// Wire selects an extra exchange to run after each successful request. The exchange waits for lost packets to be
+	// Wire selects an extra packet-level test, such as a TCP half-close, to run after each successful request. That test waits for lost packets to be
 	// resent, regardless of Timeout. Wire cannot be combined with Connection, Unconnected, Path or Payload.
 	Wire Wire `json:"wire,omitempty"`
 	// Interval is the time from one request to the next. Zero sends each as soon as the previous one has ended.
@@ -258,12 +258,12 @@ type Outcome struct {
 	HTTP *HTTPAnswer `json:"http,omitempty"`
 	// Payload is how many bytes made the round trip unchanged.
 	Payload int `json:"payload,omitempty"`
-	// Wire is set to Probe.Wire if that extra exchange was attempted. Mishap describes how the exchange failed, and is empty if it succeeded.
+	// Wire is the extra packet-level test (Probe.Wire) that was attempted, if any. Mishap describes how that test failed, and is empty if it passed.
 	Wire   Wire   `json:"wire,omitempty"`
 	Mishap string `json:"mishap,omitempty"`
-	// Unfragmented means that the Fragments exchange sent each datagram in one packet, because the client's MTU was high enough for that.
+	// Unfragmented means that the fragmentation test (Fragments) sent each datagram in one packet, because the client's MTU was too high.
 	Unfragmented bool `json:"unfragmented,omitempty"`
-	// Start is when the request was sent, and Duration is how long it took, both on the candidate's clock.
+	// Start is when the request was sent, and Duration is how long it took, both on the implementation's clock, which may be virtual.
 	Start    time.Time     `json:"start"`
 	Duration time.Duration `json:"duration"`
 	// Repeated is how many times the kernel retransmitted the SYN. It reveals that packets were dropped even if the request succeeded.
@@ -282,11 +282,11 @@ type HTTPAnswer struct {
 }
 
 // ProxyConfiguration holds the settings of a node's service proxy that checks vary. The zero value is the configuration
-// of the shared nodes. Each tier translates it into the form that its proxy reads.
+// of the shared nodes. Each test environment (tier) translates it into the form that its proxy reads.
 type ProxyConfiguration struct {
 	// Mode is iptables, nftables or ipvs. Empty means the mode of the shared nodes.
 	Mode string `json:"mode,omitempty"`
-	// MinSyncPeriod and SyncPeriod are durations such as "1s" or "0s". Empty means the tier's setting, and "default" the proxy's default.
+	// MinSyncPeriod and SyncPeriod are durations such as "1s" or "0s". Empty means the test environment's setting, and "default" the proxy's default.
 	MinSyncPeriod string `json:"minSyncPeriod,omitempty"`
 	SyncPeriod    string `json:"syncPeriod,omitempty"`
 	// Scheduler is the IPVS scheduler.
@@ -347,7 +347,7 @@ const (
 	// Reconnect ends CutOff and Disconnect.
 	Reconnect Interference = "reconnect to the API server"
 	// RemoveSecondaryAddresses takes Node.SecondaryAddresses off the node's interface, and AddSecondaryAddresses puts them back.
-	// They need the capability pod-objects, which means that no kubelet runs on the node.
+	// They work only on nodes without a kubelet (capability pod-objects).
 	RemoveSecondaryAddresses Interference = "remove secondary addresses"
 	AddSecondaryAddresses    Interference = "add secondary addresses"
 	// AddNeighbours adds another program's rules to every packet filter of the node: tables, chains, sets, maps, a
@@ -355,7 +355,7 @@ const (
 	AddNeighbours Interference = "add neighbours"
 )
 
-// NeighbourPorts are the ports that the rules of AddNeighbours refuse: the first is in a set, the second in a rule with a comment.
+// NeighbourPorts are the TCP ports that the third-party firewall rules of AddNeighbours refuse: the first via a set, the second in a commented rule.
 var NeighbourPorts = [2]int{7101, 7102}
 
 // TwinAddress returns the address in the otherwise unused 198.19.0.0/16 that has the same last two bytes as a.

@@ -10,7 +10,7 @@ import (
 // nodePortControlCount is how many ports NodePortControls probes. One is not enough, because a Service may be using it.
 const nodePortControlCount = 4
 
-// NodePortControls returns probes to the highest ports of the node port range on the given node. If any is refused, the
+// NodePortControls returns firewall test probes to the highest ports of the node port range on the given node. If any is refused, the
 // packet reached the node, so no firewall blocks the client from node ports. This works whatever the service proxy does.
 func NodePortControls(from Client, node netip.Addr, lastNodePort int, timeout time.Duration) []Probe {
 	probes := make([]Probe, nodePortControlCount)

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 )
 
-// ExternalAddresses allocates the addresses that DataPlane.ExternalAddresses returns, on every tier. They come from the ranges for
+// ExternalAddresses allocates the addresses that DataPlane.ExternalAddresses returns, in every environment. They come from the ranges for
 // benchmarks and documentation (RFC 2544, RFC 3849), so no real host has them. The zero value is ready, and safe for concurrent use.
 type ExternalAddresses struct {
 	shard     Shard
@@ -27,8 +27,8 @@ func (e *ExternalAddresses) Among(s Shard) {
 
 var externalRanges = []netip.Prefix{netip.MustParsePrefix("198.19.0.0/16"), netip.MustParsePrefix("2001:db8:51::/112")}
 
-// Witness returns an IPv4 or IPv6 address in the external ranges that Take never returns. Nodes that are created for a run have it
-// as a local address, so an external client that gets no response from it cannot reach the nodes at all (Description.Witnesses).
+// Witness returns an address for testing the route to external IPs. It is in the external ranges, but Take never returns it. Nodes that are created for a run
+// have it as a local address, so an external client that gets no response from it cannot reach the nodes at all (Description.Witnesses).
 func Witness(ipv6 bool) netip.Addr {
 	if ipv6 {
 		return netip.MustParseAddr("2001:db8:51::ffff")
@@ -41,7 +41,7 @@ func IsExternal(a netip.Addr) bool {
 	return slices.ContainsFunc(externalRanges, func(r netip.Prefix) bool { return r.Contains(a) })
 }
 
-// externalPerLease is how many addresses of each IP family a lease gets: enough for 24 generated scenarios at a time.
+// externalPerLease is how many addresses of each IP family one check gets: enough for a generated check to test 24 scenarios at once.
 const externalPerLease = 96
 
 // Take returns the addresses for one lease, of both IP families.

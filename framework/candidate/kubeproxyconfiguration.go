@@ -103,8 +103,8 @@ func (p *KubeProxyConfiguration) DeclarationsOf(mode, version string) map[spec.D
 	return d
 }
 
-// listsLoopbackExplicitly reports whether nodePortAddresses includes 127.0.0.1 other than by covering all addresses, as nftables
-// mode requires (ContainsExplicitLoopback in pkg/proxy/util/nodeport_addresses.go, v1.38.0-rc.0).
+// listsLoopbackExplicitly reports whether nodePortAddresses has a range other than 0.0.0.0/0 that includes 127.0.0.1. Only then can nftables mode serve node
+// ports on loopback (ContainsExplicitLoopback in pkg/proxy/util/nodeport_addresses.go, v1.38.0-rc.0).
 func (p *KubeProxyConfiguration) listsLoopbackExplicitly() bool {
 	return slices.ContainsFunc(NodePortCIDRs(p.NodePortAddresses), func(cidr netip.Prefix) bool {
 		return cidr.Bits() > 0 && cidr.Contains(netip.AddrFrom4([4]byte{127, 0, 0, 1}))

@@ -10,8 +10,8 @@ type ServerOwner interface {
 	// Restart kills the API server and starts it again on the same storage. It returns once Services can be created, which can be after
 	// the server reports ready. If serviceCIDRs are given, they replace the previous ones. It needs the capability restart-control-plane.
 	Restart(ctx context.Context, serviceCIDRs ...netip.Prefix) error
-	// AnotherServer starts a server on the same storage and ranges, with the given Kubernetes feature gates, until the lease ends. It returns
-	// once that server can create Services. It needs an exclusive lease and the capability several-api-servers.
+	// AnotherServer starts a server on the same storage and ranges, with the given Kubernetes feature gates, until the check ends. It returns
+	// once that server can create Services. It needs exclusive use of the control plane and the capability several-api-servers.
 	AnotherServer(ctx context.Context, gates map[string]bool) (Access, error)
 }
 
@@ -49,7 +49,7 @@ func OwnControllers(plane DataPlane) (ControllerOwner, error) {
 	return nil, UnavailableHere("--tier lab or kind", "checks cannot stop these controllers")
 }
 
-// OwnServer returns the lease as a ServerOwner, or an *UnavailableError if it lacks that interface.
+// OwnServer returns the leased control plane as a ServerOwner, or an *UnavailableError if it lacks that interface.
 func OwnServer(lease ControlPlane) (ServerOwner, error) {
 	if o, ok := lease.(ServerOwner); ok {
 		return o, nil

@@ -88,7 +88,7 @@ func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *c
 
 func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, what *candidate.Description) (found *candidate.Admission, accepted []string, _ error) {
 	found = &candidate.Admission{}
-	if what.Admission != nil { // keep the restrictions that the candidate's description already lists
+	if what.Admission != nil { // keep the restrictions that are already known
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
 	for _, t := range admissionTrialServices() {

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// noteCases records the cases of an assertion that is about to fail. If several assertions fail, only the first is kept, as in Ginkgo.
+// noteCases records the expected and observed values of an assertion that is about to fail. If several assertions fail, only the first is kept, as in Ginkgo.
 func noteCases(cases ...verdict.Case) {
 	note(func(l *ledger) {
 		if l.cases == nil {
@@ -55,7 +55,7 @@ func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any)
 	return a
 }
 
-// recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. A pass formats nothing.
+// recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. On success it formats nothing.
 type recordingAssertion struct {
 	g       *recordingGomega
 	offset  int

@@ -18,26 +18,26 @@ type casePoller struct {
 	cases     []Case
 	probes    []candidate.Probe // one for each case
 	timeLimit time.Duration
-	// A scout is a single request that is sent before a case's full sample. scoutTimeout is the timeout of the next scouts, and
-	// timedOutScouts holds the outcomes of the latest scouts that timed out, keyed by case index.
+	// A precheck is one quick request that is sent before the rest of a case's requests. scoutTimeout is the timeout of the next prechecks, and timedOutScouts
+	// holds the outcomes of the latest prechecks that timed out, keyed by case index.
 	scoutTimeout   time.Duration
 	timedOutScouts map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
-	// stages holds the stage that each case has reached. It is nil unless there are more than manyCasesThreshold cases.
+	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil for up to manyCasesThreshold cases.
 	stages []pollStage
 	// isAnyNodeLagging cheaply tests whether a node has yet to apply the change. It is nil if all cases must be sent to find out.
 	isAnyNodeLagging func() bool
 	// elapsed is how long the wait had lasted when the current poll began. hasTestedFirewall limits the early firewall test to one per wait.
 	elapsed           time.Duration
 	hasTestedFirewall bool
-	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll with full samples.
+	// sent and outcomes are the cases and results to report if the wait ends now. fullOutcomes is from the last poll that went beyond prechecks.
 	sent                   []Case
 	outcomes, fullOutcomes [][]candidate.Outcome
 }
 
 // manyCasesThreshold is the number of cases above which a busy machine delays some request in every poll, so that the cases may
-// never all pass in the same poll. Each case then advances through the pollStages independently.
+// never all pass in the same poll. Each case's progress (its pollStage) is then tracked separately.
 const manyCasesThreshold = 100
 
 type pollStage int
@@ -135,9 +135,9 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 			return false
 		}
 	}
-	// A scout (a case's single advance request) has a short timeout, so its timeout counts only if the previous scout timed out too.
+	// A precheck (a case's single first request) has a short timeout, so a timeout counts only if the case's previous precheck timed out too.
 	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutScouts[i] == nil })
-	if p.stages != nil && len(silent) > 0 { // with this many cases, the scouts themselves can overflow the socket buffer of a busy backend, so resend the lost ones
+	if p.stages != nil && len(silent) > 0 { // so many prechecks can overflow a busy backend's socket buffer, so resend the lost ones
 		again := make([][]candidate.Outcome, len(p.cases))
 		for i := range silent {
 			again[i] = silent[i]
@@ -159,7 +159,7 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
 	p.fullOutcomes = p.outcomes
 	p.advanceStage(stageSampled, p.casesBeforeStage(stageSampled), unmet)
-	for _, i := range unmet { // failed cases need a larger sample to confirm; slow ones (Interval, Payload, Wire) only after a failed confirmation
+	for _, i := range unmet { // a case that failed may later pass by luck, so confirm it with more requests, unless it is slow or needs no answer
 		c := &p.cases[i]
 		p.mayPassByChance[i] = p.mayPassByChance[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
 	}
@@ -191,8 +191,8 @@ func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	return true
 }
 
-// newTimeoutExtender returns the function to call when the time limit expires. That function sends control requests to rule out a
-// broken environment, and returns extra time if a proxy is still starting or is short of CPU.
+// newTimeoutExtender returns the function to call when the time limit expires. That function sends requests that bypass Services to rule out a broken network,
+// and returns extra time if a proxy is still starting or is short of CPU.
 func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(time.Duration) time.Duration {
 	var forStartup time.Duration
 	done := p.timeLimit == 0 || p.virtual // on a virtual clock, no node can be slow
@@ -227,7 +227,7 @@ func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []i
 		return known
 	})
 	p.isAnyNodeLagging = nil
-	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a timeline needs every case in every poll
+	if len(unmet) > 0 && len(unmet) < len(p.cases) && p.recorder == nil { // a traffic timeline (recorder) needs every case in every poll
 		p.isAnyNodeLagging = func() bool { unmet = stillUnmet(unmet); return len(unmet) > 0 }
 	}
 }
@@ -253,7 +253,7 @@ func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[in
 		i := cases[k]
 		still, ok := p.cases[i].Want.recheckExpectation()
 		switch {
-		case ok && still.Met(os): // the scout passed; even a timeout can pass, such as on the former address of a load balancer
+		case ok && still.Met(os): // passed; some cases accept even a timeout, such as on a load balancer's former address
 		case os[0].Result == candidate.Dropped:
 			silent[i], unmet = os, append(unmet, i)
 		case ok:

@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// bandInvariant verifies that the server allocates cluster IPs and node ports from the upper band of their range while that band has room. It counts
+// bandInvariant verifies that dynamic cluster IPs and node ports come from the upper (dynamic) band of their range while that band has room. It counts
 // every value that might be in use as taken, so it cannot verify the last few values. Checks that fill a band cover those.
 type bandInvariant struct {
 	cp    *ControlPlane
@@ -115,8 +115,8 @@ func (b *bandInvariant) upperBandHasRoom(p *bandedPool) bool {
 	return p.upperBandSize-len(p.takenValues)-int(b.maxPendingAllocations.Load()) > headroom
 }
 
-// markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. With a
-// correct server, it is called only once an upper band is nearly full.
+// markClusterValuesTaken marks the values of all Services and IPAddress objects as taken, and reports whether it could list them. Listing is rare: it follows a
+// lower-band allocation, which a correct server makes only when the upper band is full.
 func (b *bandInvariant) markClusterValuesTaken(ctx context.Context) bool {
 	services, err := b.cp.client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

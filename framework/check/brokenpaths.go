@@ -55,7 +55,7 @@ func (n *Network) noteNonFirstPorts(svc *corev1.Service) {
 
 // requirement returns the requirement that promises that the path works.
 func (p trafficPath) requirement() spec.ID {
-	// If a pod fails on a port other than the Service's first, do not blame the optional path: that may be the only sign that the proxy mixes up ports.
+	// Blame a path that is optional to serve, unless a pod failed on a Service's non-first port: that may be the only sign that the proxy mixes up ports.
 	if id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]; optional && (p.client == "host" || !p.isNonFirstPort) {
 		return id
 	}
@@ -206,7 +206,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 		}
 		n.notePathWorks(&cases[i], false)
 		table, lines, recorded := n.describeCases(what, bound/4, relapses, unmet, seen)
-		if len(pods) > 1 { // report the original case, because an expectations file may describe it
+		if len(pods) > 1 { // report the original case, because a user's known deviation may be written to match it
 			table, lines, recorded = n.describeCases(step, within, 0, cases[i:i+1], outcomes[i:i+1])
 		}
 		recordFailureAndContinue(Finding{

@@ -37,7 +37,7 @@ func (s *Setup) claim() *verdict.Claim {
 	return &verdict.Claim{Profiles: placeholderIfEmpty(s.Profiles), Features: placeholderIfEmpty(s.Features), Unserved: s.ignored}
 }
 
-// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. An empty list means "none" in a Setup, but would mean "all" in a Claim.
+// placeholderIfEmpty turns an empty non-nil list into ["nothing"]. An empty list means "none" in a Setup, but would mean "all" in a verdict.Claim.
 func placeholderIfEmpty[T ~string](list []T) []T {
 	if list != nil && len(list) == 0 {
 		return []T{"nothing"}
@@ -62,7 +62,7 @@ func (cp *ControlPlane) MayUse(options ...ServiceOption) bool {
 	return !slices.ContainsFunc(featuresOf("", encode(Service("trial", options...)), nil), func(f string) bool { return !usable(f) })
 }
 
-// ClaimsByName reports whether the implementation explicitly lists profile p in its claim.
+// ClaimsByName reports whether the implementation explicitly lists profile p (a named set of requirements) among those it supports.
 func ClaimsByName(p spec.Profile) bool { return slices.Contains(setup.Profiles, p) }
 
 var featureUsesLock sync.Mutex
@@ -217,7 +217,7 @@ func (n *Network) unclaimedPrerequisite(c *Case) string {
 		return n.featuresOfCase(c)[i]
 	}
 	switch {
-	case n.isPodAddress(c.To): // the declarations below apply only to Services
+	case n.isPodAddress(c.To): // host access and hairpin support, tested below, matter only for Services
 		return ""
 	case c.From.Node != "" && !n.isHTTPRequestToNode(c) && n.Declared(spec.HostAccess) != "served":
 		return string(spec.HostAccess)
@@ -325,8 +325,8 @@ func (n *Network) declaresHairpinFor(a netip.Addr) bool {
 	return served == "every-address" || served == "cluster-ip" && virtual
 }
 
-// Watcher returns a client for observing whether a node has applied a change. It normally returns the given client. If that is a host-network
-// client, and those are not served or not allowed, it returns a client pod on the same node. The check may already be using that pod.
+// Watcher returns a client for observing whether a node has applied a change. It normally returns the given client. If that is a host-network client, which the
+// proxy does not serve or the cluster forbids, it returns a client pod on the same node. The check may already be using that pod.
 func (n *Network) Watcher(ctx context.Context, client candidate.Client) candidate.Client {
 	ginkgo.GinkgoHelper()
 	if client.Node == "" || n.Declared(spec.HostAccess) == "served" && !admission().Restricts(candidate.NoHostNetwork) {

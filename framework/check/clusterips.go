@@ -14,7 +14,7 @@ import (
 )
 
 // FreeClusterIPs returns n free addresses of the given family, which the check may request, release and request again. They
-// come from this worker process's share of the lower band of the Service CIDR, from which neither the server nor another check
+// come from this worker process's share of the Service CIDR's lower (static) band, from which neither the server nor another check
 // allocates. A check never gets the same address twice. Once the share is used up, the addresses come from RandomClusterIP.
 func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFamily, n int) (free []netip.Addr) {
 	ginkgo.GinkgoHelper()
@@ -36,7 +36,7 @@ func (cp *ControlPlane) FreeClusterIPs(ctx context.Context, family corev1.IPFami
 	return free
 }
 
-// workerClusterIPs returns this worker's share of the lower band. Addresses that earlier checks used come last, because a server or proxy
+// workerClusterIPs returns this worker process's share of the CIDR's static band. Addresses that earlier checks used come last, because a server or proxy
 // may still be releasing them. The first, tenth and last address of the band are left out, because some checks request exactly those.
 func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 	b := BandsOf(cidr)
@@ -55,7 +55,7 @@ func (cp *ControlPlane) workerClusterIPs(cidr netip.Prefix) []netip.Addr {
 	return append(fresh, reused...)
 }
 
-// RandomClusterIP returns a random address of the upper band, without asking the server. Another Service may have it or
+// RandomClusterIP returns a random address of the Service CIDR's dynamic band, without asking the server. Another Service may have it or
 // get it at any time. It suits checks that need many addresses or may leak them, and that tolerate a rejection.
 func (cp *ControlPlane) RandomClusterIP(family corev1.IPFamily) netip.Addr {
 	ginkgo.GinkgoHelper()

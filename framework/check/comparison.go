@@ -17,8 +17,6 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file derives the expected and observed text of a failure from the fields of a Gomega matcher.
-
 // describeMismatch describes a failed assertion on actual. want is true for To(m) and false for NotTo(m). If the matcher looks
 // at a single field, that field becomes the Subject of the result.
 func describeMismatch(actual any, m types.GomegaMatcher, want bool) (c verdict.Case) {

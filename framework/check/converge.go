@@ -12,15 +12,13 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// This file connects package wait to the candidate's clock and to Gomega.
-
 const (
 	pollInterval = 20 * time.Millisecond
 	// simulatedConvergeLimit is the most real time that Converge waits for a simulated implementation, which applies changes at once.
 	simulatedConvergeLimit = 2 * time.Second
 )
 
-// clock returns the candidate's clock, and a function that releases it.
+// clock returns the clock of the implementation under test, which may be virtual, and a function that releases it.
 func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	sleep := func(d time.Duration) {
 		Must(n.plane.Pass(ctx, d))
@@ -34,7 +32,7 @@ func (n *Network) clock(ctx context.Context) (wait.Clock, func()) {
 	return watch, watch.Stop
 }
 
-// Now returns the time on the candidate's clock, which may be virtual. Only the difference between two results is meaningful.
+// Now returns the time on the implementation's clock, which may be virtual. Only the difference between two results is meaningful.
 func (n *Network) Now() time.Time {
 	if n.virtual {
 		return time.Unix(0, n.virtualElapsed.Load())
@@ -49,7 +47,7 @@ func (n *Network) waitUntil(ctx context.Context, w wait.Wait, sample func() bool
 	return w.Until(clock, func(bool) bool { return sample() })
 }
 
-// Poll reports whether a condition becomes true in time. The limit is on the candidate's clock, and is multiplied by
+// Poll reports whether a condition becomes true in time. The limit is on the implementation's clock, and is multiplied by
 // the timeout factor (candidate.Description.Patience). Poll asserts nothing.
 func (n *Network) Poll(ctx context.Context, within time.Duration, condition func() bool) bool {
 	return n.waitUntil(ctx, wait.Wait{Limit: Bounded(n.Patiently(within))}, condition).Met
@@ -107,7 +105,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 	})
 	defer watch.Stop()
 	g := gomega.NewGomega(func(message string, _ ...int) { unmet = message })
-	// w.Until does the polling. Gomega's Eventually makes a single attempt, and is used only because expectations files match its message format.
+	// w.Until does the polling. Eventually makes a single attempt, and is used only because users' known-deviations files match its message format.
 	r := w.Until(watch, func(bool) bool {
 		return g.Eventually(attempt).WithTimeout(0).WithPolling(time.Hour).Should(gomega.Succeed(), "%s: not met within %s", what, limit)
 	})

@@ -39,6 +39,7 @@ func (t exposureTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return response, err
 }
 
+// disturbance describes any outside interference with the check, such as an API server outage or a deleted namespace, or returns "".
 func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	lease, ok := cp.lease.(candidate.Disturbable)
 	if !ok || ended() {
@@ -46,11 +47,11 @@ func (cp *ControlPlane) disturbance(use candidate.Use) string {
 	}
 	ctx, end := endingWithRun(context.Background())
 	defer end()
-	evidence, _ := lease.Disturbance(ctx, use) // without evidence, the result stands
+	evidence, _ := lease.Disturbance(ctx, use) // on an error, assume no interference, so the check's result stands
 	return evidence
 }
 
-// leaseUsage summarizes how the check has used its lease so far.
+// leaseUsage returns which outside interference could have affected the check so far: an API server outage, or the deletion of its namespaces.
 func (cp *ControlPlane) leaseUsage(failed bool) candidate.Use {
 	use := candidate.Use{Failed: failed, Outage: cp.exposure.mayHaveHitOutage.Load() || failed && cp.traffic}
 	cp.mu.Lock()
@@ -118,7 +119,7 @@ func (c candidateWithFewerNodes) Describe() candidate.Description {
 	return what
 }
 
-// limitNodes hides the capabilities that need more nodes than plane has, until the check ends. It returns the candidate's new description.
+// limitNodes hides the capabilities that need more nodes than plane has, until the check ends. It returns the reduced description.
 func limitNodes(plane candidate.DataPlane) candidate.Description {
 	if whole, n := setup.Candidate, len(plane.Nodes()); n < 3 {
 		setup.Candidate = candidateWithFewerNodes{whole, n}

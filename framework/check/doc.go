@@ -52,6 +52,6 @@
 // [All] lists the declarations. Package runner configures a run with a [Setup], whose [Sink] receives each [Result]. Package report
 // turns the results into verdicts and an exit code.
 //
-// To read the implementation, start with declare.go and run.go. A traffic assertion then passes through paths.go, expect.go,
+// To read the implementation, start with declare.go and run.go. A traffic assertion then goes through paths.go, expect.go,
 // ledger.go and outcomes.go. docs/contributing/write-a-check.md is a step-by-step guide.
 package check

@@ -11,7 +11,7 @@ import (
 // LoadBalancers declares that the check has at most n Services at a time for which the implementation provisions a real load balancer.
 func LoadBalancers(n int) Option { return func(d *Declaration) { d.loadBalancers = n } }
 
-// LoadBalancersOn returns how many load balancers the check requests at a time from a candidate.
+// LoadBalancersOn returns how many load balancers the check requests at a time from the described implementation.
 func (d *Declaration) LoadBalancersOn(what *candidate.Description) int {
 	provider := what.Declarations[spec.LoadBalancers]
 	if d.loadBalancers == 0 || what.Careful || provider == "none" || provider == "" && d.Traffic && testsFeature(d, spec.FeatureLoadBalancer) {

@@ -35,7 +35,7 @@ type Case struct {
 	Reversed   bool
 	Rate       int
 	Wire       candidate.Wire
-	// Aside marks a helper case that tests no requirement, such as one that waits for the nodes to catch up. The timeline omits it.
+	// Aside marks a helper case that tests no requirement, such as one that waits for the nodes to catch up. The report's traffic timeline omits it.
 	Aside bool
 	// Unconnected sends UDP from a socket that is never connected; see candidate.Probe.
 	Unconnected bool
@@ -44,9 +44,9 @@ type Case struct {
 	// Essential marks a case that the requirement cannot be tested without. Decides, if set, is the requirement that the case tests; see About.
 	Essential bool
 	Decides   spec.ID
-	// Circumstances are extra settings, not visible in any API object, that known deviations can match. Their Go type is not a stable API.
+	// Circumstances are conditions of the test that no API object shows. Known deviations can match them. Their Go type is not a stable API.
 	Circumstances bug.Settings
-	// superseded, if set, is called between polls. If it returns true, the wait ends without a result; see ExpectAtPublished.
+	// superseded, if set, reports between polls whether the destination has been replaced, which ends the wait without a result (ExpectAtPublished).
 	superseded func() bool
 }
 
@@ -98,7 +98,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return n.ExpectWithin(ctx, what, within, cases...)
 	}
 	within, relapses := waited.Limit, waited.Relapses
-	if outcomes == nil && len(s.cases) > 0 { // Case.superseded ended the wait
+	if outcomes == nil && len(s.cases) > 0 { // the destination was replaced during the wait (Case.superseded)
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
@@ -152,7 +152,7 @@ func (n *Network) Send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	return outcomes
 }
 
-// send is like Send, but does not record the probes in the timeline. It is used for control requests.
+// send is like Send, but does not record the probes in the timeline. It is for helper requests, such as connectivity tests.
 func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if n.timeoutFactor > 1 {

@@ -48,14 +48,14 @@ func (j *journal) follow(e *entry) {
 	}
 }
 
-// FactsOf returns the facts of a failed case. The parameter observed is a kind of wrong result, such as bug.NoAnswer. Facts is not a stable API.
+// FactsOf describes a failed case for matching known deviations. observed is the kind of wrong result, such as bug.NoAnswer. Facts is not a stable API.
 func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 	f := n.trafficFacts(&c, nil)
 	f.Observed = observed
 	return f
 }
 
-// trafficFacts returns the facts that known deviations match for case c. Pass the outcomes of c if it failed, and nil otherwise.
+// trafficFacts describes case c in the form that known deviations are matched against. Pass the outcomes of c if it failed, and nil otherwise.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
 	n.withRoute(c, func(route *recap.Route) {
 		f = route.Facts
@@ -66,7 +66,7 @@ func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts)
 	return f
 }
 
-// notePasses records which kinds of case passed, so that a generated expectations file can exclude them. If the assertion failed,
+// notePasses records which kinds of case passed, so that generated known deviations do not cover them. If the assertion failed,
 // the parameter failed holds all the cases as they were last sent.
 func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
@@ -95,7 +95,7 @@ func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	})
 }
 
-// recapExpectation wraps c.Want so that package recap can test hypothetical outcomes. buffer is scratch space, with one element per request.
+// recapExpectation wraps c.Want so that failure analysis (package recap) can ask if an outcome would pass. buffer is scratch space, one per request.
 func (c *Case) recapExpectation(buffer []candidate.Outcome) recap.Expectation {
 	always := func(w *Want) func(candidate.Outcome) bool {
 		return func(o candidate.Outcome) bool {
@@ -198,7 +198,7 @@ func (s *Subject) Kind(observed string) *Subject {
 // Kind returns a Subject that only sets the kind of wrong result, such as bug.Leaked. The assertion's description says what was examined.
 func Kind(observed string) *Subject { return &Subject{kind: observed} }
 
-// completeFacts adds the subject's field, object and request to c.Facts, which so far holds only what the matcher revealed.
+// completeFacts adds the subject's field, object and request to c.Facts, the description that known deviations are matched against.
 func (s *Subject) completeFacts(c *verdict.Case) {
 	f := &c.Facts
 	if s.object != nil {
@@ -221,7 +221,7 @@ func (s *Subject) completeFacts(c *verdict.Case) {
 	f.Observed = cmp.Or(s.kind, f.Observed)
 }
 
-// addCheckFacts completes the cases of an outcome with the facts that depend on the whole check.
+// addCheckFacts adds check-wide details, such as the settings that all its Services share, to the Facts that known deviations are matched against.
 func (r *running) addCheckFacts(o *Outcome) {
 	for i := range o.Observations {
 		c := &o.Observations[i]
@@ -233,7 +233,7 @@ func (r *running) addCheckFacts(o *Outcome) {
 		}
 		if f := &c.Facts; f.From+f.Request+f.Field == "" && r.cp != nil {
 			r.cp.journal.withClusterModel(func(cluster *recap.Cluster) { f.When = cluster.Shared() })
-			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // cluster.Shared omits sessionAffinity if a helper Service lacks it
+			f.When.Flag("sessionAffinity", f.Observed == bug.AffinityLost || f.Observed == bug.AffinityKept) // Shared omits a setting if any Service lacks it
 			f.When.Flag("timeoutSeconds", f.Observed == bug.AffinityLost && o.Requirement == spec.ProxyAffinityTimeout)
 		}
 	}

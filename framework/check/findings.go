@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/wait"
 )
 
-// This file supports checks that test many requirements at once, and only know which one is broken after a failure.
+// This file supports checks that test many requirements at once, and must diagnose a failure to learn which one is violated.
 
 // CanTest reports whether the requirements apply to the implementation, and the environment can test them.
 func (cp *ControlPlane) CanTest(ids ...spec.ID) bool { return setup.canTest(ids...) }
@@ -62,7 +62,7 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
-// expectsFailure reports whether a wait may end early. That requires a check that is known to fail, a successful set-up, and the default time limit.
+// expectsFailure reports whether a wait may end early. The check must be known to fail, be past its set-up, and use the default time limit.
 func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
@@ -115,7 +115,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	return n.observations(what, waited, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
-// Glance sends the cases once, without polling or control requests. Its results can explain a failure, but must not be the only evidence of one.
+// Glance sends the cases once, without polling or testing the network. Its results can explain a failure, but must not be the only evidence of one.
 func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Observation {
 	ginkgo.GinkgoHelper()
 	s := n.selectCases(cases)
@@ -162,7 +162,7 @@ type Finding struct {
 	cases []CaseSeen
 	// journal holds the requests that led to a Violation.
 	journal *journal
-	// confirmed is set if nothing had disturbed the check when it made the finding.
+	// confirmed is set if no outside event, such as an API server outage, had disturbed the check when it saw the failure.
 	confirmed bool
 }
 

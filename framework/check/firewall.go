@@ -39,7 +39,7 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 }
 
 // verifyNoFirewallEarly tests for a firewall early, after a tenth of the time limit, so that a blocked check need not wait for the whole limit.
-// It tests only cases whose first request (the scout) timed out, over a protocol that was found to be blocked before the run.
+// It tests only cases whose first request timed out, over a protocol that was found to be blocked before the run.
 func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if p.hasTestedFirewall || p.elapsed < p.timeLimit/10 {

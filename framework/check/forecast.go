@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Forecast returns the best possible results of a run on a candidate, without running anything: every check that could run
+// Forecast returns the best possible results of a run on the described implementation, without running anything: every check that could run
 // passes. The results are for planning, and never go into a stored report.
 func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 	for d, cidr := range s.Each() {
@@ -27,7 +27,7 @@ func (s *Setup) Forecast(what *candidate.Description) (results []Result) {
 	return results
 }
 
-// forecastOutcome returns the outcome that says why check d cannot run on the candidate. If d can run, the state is verdict.Held.
+// forecastOutcome returns the outcome that says why check d cannot run on the implementation. If d can run, the state is Held (passed).
 func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Outcome {
 	if reason, text := s.inapplicable(what, d); reason != "" {
 		return Outcome{State: verdict.Inapplicable, Reason: reason, Evidence: text}

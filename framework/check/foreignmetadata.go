@@ -88,7 +88,7 @@ func (f *foreignMetadata) isKeyOfCheck(key string) bool {
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
 
-// ownsFinalizer reports whether a check added the finalizer: it is one of the suite's, or a third-party check has sent it in a request.
+// ownsFinalizer reports whether a check added the finalizer: it is one of the suite's, or a check from another module has sent it.
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 )
 
 // The text formats in this file must not change. It parses the messages in older reports, which lack structured outcomes, and
-// it formats the lines that the `symptom` regular expressions in users' expectations files match.
+// it formats the lines that the `symptom` regular expressions in users' known-deviations files match.
 
 // impliedOutcomes derives the outcome of each requirement from the other fields of a result whose Outcomes is empty.
 func (r *Result) impliedOutcomes() []Outcome {
@@ -50,7 +50,7 @@ func (r *Result) impliedOutcomes() []Outcome {
 	return all
 }
 
-// RecordedBeforeReasons is like Recorded, for reports older than revision 4. It infers each outcome's missing Reason from its text.
+// RecordedBeforeReasons is like Recorded, for reports older than format revision 4. It infers each outcome's missing Reason from its text.
 func (r *Result) RecordedBeforeReasons() []Outcome {
 	all := slices.Clone(r.Recorded())
 	for i := range all {
@@ -93,7 +93,7 @@ func collapseWhitespace(text string) string { return strings.Join(strings.Fields
 
 const setUpFailurePrefix = "the set-up failed, before the change that the check is about"
 
-// symptomLines returns the lines that the symptom regexp of an expectations entry must match: one per failed case, or else the whole message.
+// symptomLines returns the lines that the symptom regexp of a known deviation must match: one per failed case, or else the whole message.
 func symptomLines(message string, cases []verdict.Case) (lines []string) {
 	for i := range cases {
 		if line := cases[i].Line; line != "" && !slices.Contains(lines, line) {

@@ -10,6 +10,7 @@ import (
 // each call, whereas helperMarker does so only once.
 type helperMarker struct{ marked atomic.Bool }
 
+// Each of these marks one method of ControlPlane (Create, Do and Ask) as a Ginkgo helper.
 var createHelper, doHelper, askHelper helperMarker
 
 // mark tells Ginkgo to skip the calling function when it reports where a failure occurred.

@@ -23,7 +23,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// invariants compares every Service that a check writes or reads with the model in package writes, whatever the check is about.
+// invariants compares every Service that a check writes or reads with what a correct API server would store (package writes), in every check.
 type invariants struct {
 	cp      *ControlPlane
 	cluster writes.Cluster
@@ -59,7 +59,7 @@ func hasVersion(what *candidate.Description, constraint string) bool {
 	return constraint == "" || err == nil && !spec.UnreadableVersion(what.Version) && admits(what.Version)
 }
 
-// Model returns the cluster properties that package writes needs to predict the result of a write. Its Go type is not a stable API.
+// Model returns the cluster properties, such as IP families, needed to predict what a write stores. Its Go type is not a stable API.
 func (cp *ControlPlane) Model() writes.Cluster { return cp.invariants.cluster }
 
 // serviceRequestPathPattern matches the path of a Service request, and captures the namespace, name and subresource.
@@ -91,7 +91,7 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 	return func(code int, body []byte) { x.end(q.Context(), code, body) }
 }
 
-// serviceRequest is an API request for one Service, whose response is compared with the model in package writes.
+// serviceRequest is an API request for one Service, whose response is compared with what a correct API server would return.
 type serviceRequest struct {
 	*invariants
 	entry               *entry

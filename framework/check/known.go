@@ -15,7 +15,7 @@ func anyKnownBug(is func(bug.Known) bool) bool {
 	})
 }
 
-// KnownBug reports whether a known deviation covers a failure of requirement id that has the facts f. The type of f is not a stable API.
+// KnownBug reports whether a known deviation covers the failure of requirement id that f describes. The type of f is not a stable API.
 func KnownBug(id spec.ID, f bug.Facts) bool {
 	return anyKnownBug(func(k bug.Known) bool { return k.Typed() && (k.Own || k.Names(id)) && k.Covers(id, f) })
 }

@@ -21,14 +21,14 @@ import (
 // about it ran, and none of the cases that are essential to it was skipped.
 type ledger struct {
 	mu sync.Mutex
-	// blockRequirements are the requirements passed to the innermost running Deciding call. It is empty outside of Deciding.
+	// blockRequirements are the requirements that the current block of assertions (a Deciding call) tests. It is empty outside such blocks.
 	blockRequirements []spec.ID
 	// assertionCount is the number of assertions made in the running Deciding block. Between blocks, it is the number made outside all blocks.
 	assertionCount int
-	// usedDeciding is set once Deciding has been called. passedRequirements lists the requirements that a block or a case has proven.
+	// usedDeciding is set once the check has called Deciding. passedRequirements lists the requirements that a Deciding block or a case has proven.
 	usedDeciding       bool
 	passedRequirements []spec.ID
-	// gaps are requirements whose essential cases could not run.
+	// gaps lists the requirements that were not tested, because the cases that would prove them could not run.
 	gaps    []Gap
 	omitted []Omission
 	// partialProofReasons maps each requirement that the assertions prove only in part to the reason.
@@ -89,6 +89,7 @@ func note(change func(l *ledger)) {
 // Asserted records that the check made an assertion. Call it for assertions that use ginkgo.Fail directly instead of Gomega.
 func Asserted() { note(func(l *ledger) { l.assertionCount++ }) }
 
+// noteError records whether err is the environment's fault: it is not an API response, or it is a 401 or 403.
 func noteError(err error) {
 	var status apierrors.APIStatus
 	note(func(l *ledger) {
@@ -149,7 +150,7 @@ func Probing(id spec.ID, assertions func()) {
 	}
 }
 
-// markReassigned is for failed cases that count against id instead of the requirements under test. It stores the latter in Formerly.
+// markReassigned is for failed cases that are blamed on requirement id. It saves the requirements under test in each case's Formerly field.
 func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
 		if !cases[i].Met && !slices.Contains(r.subject(), id) {
@@ -207,7 +208,7 @@ func (l *ledger) hasGap(id spec.ID) bool {
 	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
 }
 
-// recordGap marks the current requirements as not tested because their essential cases could not run. If the check has no other
+// recordGap marks the current requirements as not tested because the cases that would prove them could not run. If the check has no other
 // requirement to test, recordGap ends the check.
 func recordGap(why *Omission) {
 	ginkgo.GinkgoHelper()

@@ -37,7 +37,7 @@ func (l Lookup) From(pod candidate.Pod) Lookup {
 // RecordsWant is an expectation about a DNS answer.
 type RecordsWant struct {
 	Text string
-	// Absent is set if no records are expected. A DNS server that knows no names would pass too, so a control query is also sent.
+	// Absent is set if no records are expected. A DNS server that knows no names would pass too, so a name that must exist is also queried.
 	Absent bool
 	Met    func(candidate.Question, candidate.Resolution) bool
 }
@@ -211,7 +211,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 }
 
 const (
-	// dnsReplicas is the assumed number of DNS servers (kubeadm runs two). Queries are repeated often enough to reach each of them.
+	// dnsReplicas is a generous guess at the number of DNS servers (kubeadm runs two). Queries are repeated often enough to reach each of them.
 	dnsReplicas = 3
 	// maxConcurrentQueries keeps repeated queries from overflowing a server's socket buffer.
 	maxConcurrentQueries = 32
@@ -269,7 +269,7 @@ func (n *Network) verifyDNSWorks(ctx context.Context, lookups []Lookup, got []ca
 // maxJournaledQueries limits how many failed DNS queries appear among the commands that reproduce a failure.
 const maxJournaledQueries = 2
 
-// journalFailedQueries adds the first failed queries to the journal, so that a failure shows them after the API requests.
+// journalFailedQueries adds the first failed queries to the check's recorded steps, so that a failure shows them after the API requests.
 func (n *Network) journalFailedQueries(lookups []Lookup, got []candidate.Resolution) {
 	kept := 0
 	for i, l := range lookups {

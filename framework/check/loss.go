@@ -80,7 +80,7 @@ func onlyFewRequestsLost(c *Case, outcomes []candidate.Outcome) bool {
 		return true // on a busy machine, a large payload can exceed the default timeout every time
 	}
 	if lost > 0 && c.Wire != "" {
-		return true // a case that sets Wire sends only one request, so a single timeout counts as "few"
+		return true // a packet-level test (Wire) sends only one request, so a single timeout counts as "few"
 	}
 	unaccepted := 0 // timeouts after the handshake are not counted, because the backend may just be short of CPU
 	for _, o := range outcomes {

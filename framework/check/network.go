@@ -30,7 +30,7 @@ type Network struct {
 	*ControlPlane
 	nonFirstPorts  sync.Map // the set of servicePorts that are not the first port of their Service
 	openPaths      sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
-	triedPaths     sync.Map // the set of optional paths that have worked or have been tried
+	triedPaths     sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
 	plane          candidate.DataPlane
 	description    candidate.Description
 	virtual        bool         // the implementation is simulated, and runs on a virtual clock
@@ -43,9 +43,9 @@ type Network struct {
 	hostPorts               []int32                      // the ports that HostPort hands out, next one first
 	ownNodes                int                          // how many nodes the check may add
 	sharedPods              map[candidate.PodName]bool   // pods that are shared with other checks
-	pooledPods              map[candidate.PodName]bool   // pods that Start got from a pool
+	pooledPods              map[candidate.PodName]bool   // already running pods that Start reused
 	freeExternalIPs         []netip.Addr                 // the addresses that ExternalAddress can still return
-	stablePods              map[string]candidate.Pod     // the targets of During's control requests, by node
+	stablePods              map[string]candidate.Pod     // by node, the pods that During contacts directly to detect network loss
 	unassignedAddressErrors map[clientAndIPFamily]string // the ICMP error that each client gets for an unassigned address
 	usedClusterIPs          map[string]bool              // cluster IPs that Services of the check have had
 	clientPods              map[candidate.PodName]bool   // the check's own client pods
@@ -54,7 +54,7 @@ type Network struct {
 	hasClusterPolicy        map[int32]bool               // whether each node port of the check has externalTrafficPolicy Cluster
 	pathWorks               map[trafficPath]bool         // whether each path that the check has tried works
 	startups                map[string]proxyStartup      // the proxies that the check has started, by node
-	recorder                *timeline.Recorder           // nil unless the check keeps a timeline
+	recorder                *timeline.Recorder           // records which backend answered when; nil without the option KeepsTimeline
 }
 
 // BackendPort is the default port of backends.
@@ -77,7 +77,7 @@ func (n *Network) beginChange() {
 	n.recorder.Changing()
 }
 
-// Plane returns the candidate's data plane, for operations that Network does not wrap.
+// Plane returns the underlying data plane, for operations that Network does not wrap.
 func (n *Network) Plane() candidate.DataPlane { return n.plane }
 
 // OwnNodes returns the interface that controls the proxies on nodes from AddNode. It skips the check if the data plane cannot add nodes.
@@ -106,7 +106,7 @@ func (n *Network) WithoutControllers(ctx context.Context, do func()) {
 	endCheckOnError(own.StartControllers(ctx), "start the endpoint controllers")
 }
 
-// Declared returns the behavior that the implementation declares, or that a claimed profile requires. It is "" if there is neither.
+// Declared returns the implementation's choice for a behavior d that Kubernetes leaves open: as a claimed profile requires, else as declared, else "".
 func (n *Network) Declared(d spec.Declarable) string {
 	consulted.Note(d)
 	if d == spec.Hairpin && ClaimsByName(spec.ProfileDistribution) && n.description.Declarations[d] != "every-address" {

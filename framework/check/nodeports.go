@@ -15,13 +15,13 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// FreeNodePorts returns n different free node ports that the check may request. They come from the lower band of the
-// range (KEP-3668), which a server leaves alone while the upper band has room. Each worker and each shard has its own
-// share of the band, so no other check takes a port that this check releases and requests again.
+// FreeNodePorts returns n different free node ports that the check may request. They come from the lower (static) band of the range (KEP-3668), which a server
+// leaves alone while the upper band has room. Each worker and each shard has its own share of the band, so no other check takes a port that this check releases
+// and requests again.
 func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	ginkgo.GinkgoHelper()
 	own := cp.workerNodePorts()
-	// If only some node ports are safe on this cluster, use those. No check allocates dynamically there, so they need not be in the lower band.
+	// If only some node ports are safe on this cluster, use those. Checks then get no dynamic node ports, so the ports need not be in the static band.
 	if safe := cp.safeNodePorts; safe != nil && len(cp.workerPortsIn(*safe)) >= n {
 		own = cp.workerPortsIn(*safe)
 	}
@@ -59,7 +59,7 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 	return nil
 }
 
-// UnusedNodePort returns a port of this worker's share of the lower band that no Service has.
+// UnusedNodePort returns a port of this worker's share of the static (lower) band of the node port range that no Service has.
 //
 // Deprecated: The server may have leaked that port. Use [ControlPlane.RequestUnusedNodePort].
 func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
@@ -68,7 +68,7 @@ func (cp *ControlPlane) UnusedNodePort(ctx context.Context) int32 {
 }
 
 // RequestUnusedNodePort calls the callback with a lower-band port that no Service has, and returns the port and the response. It skips ports
-// that the server has leaked. Unlike FreeNodePorts, it makes no trial request first, so it suits checks that test requesting a port.
+// that the server has leaked. Unlike FreeNodePorts, it does not try the port first, so it suits checks that test requesting a port.
 func (cp *ControlPlane) RequestUnusedNodePort(ctx context.Context, request func(port int) Response) (port int, response Response) {
 	ginkgo.GinkgoHelper()
 	unused := cp.unusedNodePorts(ctx)
@@ -93,7 +93,7 @@ func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	return unused
 }
 
-// maxLeakedNodePorts is how many node ports a run can make kube-apiserver leak: one for each check of alloc-cut-update-leaks-nothing.
+// maxLeakedNodePorts is how many node ports a run can make kube-apiserver leak: one for each check that disconnects in the middle of an update.
 const maxLeakedNodePorts = 3
 
 // abortIfLeaked ends the check as inconclusive if the rejected ports are already allocated, and so few that the server may have leaked them.

@@ -70,7 +70,7 @@ func SlowAsked() bool { return setup.Slow && !setup.Essential }
 // SmokeAsked reports whether the run is a smoke test, in which time matters more than depth.
 func SmokeAsked() bool { return setup.Smoke }
 
-// omitsAdvisory reports whether Setup.Essential skips check d, because d tests no MUST requirement and is slow or must run alone.
+// omitsAdvisory reports whether a time-saving run (Setup.Essential) skips check d, because d tests no MUST requirement and is slow or must run alone.
 func (s *Setup) omitsAdvisory(d *Declaration) bool {
 	return s.Essential && (d.Slow || d.alone) && !slices.ContainsFunc(d.Requirements, func(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must })
 }
@@ -81,6 +81,7 @@ func DoesNotBind(format string, args ...any) {
 	skip(verdict.Unsupported, fmt.Sprintf(format, args...))
 }
 
+// skip ends the check as not applicable, with a machine-readable reason and a text for the user.
 func skip(reason verdict.Reason, text string) {
 	ginkgo.GinkgoHelper()
 	note(func(*ledger) { current.reason = reason })
@@ -95,7 +96,7 @@ func NeedOtherServiceCIDR(which, format string, args ...any) {
 	LeaveUnjudged(strings.TrimSpace(ByAnotherRange+" "+which), format, args...)
 }
 
-// NeedSlow ends the check as not tested, unless the run asks for slow checks. See also Deepens.
+// NeedSlow ends the check as not tested, unless the run asks for slow checks. For a check that only adds depth to others, see Deepens.
 func NeedSlow(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	if setup.Slow {
@@ -126,7 +127,7 @@ func cannot(err error) {
 	LeaveUnjudged(u.JudgedBy, "%s", u.Reason)
 }
 
-// Runnable reports whether, in the configured run, the candidate meets all the declared needs of the check. The check may still
+// Runnable reports whether, in the configured run, the implementation meets all the declared needs of the check. The check may still
 // find out while it runs that it cannot be completed.
 func (d *Declaration) Runnable(what *candidate.Description) bool { return setup.CanRun(d, what) }
 
@@ -139,13 +140,13 @@ func (s *Setup) CanRun(d *Declaration, what *candidate.Description) bool {
 
 const versionUnknown, byKnownVersion = "it depends on the Kubernetes version, which is unknown", "an API server that reports its version"
 
-// needsUnknownVersion reports whether the check applies only to some Kubernetes versions, and the candidate's version is unknown.
+// needsUnknownVersion reports whether the check applies only to some Kubernetes versions, and the cluster's version is unknown.
 func (d *Declaration) needsUnknownVersion(what *candidate.Description) bool {
 	return slices.ContainsFunc(d.versions, func(v string) bool { return v != "" }) && spec.UnreadableVersion(what.Version)
 }
 
-// missingCapabilityOutcome returns the outcome of check d if the candidate lacks a capability for it, and that capability. If
-// none is missing, the state is verdict.Held, unless d depends on a Kubernetes version that is unknown.
+// missingCapabilityOutcome returns the outcome of check d if the implementation lacks a capability for it, and that capability. If none is missing, the state
+// is verdict.Held (passed), unless d depends on a Kubernetes version that is unknown.
 func missingCapabilityOutcome(what *candidate.Description, d *Declaration) (Outcome, spec.Capability) {
 	missing := slices.DeleteFunc(slices.Clone(d.needs), what.Has)
 	if len(missing) == 0 && d.needsUnknownVersion(what) {

@@ -44,7 +44,7 @@ const (
 
 func (w otherWriters) RoundTrip(request *http.Request) (*http.Response, error) {
 	path := servicePath.FindStringSubmatch(request.URL.Path)
-	// Once a foreign finalizer has blocked a deletion, the cleanup needs the unedited Services.
+	// Once another controller's finalizer has blocked a deletion, the cleanup must see the Services as they are, with nothing hidden.
 	if path == nil || w.stuckDeletionMessage.Load() != nil && request.Context().Value(cleaningUp{}) != nil {
 		return w.next.RoundTrip(request)
 	}

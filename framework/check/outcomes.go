@@ -67,7 +67,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 	return Outcome{State: verdict.Violated, Evidence: message}
 }
 
-// record builds r.result from Ginkgo's report and from what the finished check recorded in its ledger.
+// record builds r.result from Ginkgo's report and from the passes and failures that the finished check recorded.
 func (r *running) record(report *ginkgo.SpecReport) {
 	end := r.finalOutcome(report)
 	outcomes := r.failedOutcomes(end)
@@ -124,7 +124,7 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 	return all
 }
 
-// otherBehaviorToBlame returns the requirement that all failed probes evidently violate, if it belongs to a different spec.Behavior from
+// otherBehaviorToBlame returns the requirement that all failed probes clearly violate, if it is in a different group (spec.Behavior) from
 // the one under test, or else "". For example, a session affinity check may see a remote endpoint respond despite a Local traffic policy.
 func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&Outcome{Observations: r.cases}).Facts(false)

@@ -24,7 +24,7 @@ func (r *Result) Interrupted() bool {
 	return slices.ContainsFunc(r.Recorded(), func(o Outcome) bool { return o.Reason == verdict.Interrupted })
 }
 
-// AllAttempts returns the earlier attempts of the check, followed by this one. Its Go type is not a stable API.
+// AllAttempts returns the results of the earlier attempts of a retried check, followed by this result. Its Go type is not a stable API.
 func (r *Result) AllAttempts() []verdict.Attempt {
 	last := verdict.Attempt{State: verdict.Held, Outage: r.Outage}
 	for _, o := range r.Recorded() {

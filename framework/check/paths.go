@@ -31,7 +31,7 @@ var omissionByCapability = map[spec.Capability]Omission{
 	spec.TwoNodes: noSecondNodeOmission, spec.ThreeNodes: noThirdNodeOmission, spec.ExternalClient: noExternalClientOmission, spec.RoutedClient: noRoutedClientOmission,
 }
 
-// Omissions returns the paths that the traffic checks leave out on a candidate.
+// Omissions returns the kinds of traffic that cannot be tested in the described environment, each with its reason.
 func Omissions(what *candidate.Description) (all []Omission) {
 	switch {
 	case !what.Has(spec.DataPlane):
@@ -61,7 +61,7 @@ func Essential(cases ...Case) []Case {
 }
 
 // About marks cases that test requirement id instead of the check's main one. If one fails, only id is violated, and the check continues.
-// The cases are skipped if id does not apply. Their passing counts only if the check declares id with the Aside option.
+// The cases are skipped if id does not apply. Their passing counts only if the check declares id as a side requirement, with the Aside option.
 func About(id spec.ID, cases ...Case) []Case {
 	cases = slices.Clone(cases)
 	for i := range cases {
@@ -77,11 +77,11 @@ type caseSelection struct {
 	omitted         []omittedCase
 }
 
-// omittedCase is a case that cannot run. If neither unclaimed nor missing is set, its network path is known to be broken.
+// omittedCase is a case that cannot run. If the fields unclaimed and missing are both empty, its network path is known to be broken.
 type omittedCase struct {
 	*Case
-	unclaimed string // the feature or declaration that the case needs and the implementation lacks
-	missing   *Omission
+	unclaimed string    // the feature or declaration that the case needs and the implementation lacks
+	missing   *Omission // what the test environment lacks for this case
 }
 
 func (n *Network) selectCases(cases []Case) (s caseSelection) {
@@ -183,7 +183,7 @@ func (n *Network) WithinClaims(cases ...Case) []Case {
 	return s.cases
 }
 
-// recordLeftOut records the cases that an assertion leaves out. If essential cases are among them, its requirements are not tested.
+// recordLeftOut records the cases that an assertion leaves out. If none that tests its requirements remains, they count as not tested.
 func (n *Network) recordLeftOut(s *caseSelection) {
 	ginkgo.GinkgoHelper()
 	if len(s.omitted) == 0 {
@@ -283,7 +283,7 @@ func (n *Network) SourceIP(ctx context.Context, client candidate.Client, pod can
 	switch node := n.nodeOf(client); {
 	case o.Local.IsValid():
 		return o.Local
-	case node != "" && node != pod.Node: // an older agent reports no local address; use a pod on the same node, to avoid a tunnel's NAT
+	case node != "" && node != pod.Node: // an older test client reports no local address; ask a pod on its node, which sees no tunnel NAT
 		return n.SourceIP(ctx, client, n.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: n.Name("control")}, Node: node, AnyName: true}), family)
 	}
 	return o.Source.Addr().Unmap()

@@ -38,7 +38,7 @@ func preview() {
 	reporting = false
 }
 
-// Plan lists every check, with its Runs and OtherRanges fields set for a particular run.
+// Plan lists every check, with how often a particular run executes it (Runs) and whether it needs other Service CIDRs (OtherRanges).
 type Plan []Declaration
 
 // Plan returns the plan of a run with this setup. It does not configure or start the run.
@@ -73,17 +73,17 @@ func (d *Declaration) SerialOn(serviceCIDR, own string) bool {
 	return d.alone || d.exclusive && d.SharingOn(serviceCIDR, own) == OwnRange
 }
 
-// Scheduling reports whether the check has the options Long and Exclusive.
+// Scheduling reports whether the check should start early because it is long (Long), and whether it needs its own control plane (Exclusive).
 func (d *Declaration) Scheduling() (long, exclusive bool) { return d.long, d.exclusive }
 
-// FirstSlice marks a check as the first, short part of a generated test plan. That part tries all or most of the plan's values once, so a run
-// starts the check early, unless it takes over a minute.
+// FirstSlice marks a check as the first, short part of a generated list of test scenarios. That part tries all or most values of each setting once, so it finds
+// bugs quickly. A run therefore starts the check early, unless it takes over a minute.
 func FirstSlice() Option { return func(d *Declaration) { d.firstSlice = true } }
 
 // IsFirstSlice reports whether the check was declared with the FirstSlice option.
 func (d *Declaration) IsFirstSlice() bool { return d.firstSlice }
 
-// AloneWith reports whether the check must run alone because the candidate lacks the capability passed to AloneUnless.
+// AloneWith reports whether the check must run alone because the environment lacks the capability that its AloneUnless option names.
 func (d *Declaration) AloneWith(what *candidate.Description) bool {
 	return d.aloneUnless != "" && !what.Has(d.aloneUnless)
 }
@@ -101,7 +101,7 @@ func (p Plan) Selected() []Declaration {
 	return slices.DeleteFunc(slices.Clone(p), func(d Declaration) bool { return d.Runs == 0 })
 }
 
-// Index returns the checks as plain data, in the form that a catalogue's index stores. The Go type is not a stable API.
+// Index returns the checks as plain data, in the form that is stored with the requirement catalogue. The Go type is not a stable API.
 func (p Plan) Index() (all []definition.Check) {
 	for i := range p {
 		d := &p[i]

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// bulkNamespace tracks the namespace in which InBulk puts the next Service. An empty name stands for the check's main namespace.
+// bulkNamespace tracks the namespace that gets the next of a check's hundreds of Services (see InBulk). An empty name means the check's main namespace.
 type bulkNamespace struct {
 	mu           sync.Mutex
 	name         string

@@ -16,7 +16,7 @@ func BeRefusedOver(mistake *regexp.Regexp) types.GomegaMatcher {
 	})}
 }
 
-// refusedOverMatcher marks the matcher of BeRefusedOver, so that the recorded case can describe it without the regular expression.
+// refusedOverMatcher is the type of BeRefusedOver's matcher. It is distinct so that a failure report can describe it without the regular expression.
 type refusedOverMatcher struct{ types.GomegaMatcher }
 
 var portMentionPattern = regexp.MustCompile(`(?i)(\b|node)ports?\b`)

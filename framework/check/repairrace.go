@@ -25,8 +25,8 @@ func WithoutDelay(ctx context.Context) context.Context {
 	return context.WithValue(ctx, withoutDelayKey{}, true)
 }
 
-// RaceRepairLoop runs the callback twice, each time with the cluster IPs that its updates should request, n in total. The first call
-// gets addresses in the lower band, so that a server with the repair loop race fails before it can endanger other Services. The
+// RaceRepairLoop runs a test of whether kube-apiserver's repair loop releases a cluster IP that an update has just allocated. It runs the callback twice, with
+// n cluster IPs to request in total. The first call gets static-band addresses, so that a server with this bug fails before it can endanger other Services. The
 // second call gets empty strings, which request dynamic allocation.
 func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFamily, n int, test func(ctx context.Context, requests []string)) {
 	ginkgo.GinkgoHelper()
@@ -42,7 +42,7 @@ func (cp *ControlPlane) RaceRepairLoop(ctx context.Context, family corev1.IPFami
 	test(WithoutDelay(ctx), make([]string, n-len(static)))
 }
 
-// AwaitNextSecond waits until the second in which a Service was created has passed, for a check that times its next write.
+// AwaitNextSecond waits until the second in which a Service was created has passed, so that a timed write need not wait (see WithoutDelay).
 func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service) {
 	if !cp.Simulated() {
 		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)

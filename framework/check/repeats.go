@@ -21,7 +21,7 @@ func AlreadyFailed() []spec.ID {
 	return setup.Failed()
 }
 
-// SharedTriggers adds to the run's list of minimal settings that trigger a failure, and returns the whole list. The types are not a stable API.
+// SharedTriggers adds to the list, shared by all checks, of minimal settings known to cause a failure, and returns it. The types are not a stable API.
 func SharedTriggers(add ...verdict.Trigger) []verdict.Trigger {
 	if setup.Triggers == nil {
 		return nil

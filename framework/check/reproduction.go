@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// This file turns the journal of a failed check into the parts of a Failure that say how to reproduce it.
+// This file turns the recorded steps (journal) of a failed check into the parts of a Failure that say how to reproduce it.
 
 // Limits on how much is stored with a failure.
 const (
@@ -41,7 +41,7 @@ func (cp *ControlPlane) describeFailure(f *Failure, d *Declaration, serviceCIDR 
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !strings.Contains(f.Message, j.mismatch.message) {
-		j.mismatch = mismatch{} // the recorded mismatch did not cause this failure: a later attempt passed
+		j.mismatch = mismatch{} // the last response that failed a matcher did not cause this failure: a retry passed
 	}
 	f.Offending = j.offendingCommands(f.Message, d.Traffic)
 	f.Transcript = j.transcript(d.Traffic)

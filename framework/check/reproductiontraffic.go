@@ -15,13 +15,14 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// This file records the pods and probes of a check, and turns them into the steps of a transcript.
+// This file records the pods and probes of a check, and turns them into a transcript: the steps of a script that reproduces a failure.
 
 type podAction struct {
 	action transcript.Action
 	pod    candidate.Pod
 }
 
+// probesSent records one traffic assertion and its outcomes.
 type probesSent struct {
 	what     string        // the change that the assertion waited for, such as "the Service is created"
 	within   time.Duration // the assertion's time limit
@@ -51,7 +52,7 @@ func (n *Network) noteReadiness(pod candidate.Pod, ready bool) {
 	}
 }
 
-// noteProbes adds a traffic assertion to the journal. If it failed, the parameter failed holds the cases as last sent.
+// noteProbes adds a traffic assertion to the check's recorded steps. If it failed, the parameter failed holds the cases as last sent.
 func (n *Network) noteProbes(what string, within time.Duration, cases, failed []Case, outcomes [][]candidate.Outcome) {
 	if failed != nil {
 		cases = failed
@@ -63,7 +64,7 @@ func (n *Network) noteProbes(what string, within time.Duration, cases, failed []
 	n.journal.add(entry{probes: &probesSent{what, within, cases, outcomes, failed != nil}})
 }
 
-// noteUnrecordedFailure records that probes failed outside an assertion.
+// noteUnrecordedFailure notes that probes failed which are not among the recorded steps, so a reproduction script cannot repeat them.
 func (n *Network) noteUnrecordedFailure() {
 	n.journal.mu.Lock()
 	defer n.journal.mu.Unlock()

@@ -22,6 +22,7 @@ const byDisposable = "--allow-disruptive, or --disposable for a test cluster"
 // is needed only for risks that no single API request reveals, because unsafe requests are blocked on such clusters anyway.
 func Disruptive(reason string) Option { return func(d *Declaration) { d.disruptive = reason } }
 
+// inUse reports whether the cluster has real workloads: others use it, and it is not marked as disposable.
 func inUse(what *candidate.Description) bool { return what.Careful && !what.Disposable }
 
 // InUse reports whether the cluster has real workloads. If so, the suite blocks any request that could affect them.
@@ -30,6 +31,7 @@ func (cp *ControlPlane) InUse() bool {
 	return inUse(&what)
 }
 
+// guarded reports whether writes that could provision a real load balancer must be blocked on this cluster.
 func guarded(what *candidate.Description) bool {
 	return inUse(what) || what.Careful && (what.Declarations[spec.LoadBalancers] != "none" || what.Admission.Restricts(candidate.DefaultClass))
 }
@@ -46,6 +48,7 @@ func toleratesLongestNames(what *candidate.Description) bool {
 	return !inUse(what) && (what.ProxyMode != "nftables" || hasVersion(proxy, ">=1.37"))
 }
 
+// withheldBecause completes the reason why a check or request was blocked as unsafe.
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
 func withheldOutcome(reason string) Outcome {

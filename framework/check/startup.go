@@ -19,7 +19,7 @@ type proxyStartup struct {
 	servedPaths map[trafficPath]bool
 }
 
-// startupRecorder wraps a NodeOwner. It logs each action in the journal, and tells the Network when a proxy starts.
+// startupRecorder wraps a NodeOwner. It records each action for failure reports, and tells the Network when a proxy starts.
 type startupRecorder struct {
 	candidate.NodeOwner
 	net *Network

@@ -84,7 +84,7 @@ func (m subjectMatcher) FailureMessage(actual any) string {
 	return m.GomegaMatcher.FailureMessage(actual)
 }
 
-// AssertAbout is like the package-level AssertAbout, and uses s to describe the failure.
+// AssertAbout records a result for requirement id alone, and the check continues. failure is "" if id is met; otherwise s describes what failed.
 func (s *Subject) AssertAbout(id spec.ID, failure string) {
 	ginkgo.GinkgoHelper()
 	switch {

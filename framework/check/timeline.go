@@ -16,7 +16,7 @@ type (
 	Segment = timeline.Segment
 )
 
-// markStep adds a mark with the given text to the timeline, unless all the cases are helper cases (Case.Aside).
+// markStep labels the start of an assertion on the report's traffic timeline, unless none of its cases tests a requirement (Case.Aside).
 func (n *Network) markStep(what string, cases []Case) {
 	relevant := false
 	for _, c := range cases {

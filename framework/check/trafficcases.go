@@ -64,7 +64,7 @@ func (n *Network) clientOf(c *Case) verdict.Place {
 	return from
 }
 
-// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the journal's record of the address.
+// destinationOf describes the destination of c. trafficContext adds the Service's name later, from the check's recorded API requests.
 func (n *Network) destinationOf(c *Case) verdict.Place {
 	to := verdict.Place{Kind: verdict.ToClusterIP, Address: c.To.String(), Protocol: string(c.probe().Protocol), Node: n.nodeWithAddress(c.To.Addr()), Detail: c.Path}
 	switch feature := n.pathOf(c).destinationKind; {

@@ -66,8 +66,7 @@ type featureProbe struct {
 	namespace   string
 	backend     candidate.Pod
 	clients     []candidate.Client
-	// addresses serve as external and load balancer IPs.
-	addresses []netip.Addr
+	addresses   []netip.Addr // unused IPs, to assign as external and load balancer IPs
 }
 
 func (p *featureProbe) start(ctx context.Context) error {

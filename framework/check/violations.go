@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// Violation is an API response that contradicts what package writes predicts for a Service.
+// Violation is an API response that differs from what a correct API server would return for a Service.
 type Violation struct {
 	// Breaks lists the violated requirements, the most specific first. The violation is reported under a requirement of the highest level (MUST first).
 	Breaks []spec.ID
@@ -36,8 +36,8 @@ func (v *Violation) Key() string {
 	return fmt.Sprint(v.Breaks[0], " ", highestLevel(v.Breaks), " ", recap.FieldName(v.Field), " ", v.Kind)
 }
 
-// Trial runs the callback, which tests one of a check's many cases, and returns the violations recorded meanwhile by the invariants or by
-// Violated. They fail the check only if passed to Report. The callback's requests are left out of other failure reports.
+// Trial runs the callback, which tests one of a check's many cases, and returns the wrong API responses that were detected automatically or passed to Violated
+// meanwhile. They fail the check only if passed to Report. The callback's requests are left out of other failure reports.
 func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	m, forget := cp.invariants, cp.journal.aside()
 	earlier := m.swapViolations(nil)
@@ -50,7 +50,7 @@ func (cp *ControlPlane) Trial(run func()) (found []Violation) {
 	return m.swapViolations(nil)
 }
 
-// Violating reports whether the running Trial has recorded a violation so far.
+// Violating reports whether a wrong API response has been recorded so far in the current call of Trial.
 func (cp *ControlPlane) Violating() bool {
 	cp.invariants.mu.Lock()
 	defer cp.invariants.mu.Unlock()
@@ -103,7 +103,7 @@ func highestLevel(ids []spec.ID) int {
 	return bug.Level(slices.MaxFunc(ids, func(a, b spec.ID) int { return bug.Level(a) - bug.Level(b) }))
 }
 
-// requirement returns the requirement to report, or "" if the rule does not apply to the implementation.
+// requirement returns the requirement to report, or "" if the violated ones do not apply to the implementation.
 func (v *Violation) requirement() (best spec.ID) {
 	r, rule := current, spec.Default().Get(v.Breaks[0])
 	if r == nil || spec.IsOptional(rule.Feature) && !usable(rule.Feature) || !hasVersion(new(setup.Candidate.Describe()), rule.Versions) {
@@ -197,7 +197,7 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 	})
 }
 
-// conclude reports the violations that the invariants found in addition to the check's own assertions. Each worker reports a bug
+// conclude reports the wrong API responses that were detected automatically, apart from the check's own assertions. Each worker process reports a bug
 // only once, because otherwise one bug, such as a wrong default value, would fail every check.
 func (m *invariants) conclude() {
 	for _, v := range m.swapViolations(nil) {

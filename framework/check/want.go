@@ -22,14 +22,14 @@ type Want struct {
 	// Still, if set, is a weaker expectation for confirming a pass with only a few requests. For example, not every backend has to
 	// answer again. It must be a condition on each single request, so that one wrong outcome proves a failure.
 	Still *Want
-	// Silent is set if a client without any connectivity would pass too. Control requests then verify the client's connectivity.
+	// Silent is set if a client without any connectivity would pass too. A request straight to a pod IP then verifies the client's connectivity.
 	Silent bool
 	// ConnectionRefused is set if a rejection is expected. Unreachable counts as a rejection, unless unassigned addresses give the same error.
 	ConnectionRefused bool
 	// AboutSource and AboutPort make a failure show the source address that each backend saw, and the port that it answered on.
 	AboutSource, AboutPort bool
 
-	// readableText, if set, is shown to users instead of Text. Text itself cannot be reworded, because expectations files match it.
+	// readableText, if set, is shown to users instead of Text. Text itself cannot be reworded, because known-deviations files match it.
 	readableText string
 }
 

@@ -17,12 +17,12 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// Upgraded connections are cheaper: the API server authorizes each pods/proxy request and reads the pod from etcd, but after an upgrade it only
-// copies bytes.
+// Commands to the agent in a test pod are cheaper over one upgraded HTTP connection than as separate pods/proxy requests. The API server
+// authorizes each such request and reads the pod from etcd, but on an upgraded connection it only copies bytes.
 
 var errNoUpgrade = errors.New("the connection was not upgraded")
 
-// maxIdleAgentConnections is how many idle connections to one agent are kept. Concurrent checks share client pods.
+// maxIdleAgentConnections is how many idle connections to one test pod's agent are kept. Concurrent checks share client pods, so one is not enough.
 const maxIdleAgentConnections = 16
 
 // newUpgradingAgentClient returns a client that keeps upgraded connections to the agent behind a proxy URL. If the upgrade

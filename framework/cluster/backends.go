@@ -103,7 +103,7 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 		if !found {
 			p = &pod{Pod: want, cluster: d.cluster, readinessMode: readyByGate, lent: true}
 			p.Name = fmt.Sprintf("backend-%s-%d", shortNodeName(want.Node), number)
-			if want.Unready { // start it ready and without labels, and add the labels once it is unready
+			if want.Unready { // start it ready but unlabeled, so that no Service selects it before reconfigure has made it unready
 				p.Unready, p.Labels = false, nil
 			}
 			if err := d.pods.AddOwn(p.PodName, p); err != nil { // register it before it starts, so that Release finds it

@@ -140,7 +140,7 @@ func (c *Canary) watch(ctx context.Context) error {
 		} else if err == nil && time.Since(changed) > maxCanaryLag {
 			return fmt.Errorf("the service proxy has not applied a change to the canary Service for %s", maxCanaryLag)
 		}
-		if c.setChangingPort(ctx, port) != nil { // set the port on every tick, in case a request was lost; a failed request restarts the clock
+		if c.setChangingPort(ctx, port) != nil { // repeat the patch in case one was lost; if it fails, restart the lag timer, because the proxy is not at fault
 			changed = time.Now()
 		}
 	}

@@ -122,7 +122,7 @@ func (c *Cluster) Shortages(ctx context.Context) (all []string) {
 	return all
 }
 
-// removeSurplusBackends deletes a namespace's idle pods beyond UsualBackends per node, because every pod costs the node CPU time.
+// removeSurplusBackends keeps as many idle pods per node as a typical check needs (UsualBackends), and deletes the rest to save CPU time.
 func (c *Cluster) removeSurplusBackends(ctx context.Context, namespace string) {
 	for _, n := range c.nodes {
 		for _, p := range c.backends.pods.Trim(namespace+"/"+n.Name, candidate.UsualBackends) {

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate/apiclient"
 )
 
-// leftoverCleaner removes what runs have created or changed outside their namespaces. A run that was not allowed to list a
+// leftoverCleaner removes what test runs have created or changed outside their namespaces. A run that was not allowed to list a
 // kind of object has created none, so a forbidden list is not an error.
 type leftoverCleaner struct {
 	client apiclient.Interface

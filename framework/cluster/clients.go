@@ -28,9 +28,9 @@ func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod
 	return candidate.Pod{PodName: candidate.PodName{Name: fmt.Sprintf("%s-client-%d", shortNodeName(node), number)}, Node: node, Ports: ports}
 }
 
-// LendPod implements candidate.DataPlane. Client pods are shared: every check gets the same pod as its nth client on a node. The traffic of checks
-// stays separate because each has its own Services and backends, and the agent tracks connections by lease ID. The pods are deleted when the run
-// ends.
+// LendPod implements candidate.DataPlane. It returns a client pod that checks share: the nth call for a node returns the same pod in every check.
+// Their traffic stays separate, because each check has its own Services and backends, and the agent in the pod tracks each check's connections
+// under a separate ID. The pods are deleted when the run ends.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	client := clientPod(node, d.clients.next(node), ports)
 	for {

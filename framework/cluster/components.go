@@ -136,7 +136,8 @@ func (w *Components) Watch(ctx context.Context) error {
 	return w.Crashed()
 }
 
-// Latency implements runner.Supervisor. A crash shows within this time: a proxy syncs within a second, and the kubelet polls once a second.
+// Latency implements runner.Supervisor. It bounds the time from an API write to the report of a proxy crash that the write causes: a proxy
+// syncs within a second, and the kubelet polls its containers once a second.
 func (*Components) Latency() time.Duration { return 3 * time.Second }
 
 // recoverTimeout bounds the wait for crashed pods to recover. It exceeds the kubelet's longest back-off between restarts, five minutes.

@@ -23,7 +23,7 @@ import (
 // nodesForAllChecks is how many nodes it takes to run every traffic check: two with different endpoints, and one without any.
 const nodesForAllChecks = 3
 
-// withoutDataPlane returns why the cluster offers no data plane, or nil if it offers one.
+// withoutDataPlane returns an error that says why the cluster cannot run the pods that send test traffic, or nil if it can.
 func (c *Cluster) withoutDataPlane() error {
 	switch {
 	case c.noTestPods != nil:
@@ -36,8 +36,8 @@ func (c *Cluster) withoutDataPlane() error {
 	return nil
 }
 
-// DataPlane implements candidate.Candidate. Backends are agent pods in the check's namespace, and some are reused by
-// later checks. All leases share the client pods.
+// DataPlane implements candidate.Candidate. It gives one check the means to start pods and send traffic. Backend pods run in the check's
+// namespace, and some are reused by later checks. All checks share the client pods.
 func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := c.withoutDataPlane(); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 	return d, nil
 }
 
-// dataPlane is one check's lease of the cluster's data plane.
+// dataPlane is one check's lease of the cluster: it tracks the pods, nodes and addresses that the check uses until Release.
 type dataPlane struct {
 	controlPlane
 	id        string
@@ -102,7 +102,7 @@ type dataPlane struct {
 	clients   clientPodCounts
 	stopped   stoppedProxies
 	direct    traffic.Prober    // sends from this machine
-	lent      *leasedSpareNodes // the lease's spare nodes, or nil
+	lent      *leasedSpareNodes // the nodes reserved for this check alone, or nil
 
 	usedAgents         sync.Map // the set of agents that have sent probes
 	controllersStopped atomic.Bool
@@ -236,7 +236,7 @@ func conditionsText(ready, serving, terminating *bool) string {
 	return strings.Join(words, ", ")
 }
 
-// Release implements candidate.ControlPlane. It deletes the pods that the lease started, and puts borrowed pods back in the pool.
+// Release implements candidate.ControlPlane. It deletes the pods that the check started, and puts borrowed pods back in the pool.
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
 	d.direct.Close()
@@ -265,7 +265,7 @@ func (d *dataPlane) Release() {
 	for _, a := range agents {
 		cleanup.Go(func() { d.closeConnections(ctx, a) })
 	}
-	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // the external agent may also host backends of this lease
+	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // make the agent outside the cluster close this check's connections and backends
 		cleanup.Go(func() { _ = o.agent().End(ctx, d.id) })
 	}
 	cleanup.Wait()
@@ -276,7 +276,7 @@ func (d *dataPlane) Release() {
 	}
 }
 
-// closeConnections tells the agent of a shared or pooled pod to close this lease's connections, if the lease has sent probes from it.
+// closeConnections tells the agent in a reused pod to close this check's connections, if the check has sent probes from that pod.
 func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
 	if _, sent := d.usedAgents.Load(a); sent {
 		_ = a.End(ctx, d.id) // best effort: connections that stay open do no harm

@@ -23,7 +23,6 @@ const DefaultBaseImage = "registry.k8s.io/e2e-test-images/busybox:1.37.0-2"
 
 // agentDir is where pods store the agent binary if there is no agent image. Each node then gets a "source pod", from which its test pods download
 // the agent by pod IP. So the binary crosses the API server once per node, and downloads need no Service, DNS or inter-node network.
-
 const agentDir = "/agent"
 
 // nonRootUser is the user of pods whose image would run as root.
@@ -31,6 +30,7 @@ const nonRootUser = 65532
 
 var errNoAgent = errors.New("the agent was not delivered")
 
+// sources tracks the pods, one per node, that serve the agent binary to test pods when there is no agent image.
 type sources struct {
 	namespace sharedNamespace
 	nodes     sync.Map // maps a node name to its *nodeSource
@@ -89,7 +89,7 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 	return p.payload, p.err
 }
 
-// sourcePodOn returns the pod that serves the agent binary on a node. It starts one if there is none, or if the current pod is the argument lost.
+// sourcePodOn returns the pod that serves the agent binary on a node. It starts one if needed. Pass a failed pod as lost to have it replaced.
 func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod, error) {
 	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{podLock: make(chan struct{}, 1)})
 	s := entry.(*nodeSource)

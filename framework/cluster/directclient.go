@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// directClient is an external client without routes into the cluster: this machine, or an agent. It sends only to the
-// addresses of the nodes, and to those that the implementation has assigned to load balancers.
+// directClient is a client outside the cluster that has no routes to pod or Service IPs: this machine, or the agent that --outside names.
+// It sends only to node IPs, and to the load balancer IPs that the implementation has assigned.
 type directClient struct {
 	// sources are the client's IPs as the nodes see them, one per IP family. The list is empty if the client cannot reach the nodes.
 	sources []netip.Addr
@@ -34,7 +34,7 @@ const directProbeTimeout = 3 * time.Second
 // largeCIDRHostBits is the fewest host bits that a Service CIDR needs to count as large. A /20 holds 1,000 Services more than three times over.
 const largeCIDRHostBits = 12
 
-// describePaths sets the capabilities that depend on the number of nodes, the external client and the Service CIDR.
+// describePaths records in c.description the cluster's capabilities that depend on its node count, external client and Service CIDR size.
 func (c *Cluster) describePaths(nodes *corev1.NodeList) {
 	d := &c.description
 	d.Lacks = nil

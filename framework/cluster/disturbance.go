@@ -20,6 +20,7 @@ import (
 // (client-go's longest backoff is 30 seconds), and evicted DNS pods time to be replaced.
 const recoveryDelay = 30 * time.Second
 
+// lastEvent holds the most recent disturbance of one kind: an API server outage, a node drain, or a deletion by someone else.
 type lastEvent struct{ atomic.Pointer[event] }
 
 type event struct {
@@ -43,7 +44,7 @@ func (c *Cluster) recordDisturbance(kind *lastEvent, format string, args ...any)
 	}
 }
 
-// Disturbance implements candidate.Disturbable.
+// Disturbance implements candidate.Disturbable. It describes outside interference with the check, such as an API server outage, or returns "".
 func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evidence string, err error) {
 	c := cp.cluster
 	if c.server == nil {
@@ -74,7 +75,7 @@ func (cp *controlPlane) Disturbance(ctx context.Context, use candidate.Use) (evi
 	return evidence, nil
 }
 
-// Disturbance implements candidate.Disturbable.
+// Disturbance implements candidate.Disturbable. After a failed check, it also looks for drained nodes and deleted shared pods.
 func (d *dataPlane) Disturbance(ctx context.Context, use candidate.Use) (string, error) {
 	evidence, err := d.controlPlane.Disturbance(ctx, use)
 	if use.Failed { // do not reuse the namespace: a faulty proxy may keep state by Service name, and later checks use the same names
@@ -144,13 +145,13 @@ func (c *Cluster) undrainedNodes() []candidate.Node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n candidate.Node) bool { _, drained := c.drained.Load(n.Name); return drained })
 }
 
-// awaitNodes returns the nodes for a new lease, once the cluster has recovered from the last disturbance.
+// awaitNodes returns the nodes that the next check may use, once the cluster has recovered from the last disturbance.
 func (c *Cluster) awaitNodes(ctx context.Context) ([]candidate.Node, error) {
 	if c.server == nil {
 		return c.nodes, nil
 	}
 	for waited := false; ; waited = true {
-		// Do not list the nodes of a disposable kind cluster while enough remain: nobody cordons them, and a failed check detects lost nodes.
+		// On a disposable kind cluster (Fenced), skip the Node list while enough nodes remain: nobody cordons them, and a failed check triggers a list.
 		if enough := len(c.undrainedNodes()) >= min(2, len(c.nodes)); !enough || !c.options.Fenced || !c.options.Disposable {
 			c.detectDrainedNodes(ctx, enough)
 		}

@@ -73,7 +73,7 @@ func (c *Cluster) newListenerPod(prefix, node string, hostNetwork bool, ports ..
 	return p
 }
 
-// discard stops and deletes a pod, which frees its ports at once. On an error, the pod is deleted with its namespace.
+// discard stops and deletes a pod, which frees its ports at once. It ignores errors, because the pod is deleted later with its namespace.
 func (p *pod) discard(ctx context.Context) {
 	if len(p.Addresses) > 0 {
 		_ = p.kill(ctx)

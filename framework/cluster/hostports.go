@@ -21,7 +21,7 @@ import (
 // These are the numbers of host ports that a run tries for its agents' control servers and for its backends.
 const controlPortsToTry, backendPortsToTry = 96, 256
 
-// shardPorts returns the part of the port range that belongs to this shard, truncated to the given size limit.
+// shardPorts returns this shard's part of a port range, at most limit ports. Shards are parts of a run that test the cluster concurrently.
 func (c *Cluster) shardPorts(all spec.PortRange, limit int) spec.PortRange {
 	first, size := c.options.Shard.Share(all.Size())
 	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}

@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/agent"
 )
 
-// hosts holds the pods that all leases share: one in the host network of each node, the client pods, and the canary's
-// backend. They start when they are first needed.
+// hosts holds the pods that all checks share: one in the host network of each node, the client pods, and the backend of the
+// canary Service. They start when they are first needed.
 type hosts struct {
 	mu        sync.Mutex
 	agents    map[string]*sharedPodStart // keyed by pod name
@@ -83,7 +83,7 @@ func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, is
 	return s.pod, isNew, nil
 }
 
-// discardShared deletes a shared pod, unless another lease has already replaced it.
+// discardShared deletes a shared pod, unless another check has already replaced it.
 func (c *Cluster) discardShared(ctx context.Context, p *pod) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()

@@ -10,14 +10,14 @@ import (
 // machine that load halves the rate at which other checks create Services.
 const idleBackendTimeout = 8 * time.Second
 
-// activity counts the data plane leases, and notices when no lease has been active for a while.
+// activity counts the running checks that send traffic (each holds a lease), and notices when none has run for a while.
 type activity struct {
 	mu     sync.Mutex
 	leases int
 	timer  *time.Timer
 }
 
-// begin registers a lease, which the returned function ends. onIdle runs once there has been no lease for the given delay.
+// begin counts a check as running until the returned function is called. onIdle runs once no check has been running for the given delay.
 func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -35,7 +35,7 @@ func (a *activity) begin(delay time.Duration, onIdle func()) (end func()) {
 	}
 }
 
-// removeIdlePods deletes the backends that no lease is using. Later leases start new ones.
+// removeIdlePods deletes the backend pods that no check is using. Later checks start new ones.
 func (c *Cluster) removeIdlePods() {
 	for _, p := range c.backends.pods.TakeAll() {
 		_ = p.remove(context.Background()) // if this fails, deleting the namespace removes the object

@@ -40,7 +40,7 @@ func (c *Cluster) acquireSharedAccess(ctx context.Context, loadBalancers int) (r
 	}), nil
 }
 
-// awaitLoadBalancerDeletion waits for load balancer providers to finish with deleted test Services. The checks report a provider that never does.
+// awaitLoadBalancerDeletion waits until the load balancers of deleted test Services are gone. It ignores a timeout, because checks test that cleanup.
 func (c *Cluster) awaitLoadBalancerDeletion(ctx context.Context) {
 	_ = wait.PollUntilContextTimeout(ctx, time.Second, loadBalancerDeletionTimeout, true, func(ctx context.Context) (bool, error) {
 		return !loadBalancerDeletionPending(ctx, c.client), nil

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// namespacePool lends namespaces to one lease after another. The zero value is ready for use.
+// namespacePool lends namespaces to one check after another. The zero value is ready for use.
 type namespacePool struct {
 	mu            sync.Mutex
 	changed       chan struct{} // closed whenever a namespace has been cleaned
@@ -30,7 +30,7 @@ type namespacePool struct {
 const cleanTimeout = 20 * time.Second
 
 // take returns the most recently used idle namespace. It prefers waiting for a namespace that is being cleaned to creating one, which needs
-// new pods. A new namespace has the parameter infix in its name, and is built by the given callback.
+// new pods. If it has to create a namespace, the name contains infix, and the function object builds the Namespace.
 func (p *namespacePool) take(ctx context.Context, c *Cluster, infix string, object func(name string) *corev1.Namespace) (string, error) {
 	p.mu.Lock()
 	for ; p.cleaningCount > 0 && (len(p.idle) == 0 || len(p.idle)+p.cleaningCount == len(p.allNames)); p.mu.Lock() {
@@ -107,7 +107,7 @@ func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
 	return errors.Join(errs...)
 }
 
-// lendNamespace gives a pooled namespace to a lease that starts no pods. Namespaces are reused because deleting one takes the namespace controller
+// lendNamespace gives a pooled namespace to a check that starts no pods. Namespaces are reused because deleting one takes the namespace controller
 // two requests for every kind of resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1), which costs the cluster more than most
 // API checks do.
 func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error {

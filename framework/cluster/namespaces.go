@@ -47,7 +47,7 @@ func (c *Cluster) createNamespace(ctx context.Context, ns *corev1.Namespace) err
 	return nil
 }
 
-// metadata returns what the cluster's policies are known to require of the run's objects.
+// metadata returns the label and annotation settings that the run's objects need to pass the cluster's admission policies.
 func (c *Cluster) metadata() candidate.Metadata {
 	m := c.options.Metadata
 	m.NoPodSecurityLabel = m.NoPodSecurityLabel || c.adapted.noPodSecurityLabel.Load()

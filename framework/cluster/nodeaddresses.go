@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// The Node API promises neither an InternalIP, nor an address in each IP family of the Services, nor that two nodes have
-// different addresses, nor that pods get their addresses from spec.podCIDRs.
+// This file handles cases that the Node API allows: a node may lack an InternalIP or an address in an IP family of the Services, two nodes
+// may have the same address, and pod IPs may lie outside spec.podCIDRs.
 
 // nodeAddresses returns the InternalIPs of a node. For an IP family without an InternalIP it returns the first ExternalIP, which kube-proxy then
 // takes for the primary IP (GetNodeHostIPs in pkg/util/node/node.go, v1.37.1).

@@ -19,10 +19,9 @@ import (
 const OutageLimit = 5 * time.Minute
 
 // maxOutages is how many API server outages stop a run on a cluster with other users, because the run's requests may be causing them.
-// The limit is high enough to identify two different requests that crash the server.
+// The limit is high enough for a run to identify two different requests that each crash the server.
 const maxOutages = 5
 
-// serverProbeInterval is the interval at which the API server is probed.
 const serverProbeInterval = time.Second
 
 // serverWatch pauses a run while the API server is down, and ends the run if the server does not come back.
@@ -37,8 +36,8 @@ type serverWatch struct {
 }
 
 // WatchCredentials returns a function that blocks until the API server rejects the credentials or has been down for
-// OutageLimit, and then returns an error. It returns nil when its context ends. Once WatchCredentials is called, leases
-// wait for the server and report disturbances. Call it before any check runs.
+// OutageLimit, and then returns an error. It returns nil when its context ends. Once WatchCredentials is called, new checks wait while
+// the server is down, and outages, node drains and deleted namespaces are detected. Call it before any check runs.
 func (c *Cluster) WatchCredentials() func(context.Context) error {
 	stopped, stop := context.WithCancel(context.Background())
 	c.server = &serverWatch{lost: make(chan struct{}), stopped: stopped}

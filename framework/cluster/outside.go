@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// Outside describes the agent on another machine that hosts the external clients (agent.Config with Outside). That
-// machine routes each client's traffic to its gateway node, including traffic to candidate.ExternalAddresses.
+// Outside describes a test agent on a machine outside the cluster, which sends the traffic of external clients (see agent.Config.Outside).
+// That machine routes each client's packets, including those to the external IPs of Services, through one node: the client's gateway.
 type Outside struct {
 	// URL is the address of the agent's control server, as this program reaches it.
 	URL string `json:"url"`
@@ -27,7 +27,7 @@ type Outside struct {
 	Token string `json:"token"`
 	// Gateways are the nodes that clients can use as their gateway.
 	Gateways []string `json:"gateways,omitempty"`
-	// Direct says that the agent has no routes and no gateways. It sends only to node ports and load balancers, from its own address.
+	// Direct says that the agent has no routes through gateway nodes. It sends only to node ports and load balancers, from its own address.
 	Direct bool `json:"direct,omitempty"`
 	// Failed is the reason why the agent could not be started. Checks that need it are then inconclusive.
 	Failed string `json:"failed,omitempty"`

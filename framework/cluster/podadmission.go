@@ -45,7 +45,7 @@ func isForbiddenWithText(err error, text string) bool {
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), text)
 }
 
-// adaptations are the changes to the run's objects that the cluster's policies have turned out to require. No check depends on them.
+// adaptations records how test pods and namespaces had to change to pass the cluster's admission policies. The changes affect no check's result.
 type adaptations struct {
 	noPodSecurityLabel, noUserID, addsAllProbes atomic.Bool
 }
@@ -64,7 +64,7 @@ func (c *Cluster) Adaptations() (all []string) {
 	return all
 }
 
-// createAdaptedPod creates a Pod. If a policy rejects it, it retries with changes that no check depends on, and remembers the successful changes
+// createAdaptedPod creates a Pod. If a policy rejects it, it retries with changes that affect no check, and remembers the successful changes
 // for later pods. The error is the last rejection.
 func (c *Cluster) createAdaptedPod(ctx context.Context, object *corev1.Pod, port int) (stored *corev1.Pod, err error) {
 	var tried []*atomic.Bool

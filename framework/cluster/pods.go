@@ -44,10 +44,10 @@ type pod struct {
 	agent         *agent.Client
 	tunnel        *tunnel
 	readinessMode readinessMode
-	// lent marks a pooled pod, which is reused unless ended is set. readinessChanged is set if a check may have left the pod unready.
+	// A pooled pod is reused by later checks, unless it failed to start, or was terminated or killed. readinessChanged means that it may be unready.
 	lent                    bool
 	ended, readinessChanged atomic.Bool
-	// lease is the lease ID of a backend outside the cluster, which has no Pod object. It is empty for real pods.
+	// lease is set only for a backend outside the cluster, which has no Pod object. It is the ID under which the agent tracks the backend's check.
 	lease string
 	// servedPayload is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
 	servedPayload *delivery.Payload
@@ -312,7 +312,7 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 
 // remove deletes the Pod object, even after an interrupt. The kubelet then stops its container.
 func (p *pod) remove(ctx context.Context) error {
-	if p.lease != "" { // an outside backend ends with its lease
+	if p.lease != "" { // a backend outside the cluster has no Pod object, and is stopped when its check ends
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)

@@ -29,13 +29,13 @@ import (
 // With pods/proxy, the API server connects directly to the pod, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
 // costs more. So port forwarding is used only for the nodes and networks where it works and pods/proxy does not.
 
-// route identifies a path to agents: a node, and its host network or its pod network.
+// route identifies a group of test pods that the API server reaches in the same way: those in one node's host network, or in its pod network.
 type route struct {
 	node        string
 	hostNetwork bool
 }
 
-// firstRequestTimeout is how long the first request on a route may take.
+// firstRequestTimeout bounds a request that tests whether a test pod can be reached through the API server.
 const firstRequestTimeout = 5 * time.Second
 
 func (c *Cluster) newAgentClient(p *pod, port int) *agent.Client {

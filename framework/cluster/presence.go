@@ -41,6 +41,7 @@ type runHeartbeat struct {
 	Exclusive bool `json:"exclusive,omitempty"`
 }
 
+// presence holds the state of the heartbeat that announces this test run to other runs on the same cluster.
 type presence struct {
 	namespace sharedNamespace
 	running   atomic.Bool

@@ -62,7 +62,7 @@ func errNodesNotOwned() error {
 	return candidate.UnavailableHere("--tier lab, or a new kind cluster with kube-proxy", "checks cannot modify these nodes or reconfigure their proxies")
 }
 
-// StopProxy implements candidate.NodeOwner, for spare nodes and for shared nodes (capability proxy-stops).
+// StopProxy implements candidate.NodeOwner. It works on a node reserved for this check and, if Options.Proxies is set, on any other node.
 func (d *dataPlane) StopProxy(ctx context.Context, node string) error {
 	if d.lent.has(node) {
 		return d.cluster.options.Spares.Stop(ctx, node)
@@ -76,7 +76,7 @@ func (d *dataPlane) StopProxy(ctx context.Context, node string) error {
 	return d.cluster.options.Proxies.Stop(ctx, node)
 }
 
-// StartProxy implements candidate.NodeOwner. On a shared node it ignores p, and the proxy keeps its configuration.
+// StartProxy implements candidate.NodeOwner. Unless the node is reserved for this check, it ignores p, and the proxy keeps its configuration.
 func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
 	if d.lent.has(node) {
 		return d.cluster.options.Spares.Start(ctx, node, p)

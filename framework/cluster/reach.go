@@ -141,7 +141,7 @@ func (c *Cluster) podAccessAdvice(ctx context.Context, ports string) string {
 	return forward + ", or " + proxy
 }
 
-// findDataPlane describes what the cluster offers to checks that send traffic. It starts over when it is called again.
+// findDataPlane adds to c.description the capabilities that traffic checks need. A repeated call discards the results of the earlier one.
 func (c *Cluster) findDataPlane(ctx context.Context) error {
 	if c.apiOnly == nil {
 		c.apiOnly = new(c.description)

@@ -22,7 +22,7 @@ const (
 	readyByProbe readinessMode = iota
 	// readyByGate uses a readiness gate that this package sets. Pooled pods use it, because a hundred probes a second would load a small machine.
 	readyByGate
-	// readyAtStart uses only a startup probe. It is for pods that no Service selects.
+	// readyAtStart uses only a startup probe. It is for pods whose readiness never changes, such as clients.
 	readyAtStart
 )
 
@@ -104,7 +104,7 @@ func (d *dataPlane) SetReady(ctx context.Context, name candidate.PodName, ready 
 	return p.setReady(ctx, ready)
 }
 
-// AnswerReadiness implements candidate.DataPlane. The pod always has a readiness probe, because checks that call this never get pooled pods.
+// AnswerReadiness implements candidate.DataPlane. It sets the result of the pod's readiness probe. It fails for a pooled pod, which has no such probe.
 func (d *dataPlane) AnswerReadiness(ctx context.Context, name candidate.PodName, ready bool) error {
 	p, err := d.pods.Own(name)
 	if err != nil {

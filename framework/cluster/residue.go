@@ -24,7 +24,7 @@ var _ candidate.Accountable = (*Cluster)(nil)
 // controller works through a backlog at its own pace, so the total wait has no limit.
 const namespaceStallTimeout = time.Minute
 
-// CloseAndAccount implements candidate.Accountable. It looks for objects of the run, including a backup of the DNS Service.
+// CloseAndAccount implements candidate.Accountable. It calls Close, and lists the objects that the run left behind, such as a DNS Service backup.
 func (c *Cluster) CloseAndAccount(ctx context.Context, run string) (candidate.Residue, error) {
 	err := c.Close(ctx)
 	if err != nil && c.server != nil && c.waitOutOutage(ctx) == nil { // retry if the API server was down during Close

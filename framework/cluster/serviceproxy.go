@@ -13,7 +13,7 @@ import (
 var kubeProxySelectors = []string{"k8s-app=kube-proxy", "component=kube-proxy"}
 
 // runsKubeProxy returns a ready kube-proxy pod. If kube-proxy is missing on a node of the run, or its pods may not be listed, it returns that
-// reason as a string, not as an error. It ignores the ConfigMap, which may be left over in a cluster that uses another proxy.
+// reason as a string, not as an error. It does not go by kube-proxy's ConfigMap, which may be left over in a cluster that uses another proxy.
 func (c *Cluster) runsKubeProxy(ctx context.Context) (one *corev1.Pod, because string, err error) {
 	running := map[string]bool{}
 	for _, selector := range kubeProxySelectors {

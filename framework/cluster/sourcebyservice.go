@@ -16,9 +16,9 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/traffic"
 )
 
-// sourceIPsViaService replaces directClientSourceIPs on a cluster that forbids the host network. It uses a Service with externalTrafficPolicy
-// Local to see whether the client is behind NAT. If that policy is broken, it returns the local IP of the client's socket, and the checks of the
-// policy then fail.
+// sourceIPsViaService returns the external client's IPs as the nodes see them, on a cluster that forbids host-network pods. It connects through
+// a Service with externalTrafficPolicy Local, which preserves the source IP. If the backend sees an in-cluster IP instead, that policy is
+// broken. The function then returns the local IP of the client's socket, so that the checks of the policy can run and fail.
 func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Prober, port int) (sources []netip.Addr, err error) {
 	node, services := c.nodes[0], c.client.CoreV1().Services(c.hostNamespace())
 	p := c.newListenerPod("reach-", node.Name, false, canaryTargetPort)

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// SpareNodes are cluster nodes (candidate.SpareLabel) on which no DaemonSet runs kube-proxy. A check gets its own kube-proxy process
+// SpareNodes are nodes (labeled candidate.SpareLabel) that a check can reserve, and that run no kube-proxy pod. The check gets its own kube-proxy process
 // there, from the cluster's binary and configuration plus the check's changes. All methods are safe for concurrent use.
 type SpareNodes interface {
 	// Secondary returns, for every spare node, the addresses that its Node object does not list.
@@ -38,17 +38,17 @@ type SpareNodes interface {
 	Reset(ctx context.Context, node string) error
 }
 
-// spares is the pool of spare nodes. A lease takes all the nodes that it needs at its start, so two leases cannot deadlock.
+// spares is the pool of nodes that a check can reserve for itself. A check takes all the nodes that it needs at its start, so checks cannot deadlock.
 type spares struct {
 	SpareNodes
 	cluster    *Cluster
 	objects    map[string]*corev1.Node // the Node objects at the start of the run
-	lendLock   chan struct{}           // a lock that lets one lease at a time collect nodes
+	lendLock   chan struct{}           // a lock that lets one check at a time take nodes from freeNodes
 	freeNodes  chan string
 	dirtyNodes sync.Map // the set of nodes that could not be reset
 }
 
-// newSpares finds the spare nodes. It returns nil if there are none.
+// newSpares returns the pool of nodes that checks can reserve, or nil if the cluster has no such nodes.
 func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
 	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, lendLock: make(chan struct{}, 1)}
 	known := nodes.Secondary()
@@ -100,7 +100,7 @@ func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
 	return l, nil
 }
 
-// leasedSpareNodes are the spare nodes of a lease. A nil pointer means none.
+// leasedSpareNodes are the nodes that one check has reserved for itself. A nil pointer means none.
 type leasedSpareNodes struct {
 	spares *spares
 	names  []string
@@ -159,7 +159,7 @@ func (l *leasedSpareNodes) reset(ctx context.Context) {
 	done.Wait()
 }
 
-// AddNode implements candidate.NodeOwner with one of the lease's spare nodes.
+// AddNode implements candidate.NodeOwner. It creates no node: it prepares the next unused one of the nodes reserved for this check.
 func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
 	name, err := d.lent.next()
 	if err != nil {

@@ -55,7 +55,6 @@ func (t *turn) share(ctx context.Context) (release func(), err error) {
 	return sync.OnceFunc(func() { t.change(func() { t.sharedHolders-- }) }), err
 }
 
-// lockExclusive takes the lock in exclusive mode.
 func (t *turn) lockExclusive(ctx context.Context) (release func(), err error) {
 	t.change(func() { t.exclusiveWaiters++ })
 	err = t.take(ctx, func() bool { return !t.exclusive && t.sharedHolders == 0 }, func() { t.exclusive = true })

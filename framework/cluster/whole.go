@@ -22,7 +22,7 @@ import (
 // maxFillableHostBits is the number of host bits of the largest Service CIDR that checks fill on a disposable cluster: a /20.
 const maxFillableHostBits = 12
 
-// describeOwn adds the capabilities that give a check exclusive control of something, such as a range, a proxy or an API server.
+// describeOwn adds to c.description the capabilities that let a check take exclusive control of an IP range, a proxy or an API server.
 func (c *Cluster) describeOwn() {
 	add := func(all ...spec.Capability) {
 		for _, capability := range all {
@@ -54,7 +54,7 @@ func (c *Cluster) describeOwn() {
 	}
 }
 
-// share leases the cluster to a check that runs concurrently with others.
+// share gives a check non-exclusive access to the cluster, so that it runs concurrently with other checks.
 func (c *Cluster) share(ctx context.Context, request candidate.Request) (candidate.ControlPlane, error) {
 	release, err := c.acquireSharedAccess(ctx, request.LoadBalancers)
 	if err != nil {
@@ -82,7 +82,7 @@ const dnsRestoreTimeout = 2 * time.Minute
 // serviceDeletionTimeout bounds the wait for deleted Services to disappear.
 const serviceDeletionTimeout = time.Minute
 
-// whole leases the cluster exclusively to one check. Unless keepDNS is set, the DNS Service is deleted during the lease,
+// whole gives one check exclusive use of the whole cluster. Unless keepDNS is set, the DNS Service is deleted until the check ends,
 // because the check needs that Service's cluster IP. Other Services stay, and checks work around their addresses.
 func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPlane, error) {
 	keepDNS = keepDNS || c.description.Admission.Restricts(candidate.ManagedDNS)
@@ -100,7 +100,7 @@ func (c *Cluster) whole(ctx context.Context, keepDNS bool) (candidate.ControlPla
 	}
 	lease := &controlPlane{cluster: c, began: time.Now(), withoutDNS: !keepDNS}
 	lease.release = func() {
-		// If the restore fails, the backup stays, and the next lease or run tries again.
+		// Restore the DNS Service. If that fails, its backup stays, and the next exclusive check or the next run tries again.
 		ctx, cancel := context.WithTimeout(context.Background(), OutageLimit+dnsRestoreTimeout)
 		defer cancel()
 		_ = c.throughOutages(ctx, func() error {

@@ -122,7 +122,7 @@ func (r *sharedRun) runChecksOnce(ctx context.Context, t *testing.T, config *env
 	return ctx
 }
 
-// runChecks runs the checks that the environment's flags select on its cluster.
+// runChecks runs the checks that e2e-framework's flags select, by default on the cluster of the e2e-framework Environment.
 func (r *sharedRun) runChecks(ctx context.Context, t *testing.T, config *envconf.Config) (_ *report.Report, err error) {
 	t.Helper()
 	o := r.options

@@ -60,7 +60,7 @@ func reportAssessment(t assessmentT, r *report.Report, id spec.ID, name string) 
 	}
 }
 
-// reportUnmetVerdict reports a verdict that is non-conformant, blocked or unknown.
+// reportUnmetVerdict reports a requirement that failed, that depends on another failed requirement (Blocked), or whose check was inconclusive.
 func reportUnmetVerdict(t assessmentT, c *report.CheckVerdict, id spec.ID, verdict check.Verdict) {
 	t.Helper()
 	level := spec.Default().Get(id).Level

@@ -138,8 +138,8 @@ func (o *Options) basePodCIDRs() []netip.Prefix {
 	return parseValidCIDRs(strings.Split(o.Base.Networking.PodSubnet, ","))
 }
 
-// spareNodeConfig returns the configuration of an extra node that resembles the workers of c. The extra node gets the mounts that all workers
-// share. It does not get a writable mount that only one node uses, because that mount may hold the node's state.
+// spareNodeConfig returns the configuration of a spare node (an extra worker that a check can reserve), modeled on the workers of c. It gets the
+// mounts that all workers share, but no writable mount that only one node uses, because that mount may hold the node's state.
 func spareNodeConfig(c *v1alpha4.Cluster) v1alpha4.Node {
 	workers := slices.DeleteFunc(slices.Clone(c.Nodes), func(n v1alpha4.Node) bool { return n.Role != v1alpha4.WorkerRole })
 	if len(workers) == 0 {
@@ -162,7 +162,7 @@ func spareNodeConfig(c *v1alpha4.Cluster) v1alpha4.Node {
 	return spare
 }
 
-// labelNodes labels the nodes from index firstSpare on as spare. It also gives every node a zone label, unless c already sets zones.
+// labelNodes labels the nodes from index firstSpare on as spare (reservable by a check). It also gives every node a zone label, unless c sets zones.
 func labelNodes(c *v1alpha4.Cluster, firstSpare int) {
 	patches, zoned, workers := nodePatches(c), false, 0
 	for i, n := range c.Nodes {

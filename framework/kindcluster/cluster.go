@@ -1,6 +1,6 @@
 // Package kindcluster creates and deletes clusters with chosen Service CIDRs, using kind or another Provider such as a user's command. Start
 // at Create. Package cluster then runs the tests through the kubeconfig. This package also provides the features that need access to kind's
-// nodes: extra API servers (Servers), spare nodes (Spares) and an external client (Outside).
+// nodes: extra API servers (Servers), nodes that a check can reserve (Spares) and a client outside the cluster (Outside).
 package kindcluster
 
 import (
@@ -108,7 +108,7 @@ func createKindCluster(ctx context.Context, k *Kind, config []byte, nodes int, d
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		return nil, fmt.Errorf("write the configuration of cluster %s: %w", name, err)
 	}
-	var prepareErr error // a stage hook cannot abort kind, so the function install below returns this error later
+	var prepareErr error // the callback below runs during kind's cluster creation and cannot abort it, so install returns this error later
 	k.stageLog.onStageStart(stageWritingConfiguration, func() {
 		prepareErr = k.installBinaries(ctx, o.Binaries)
 		if prepareErr == nil && !o.APIOnly {

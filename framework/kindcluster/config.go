@@ -67,7 +67,7 @@ var (
 // maxWorkers follows from the default pod CIDRs: a /16 has 256 /24s, and a /56 has 256 /64s. The control plane takes one.
 const maxWorkers = 255
 
-// spareNodeTaintPatch is a kubeadm patch that keeps the cluster's pods off a spare node. Test pods bypass the scheduler, so they still run there.
+// spareNodeTaintPatch is a kubeadm patch that keeps other pods off a node reserved for checks. Test pods bypass the scheduler, so they still run there.
 const spareNodeTaintPatch = `kind: JoinConfiguration
 nodeRegistration:
   taints:

@@ -15,7 +15,7 @@ import (
 )
 
 // DirectKubeconfig returns the path of a kubeconfig that reaches the API server at the address of its node. That avoids the
-// engine's port forwarder, which copies every request and response. It returns Kubeconfig if the cluster has several
+// container engine's port forwarder, which copies every request and response. It returns Kubeconfig if the cluster has several
 // control-plane nodes, or if this machine cannot reach the node.
 func (c *Cluster) DirectKubeconfig(ctx context.Context) string {
 	address, ok := c.soleControlPlaneAddress()

@@ -17,7 +17,7 @@ import (
 
 // Fence keeps test traffic inside a cluster. The nodes reject packets to Service addresses that the proxy does not serve, and to the
 // documentation and benchmark networks, with an ICMP error that no proxy uses. Otherwise those packets would reach the surrounding network,
-// which may even respond to them. While the fence is installed, each node also has the candidate.Witness addresses on its loopback interface.
+// which may even respond to them. Each node also gets the candidate.Witness addresses, with which external clients test that they can reach it.
 type Fence struct {
 	nodes              []nodes.Node
 	installOutput      []string // for each node, the output of fenceScript: its old ICMP rate limits and the addresses that were added
@@ -33,7 +33,7 @@ var testNetworks = []netip.Prefix{
 // externalClientNetworks contain the source addresses of all external clients (see clientRanges).
 var externalClientNetworks = []netip.Prefix{netip.MustParsePrefix("198.18.0.0/16"), netip.MustParsePrefix("2001:db8:52::/48")}
 
-// icmpLimitSysctls are the sysctls that the fence saves and sets to 0. By default a kernel sends a peer one ICMP error per
+// icmpLimitSysctls are the sysctls that Cluster.Fence saves and sets to 0. By default a kernel sends a peer one ICMP error per
 // second, so further rejections would look like drops. Clearing the rate masks also lifts the global limit, which
 // all network namespaces share before Linux 6.12. The IPv6 mask is a list of ICMP types, in which type 0 is unused.
 const icmpLimitSysctls = "net.ipv4.icmp_ratelimit net.ipv6.icmp.ratelimit net.ipv4.icmp_ratemask net.ipv6.icmp.ratemask"
@@ -81,8 +81,8 @@ func podCIDRsOf(ctx context.Context, kubeconfig string) (cidrs []netip.Prefix, e
 	return cidrs, nil
 }
 
-// fenceScript returns a script that installs the fence on a node. Its nftables chains run after those of any
-// proxy, so they do not match packets that the proxy has translated, rejected or dropped.
+// fenceScript returns a script that makes a node reject packets to the given Service CIDRs and to testNetworks. Its nftables chains run after
+// those of any proxy, so they do not match packets that the proxy has translated, rejected or dropped.
 func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimitSysctls)
@@ -108,8 +108,8 @@ func fenceScript(ranges []netip.Prefix) string {
 	return s.String()
 }
 
-// addWitnessAddressesScript returns a script that adds the candidate.Witness addresses to a node's loopback interface, and
-// prints those that it added. It ignores errors, because the node may already have the addresses, or have only one IP family.
+// addWitnessAddressesScript returns a script that adds to a node's loopback interface the addresses with which external clients test that they can
+// reach it (candidate.Witness). It prints those that it added, and ignores errors: the node may already have them, or have only one IP family.
 func addWitnessAddressesScript() string {
 	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
 	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
@@ -147,7 +147,7 @@ func sumPacketCounters(listing string) (packets int) {
 	return packets
 }
 
-// Remove removes the fence, if it is installed. It returns the number of packets to fenced addresses that left a node anyway.
+// Remove removes the packet filter, if it is installed. It returns the number of packets that left a node although the filter should have stopped them.
 func (f *Fence) Remove(ctx context.Context) (left int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeScriptTimeout)
 	defer cancel()

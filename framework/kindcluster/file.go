@@ -19,7 +19,7 @@ type File struct {
 	ServiceCIDR string `json:"serviceCIDR"`
 	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode, and "none" that --kind-setup installs a proxy.
 	ProxyMode string `json:"proxyMode,omitempty"`
-	// ProxyMode is kube-proxy's mode. Empty means candidate.DefaultProxyMode. Use "none" if --kind-setup installs another proxy.
+	// Network selects the CNI plugin. Empty means kind's default plugin, and "none" that --kind-setup installs one.
 	Network string `json:"network,omitempty"`
 	// NodeImage defaults to --node-image.
 	NodeImage string `json:"nodeImage,omitempty"`

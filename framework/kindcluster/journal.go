@@ -8,7 +8,8 @@ import (
 	"sigs.k8s.io/kind/pkg/log"
 )
 
-// stageLogger is a kind logger that prints nothing. It remembers the current stage for error messages. Safe for concurrent use.
+// stageLogger is a kind logger that prints nothing. It remembers kind's current stage, such as "Preparing nodes", for error messages.
+// It is safe for concurrent use.
 type stageLogger struct {
 	mu    sync.Mutex
 	stage string

@@ -49,7 +49,7 @@ const externalClientTimeout = 2 * time.Minute
 
 const externalAgentPort = 9599
 
-// externalClientRole is the container's kind role label. With this role, kind does not treat the container as a node, but still deletes it.
+// externalClientRole is the container's kind role label. With it, kind deletes the container with the cluster, but does not treat it as a node.
 const externalClientRole = "conformance-outside"
 
 // StartOutside starts the external client. program is a static Linux binary that contains the agent, such as `conformance`.
@@ -84,7 +84,6 @@ func (k *Kind) StartOutside(ctx context.Context, program string) (_ *Outside, er
 	return o, o.waitForAgent(ctx)
 }
 
-// lookUpGatewayAddresses looks up the addresses of all nodes concurrently.
 func (o *Outside) lookUpGatewayAddresses(all []nodes.Node) error {
 	o.nodes, o.Gateways = make([]gatewayNode, len(all)), make([]string, len(all))
 	var lookups errgroup.Group

@@ -46,7 +46,7 @@ func (k *Kind) addSecondaryAddresses(ctx context.Context, all []nodes.Node) (map
 }
 
 // secondaryAddresses picks a second address for the node in each network that `ip -o addr` printed. Container engines assign addresses in
-// order, so it picks an address far from the first. In a small network, such as Podman's /24, it picks none if that address is taken.
+// order, so it picks one far from the node's own. In a small network, such as Podman's /24, it picks none if a container has that address.
 func secondaryAddresses(printed string, taken func() []string) (further []netip.Addr) {
 	for line := range strings.Lines(printed) {
 		words := strings.Fields(line)

@@ -32,7 +32,6 @@ func (s *Servers) takeSnapshot(ctx context.Context, component string) (*nodeproc
 	return nodeprocess.Take(ctx, s.runScript, component, snapshotDir+s.runPrefix+component)
 }
 
-// snapshotControllerManager returns the snapshot of the cluster's kube-controller-manager.
 func (s *Servers) snapshotControllerManager(ctx context.Context) (_ *nodeprocess.Snapshot, err error) {
 	s.controllerManagerMu.Lock()
 	defer s.controllerManagerMu.Unlock()

@@ -48,7 +48,6 @@ type Servers struct {
 }
 
 const (
-	// serverContainerPrefix is the prefix of the names of the servers' containers.
 	serverContainerPrefix = "conformance-server-"
 	// snapshotDir and logDir are the directories on the node for process snapshots and server logs.
 	snapshotDir, logDir = "/var/lib/", "/var/log/conformance-server"
@@ -190,7 +189,6 @@ func (s *Servers) removeContainers(ctx context.Context, prefix string) error {
 	return err
 }
 
-// removeContainerScript returns shell commands that kill and delete a container.
 func removeContainerScript(name string) string {
 	return "ctr -n k8s.io task kill -s SIGKILL " + name + " >/dev/null 2>&1 || true; " +
 		"for i in $(seq 200); do ctr -n k8s.io task delete -f " + name + " >/dev/null 2>&1 || true; " +
@@ -318,7 +316,7 @@ func (s *Servers) waitForContainer(ctx context.Context, container string, condit
 	}
 }
 
-// Alive implements apiservers.Server. It only knows whether Stop was called; serverLease.Alive probes the server.
+// Alive implements apiservers.Server. It returns an error only if Stop was called, and sends no request. serverLease.Alive probes the server.
 func (v *extraServer) Alive() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -393,7 +391,7 @@ func (v *extraServer) startServiceCIDRController(ctx context.Context) (string, e
 	return name, nil
 }
 
-// serverLease is a leased server. It implements candidate.ControlPlane.
+// serverLease is one check's use of an extra API server from the pool. It implements candidate.ControlPlane.
 type serverLease struct {
 	lease     *apiservers.Lease
 	ranges    apiservers.Ranges

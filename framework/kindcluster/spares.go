@@ -32,7 +32,7 @@ type Spares struct {
 }
 
 const (
-	// spareDir is the directory on a spare node for the kube-proxy binary and its files.
+	// spareDir is the directory for the kube-proxy binary and its files on a spare node, where a check runs its own kube-proxy.
 	spareDir = "/var/lib/conformance"
 	// spareAPIServerPort is a second port of the API server, used only by the proxies on spare nodes. Blocking it disconnects no other client.
 	spareAPIServerPort = "16443"
@@ -42,7 +42,7 @@ const (
 	firstSyncTimeout = time.Minute
 )
 
-// OpenSpares prepares the spare nodes of a kind cluster, or returns nil if it has none. The error is a
+// OpenSpares prepares a kind cluster's spare nodes, on which checks run their own kube-proxy, or returns nil if it has none. The error is a
 // *candidate.UnavailableError if the cluster has no kube-proxy, or if the node image lacks nft.
 func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	k := NewKind(cluster, "")
@@ -131,8 +131,8 @@ func parseValidCIDRs(words []string) (ps []netip.Prefix) {
 	return ps
 }
 
-// addFallbackRoutes gives every node routes to the pods on the spare nodes. The CNI plugin may remove its own routes while a Node has no
-// address, and traffic to those pods would then leave the cluster.
+// addFallbackRoutes gives every node routes to the pods on the spare nodes, which checks reserve and modify. The CNI plugin may remove its own
+// routes while such a Node has no address, and traffic to those pods would then leave the cluster.
 func addFallbackRoutes(ctx context.Context, all, spare []nodes.Node, pods [][]netip.Prefix) error {
 	routes := make([]string, len(spare))
 	for i, n := range spare {
@@ -251,7 +251,8 @@ chmod +x /usr/local/sbin/modprobe
 	ipvsadmMissingMessage      = "ipvsadm is missing"
 	reportMissingIPVSAdmScript = "exec 3>&1\ncommand -v ipvsadm >/dev/null || ipvsadm() { echo " + ipvsadmMissingMessage + " >&3; }\n"
 
-	// excludeSparesScript keeps the kube-proxy DaemonSet off the spare nodes. The OnDelete strategy avoids restarting its other pods.
+	// excludeSparesScript keeps the kube-proxy DaemonSet off the nodes where checks run their own proxy; OnDelete avoids restarting its other pods.
+	// It also redirects spareAPIServerPort to the API server.
 	excludeSparesScript = `kubectl -n kube-system patch daemonset kube-proxy -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null},"template":{"spec":{"affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[{"matchExpressions":[{"key":"` + candidate.SpareLabel + `","operator":"DoesNotExist"}]}]}}}}}}}' >/dev/null
 nft delete table inet conformance-api 2>/dev/null || true
 nft -f - <<END
@@ -290,8 +291,8 @@ table inet conformance-cut {
 }
 END
 `
-	// ss -K needs CONFIG_INET_DIAG_DESTROY, which Docker Desktop's kernel lacks. On such a kernel, the script rejects the proxy's next packet
-	// with a TCP reset instead. client-go sends a packet at least every 30 seconds.
+	// disconnectAPIServerScript breaks kube-proxy's connections to the API server with ss -K. If the kernel lacks CONFIG_INET_DIAG_DESTROY, as Docker
+	// Desktop's does, the script answers the proxy's next packet with a TCP reset instead. client-go sends a packet at least every 30 seconds.
 	disconnectAPIServerScript = blockAPIServerScript + `connected() { ss -Htn state established 'dport = :` + spareAPIServerPort + `' | grep -q .; }
 ss -K 'dport = :` + spareAPIServerPort + `' >/dev/null 2>&1 || true
 connected || exit 0
@@ -320,7 +321,7 @@ sysctl -q -w net.ipv4.conf.all.route_localnet=0
 conntrack -F >/dev/null 2>&1 || true
 `
 
-// Secondary returns the secondary addresses of each spare node.
+// Secondary returns, by node name, the extra addresses that were added to each node and that its Node object does not list.
 func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 
 // IPVS reports whether spare nodes can run kube-proxy in ipvs mode. The cluster must already use that mode, so that tests load no new kernel modules.

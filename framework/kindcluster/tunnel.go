@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// tunnel forwards a loopback port of this machine to a port of a node through the engine's exec command. It needs neither a route to the
+// tunnel forwards a loopback port of this machine to a port of a node through `docker exec` or its equivalent. It needs neither a route to the
 // node nor a port that was published in advance, so it works with Docker Desktop, rootless engines and existing clusters.
 type tunnel struct {
 	listener   net.Listener

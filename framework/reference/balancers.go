@@ -40,7 +40,7 @@ func (w *world) syncBalancers(services []*corev1.Service) (wrote bool) {
 	return !w.disabledFeatures.Has(spec.FeatureLoadBalancer) && syncAllBalancers.In(w.book).Do(w, services)
 }
 
-// Rules for load balancers (Kubernetes docs, "Service", type LoadBalancer; KEP-980).
+// The rules (named steps that injected bugs can replace) of the load balancer controller. See Kubernetes docs, "Service", type LoadBalancer; KEP-980.
 var (
 	syncAllBalancers = rulebook.Rule(registry, "load-balancers-made", func(w *world, services []*corev1.Service) (wrote bool) {
 		left := map[types.UID]bool{}
@@ -99,7 +99,7 @@ var (
 	// After a load balancer is deleted, its address leads to no pod. This rule returns a pod only if a fault (deliberate bug) is enabled.
 	podAtReleasedAddress = rulebook.Rule(registry, "load-balancer-address-released", func(*dataPlane, netip.Addr) *pod { return nil }, spec.ProxyLoadBalancerCleanupDeletion)
 
-	// A node without endpoints fails its health check.
+	// A node without local endpoints fails the load balancer's probe of the Service's healthCheckNodePort.
 	passesHealthCheck = rulebook.Rule(registry, "load-balancer-health-check", func(h *host, port int, ipv6 bool) bool {
 		like := netip.IPv4Unspecified()
 		if ipv6 {

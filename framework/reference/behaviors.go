@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// editsByDeclaredBehavior holds the non-default ways to handle UDP sockets and load balancers, keyed by declaration and value. Each function
-// edits the reference implementation's rules to behave that way. Package proxy handles the other declarations.
+// editsByDeclaredBehavior covers choices that Kubernetes leaves open and that an implementation declares, for UDP sockets and load balancers.
+// Each function makes the reference implementation behave as the non-default value in its key says. Package proxy handles the other choices.
 var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
 	spec.UDPFlows: {"stay": pinUDPSockets},
 	spec.LoadBalancers: {
@@ -25,8 +25,8 @@ func pinUDPSockets(b *book) {
 	isUDPSocketPinned.In(b).Replace(func(p *candidate.Probe) bool { return p.From.Gateway == "" && !p.Unconnected })
 }
 
-// applyBehaviors adds to o.Behaviors the declarations that o.Variants need, and validates the result. If hairpin traffic or host
-// access is declared "not-served", it adds that feature to o.Absent.
+// applyBehaviors completes and validates o.Behaviors, the declared choices where Kubernetes allows several behaviors. It adds the choices that
+// o.Variants imply. If hairpin traffic or host access is declared "not-served", it adds that feature to the disabled features, o.Absent.
 func (o *Options) applyBehaviors() error {
 	for _, v := range o.Variants {
 		if declared := maps.Clone(declarationsByVariant[v]); declared != nil {

@@ -22,7 +22,8 @@ type (
 	healthCheckRule = func(h *host, port int, ipv6 bool) bool
 )
 
-// book holds the simulated cluster's rules for load balancers, nodes, pods and packets. It is read-only once in use.
+// book holds one simulated cluster's rules: the named functions that decide how load balancers, nodes, pods and packets behave. A fault
+// (deliberate bug) replaces some of them. A book is read-only once in use.
 type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](rule.Pure{})
@@ -35,7 +36,7 @@ var (
 
 	readinessFromProbe = rulebook.Rule(registry, "pod-ready-as-probe-answers", func(answers bool) bool { return answers }, spec.ProxyUnreadyEndpointAvoided)
 
-	// A pod's connections survive when it terminates or becomes unready. Changing the epoch would break them, so both rules return it unchanged.
+	// A pod's connections survive when it terminates or becomes unready. A change of its connectionEpoch would break them, so both rules keep it.
 	connectionEpochAfterTermination = rulebook.Rule(registry, "pod-lives-while-terminating", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyTerminatingConnectionsKept)
 	connectionEpochAfterUnready     = rulebook.Rule(registry, "pod-lives-while-unready", func(connectionEpoch int) int { return connectionEpoch }, spec.ProxyBackendChangeLossless)
 )
@@ -59,7 +60,7 @@ var (
 	// An established connection survives proxy restarts and endpoint changes.
 	keepsConnection = rulebook.Rule(registry, "packet-of-connection-kept", func(*flow, bool) bool { return true }, spec.ProxyRestartKeepsTraffic)
 
-	// A new connection is routed independently of earlier or concurrent connections from the same client port.
+	// A new connection is routed independently of closed connections that used the same client port.
 	forgetsClosedConnections = rulebook.Rule(registry, "packet-of-ended-connection-forgotten", func() bool { return true }, spec.ProxyEndpointRemoved)
 	// A health check on an open connection reports the current state of the Service.
 	reevaluatesHealthCheck = rulebook.Rule(registry, "packet-health-asked-anew", func(bool) bool { return true }, spec.ProxyHealthCheckPortCloses)

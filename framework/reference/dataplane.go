@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// DataPlane implements candidate.Candidate. Each data plane has a separate clock, but all share one cluster unless Options.Apart is set.
+// DataPlane implements candidate.Candidate. Each check gets its own simulated clock, but all share one simulated cluster unless Options.Apart is set.
 func (r *Reference) DataPlane(ctx context.Context, _ candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -286,7 +286,7 @@ func (d *dataPlane) Remove(_ context.Context, name candidate.PodName) error {
 	})
 }
 
-// Diagnose implements candidate.DataPlane. It returns nothing, because the reference fails only through faults that were enabled on purpose.
+// Diagnose implements candidate.DataPlane. It returns nothing, because the reference implementation fails only through deliberately injected bugs.
 func (d *dataPlane) Diagnose(context.Context, netip.AddrPort) (string, error) { return "", nil }
 
 // Restart implements candidate.ServerOwner.

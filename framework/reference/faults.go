@@ -20,7 +20,7 @@ import (
 // Faults is the set of enabled faults (deliberate bugs).
 type Faults = fault.Set
 
-// faultEdit pairs a fault with the change that it makes to the rules.
+// faultEdit pairs a fault (deliberate bug) with the function that injects it into the simulated cluster's rules.
 type faultEdit fault.Edit[book]
 
 var allFaults = slices.Concat(balancerFaults, podAndNodeFaults, packetFaults, packetLevelFaults, pathFaults, dnsSearchListFaults, dnsReplicaFaults)
@@ -347,14 +347,14 @@ func keepBalancerIf(of func(*corev1.Service) bool) func(*book) {
 // maxUnfragmentedPayload is the largest UDP payload in a 1500-byte IPv4 packet. A faulty proxy stalls after stalledStreamSize bytes.
 const maxUnfragmentedPayload, stalledStreamSize = 1472, 64 << 10
 
-// dropTransfersIf returns an edit that drops the matching payloads that are sent through a Service.
+// dropTransfersIf returns a function that injects a bug: payloads that are sent through a Service are dropped if lost returns true.
 func dropTransfersIf(lost func(*payloadTransfer) bool) func(*book) {
 	return func(b *book) {
 		deliversPayload.In(b).Replace(func(c *payloadTransfer) bool { return !c.viaService || !lost(c) })
 	}
 }
 
-// neverRetryAddressRequest returns an edit that keeps a load balancer pending forever once its requested address was found in use.
+// neverRetryAddressRequest returns a function that injects a bug: a load balancer stays pending forever once its requested address was found in use.
 // If ofPool is true, it affects requests for the single-address pool. Otherwise it affects requests for a loadBalancerIP.
 func neverRetryAddressRequest(ofPool bool) func(*book) {
 	return func(b *book) {

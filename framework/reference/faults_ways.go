@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Each fault in pathFaults blocks one kind of path from a client to an endpoint, and leaves all others open.
+// Each fault (deliberate bug) in pathFaults blocks one kind of path from a client to an endpoint, and leaves all others open.
 var pathFaults = []faultEdit{
 	{rulebook.Fault("host-backend-outside", "External clients cannot reach host-network endpoints.",
 		spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable), blockPathsIf(func(p *trafficPath) bool { return p.fromOutside() && p.to.HostNetwork })},

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// packetLevelFaults break packet-level behavior, such as port reuse, half-close and packet sizes near the MTU.
+// packetLevelFaults are deliberate bugs in packet-level behavior, such as port reuse, half-close and packet sizes near the MTU.
 var packetLevelFaults = []faultEdit{
 	{rulebook.Fault("time-wait-syn-dropped", "The first SYN from a source port whose last connection was closed in order is dropped.",
 		spec.ProxySourcePortReused), func(b *book) { canReuseSourcePort.In(b).Replace(func(*payloadTransfer) bool { return false }) }},

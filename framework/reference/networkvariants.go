@@ -57,7 +57,7 @@ var wholeSecondAffinityVariant = variant.Register(variant.Variant{
 	Name: "affinity-whole-seconds", Description: "The session affinity timer counts whole seconds, so a session may end a second early.", Like: "Cilium",
 })
 
-// declarationsByVariant maps a variant of the reference implementation to the behaviors that it must declare in order to conform.
+// declarationsByVariant lists the variants (valid alternative behaviors) that pass the checks only if the implementation declares the given choices.
 var declarationsByVariant = map[*variant.Variant]map[spec.Declarable]string{
 	variant.Register(variant.Variant{Name: "affinity-fixed-timer", Description: "New connections do not prolong a session.", Like: "earlier releases of Antrea", ChangesRules: true}): {
 		spec.AffinityTimer: "fixed",
@@ -67,10 +67,10 @@ var declarationsByVariant = map[*variant.Variant]map[spec.Declarable]string{
 	},
 }
 
-// maxSyncLag is the upper bound on each delay that a variant adds.
+// maxSyncLag is the upper bound on each simulated delay between an API change and its effect on a node's traffic.
 const maxSyncLag = time.Second
 
-// applyVariants configures DNS, and the nodes that all checks share, for the given variants. Nodes that a check adds still behave like kube-proxy.
+// applyVariants gives DNS, and the nodes that all checks share, the given alternative behaviors. Nodes that a check adds still act like kube-proxy.
 func (w *world) applyVariants(variants variant.Set) {
 	w.variants = variants
 	if variants.Has(dnsCachesVariant) {
@@ -78,7 +78,7 @@ func (w *world) applyVariants(variants variant.Set) {
 	}
 	w.hasSyncLag = slices.ContainsFunc([]*variant.Variant{nodesLagVariant, familiesLagVariant, portsLagVariant, eventsMergedVariant}, variants.Has)
 	for _, h := range w.sharedNodes {
-		if variants.Has(wholeSecondAffinityVariant) { // a timer that counts whole seconds can expire this early in the worst case
+		if variants.Has(wholeSecondAffinityVariant) { // simulate the worst case of a timer that counts whole seconds: it expires a second early
 			h.AffinityShortfall = time.Second + time.Nanosecond
 		}
 		turns := map[string]int{}
@@ -166,7 +166,7 @@ func (w *world) translatesAtConnect(from *sender) bool {
 	return from.inCluster && !from.entryNode.Own && w.variants.Has(connectTime)
 }
 
-// sourceAfterTunnel returns the source address that f's backend sees. The tunnel variant masquerades some traffic between nodes.
+// sourceAfterTunnel returns the source address that f's backend sees. A simulated VXLAN tunnel, if enabled, masquerades some traffic between nodes.
 func (w *world) sourceAfterTunnel(f *flow, from *sender) netip.AddrPort {
 	if !w.variants.Has(masqueradingTunnelVariant) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.podsByAddress[f.source.Addr()] != nil {
 		return f.source

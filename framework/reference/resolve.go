@@ -12,7 +12,7 @@ import (
 // The cluster DNS has two replicas, as in a kubeadm cluster. The replicas differ only in their caches.
 const dnsReplicaCount = 2
 
-// dnsCacheTTL returns how long a DNS replica caches an answer. That is the configured TTL, unless a fault changes it.
+// dnsCacheTTL returns how long a DNS replica caches an answer. That is the configured TTL, unless an injected bug changes it.
 var dnsCacheTTL = rulebook.Rule(registry, "dns-cache-time", func(_ int, configured time.Duration) time.Duration { return configured }, spec.ProxyDNSClusterIP, spec.ProxyDNSReverse)
 
 type dnsCacheKey struct {
@@ -25,7 +25,7 @@ type dnsCacheEntry struct {
 	expires time.Time
 }
 
-// answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns the parameter current.
+// answerFromRandomReplica returns a random DNS replica's cached answer to q. On a cache miss, it returns current, the up-to-date answer.
 func (d *dataPlane) answerFromRandomReplica(q candidate.Question, current candidate.Resolution) candidate.Resolution {
 	key := dnsCacheKey{d.world.random.IntN(dnsReplicaCount), q}
 	if cached := d.dnsCacheEntries[key]; d.now.Before(cached.expires) {

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/reference/service"
 )
 
-// Rules returns all rules of the reference with the requirements that they implement, sorted by name.
+// Rules returns the reference implementation's rules (named pieces of its behavior) with the requirements that they implement, sorted by name.
 func Rules() []rule.Entry {
 	all := slices.Concat(rule.Entries(registry.NewBook()), allocator.Book(), apiserver.Book(), dns.Book(), endpoints.Book(), kubelet.Book(), proxy.Book(), service.Book())
 	slices.SortStableFunc(all, func(a, b rule.Entry) int { return strings.Compare(a.Name, b.Name) })

@@ -175,7 +175,7 @@ func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.O
 	return o
 }
 
-// sourcePortConflicts reports whether connection k fails because an earlier connection used the same source port. Only a fault causes that.
+// sourcePortConflicts reports whether connection k fails because an earlier connection used the same source port. Only an injected bug causes that.
 func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
 	if was := d.flowsBySourcePort[k]; was != nil && !forgetsClosedConnections.In(book).Do() {

@@ -26,7 +26,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/workload"
 )
 
-// world is the simulated cluster behind the reference's data planes: a control plane with endpoint controllers, nodes with proxies,
+// world is the reference implementation's simulated cluster: a control plane with endpoint controllers, nodes with proxies,
 // and pods. Nothing runs in the background. Each packet is routed when it is sent, using the API objects as they are at that moment.
 type world struct {
 	server           *apiserver.Server

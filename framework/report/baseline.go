@@ -94,7 +94,7 @@ type baselineUpdate struct {
 	file              *baselineFile
 	// run is the selection and seed to write to the updated file. It may be nil.
 	run *Experiment
-	// bugs[i] is the bug of the file's entry i, or zero if this run did not show it. The newly found bugs follow.
+	// bugs[i] is the bug that entry i of the file describes, or zero if this run did not hit that bug. Newly found bugs follow the file's entries.
 	bugs    []bug.Bug
 	entries []baselineEntry
 	notes   []string
@@ -117,7 +117,7 @@ func (u *baselineUpdate) findBugs() {
 	u.bugs = append(u.bugs, u.entriesFor(u.uncoveredFailures(kept, u.file.Extends != ""))...)
 }
 
-// attributeInconclusive lists each inconclusive requirement under the bug that most likely broke its check's setup or control case.
+// attributeInconclusive adds each inconclusive requirement to the Blocks list of the bug that most likely made a precondition of its check fail.
 func (u *baselineUpdate) attributeInconclusive(unknown []failure) {
 	failures := u.failures()
 	for _, o := range unknown {
@@ -223,7 +223,7 @@ func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tes
 		return nil
 	}
 	for _, b := range u.bugs {
-		if tested && e.isUnedited() && b.Names(e.Requirement) { // replace a generated entry even if, with this seed, other checks hit its bug
+		if tested && e.isUnedited() && b.Names(e.Requirement) { // replace an unedited entry even if this run hit its bug in other checks
 			return []bug.Bug{b}
 		}
 		if b.Typed() && slices.ContainsFunc(covered, func(f failure) bool { return f.showsBug(b) }) {

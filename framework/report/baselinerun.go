@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// This file records the run that a baseline was made from, and compares later runs with that run.
+// A baseline is an expectations file (a list of accepted bugs) generated from a run. This file records that run, and compares later runs with it.
 
 // BaselineRun describes the run that an expectations file was made from, relative to a later run that uses the file.
 type BaselineRun struct {
@@ -52,7 +52,7 @@ func (run *Run) BaselineWarning() string {
 	return fmt.Sprintf("this run is wider than that of its baseline (%s), so old bugs can fail it: it has %s", b.Experiment, strings.Join(more, ", "))
 }
 
-// triedCasesOf reports whether the baseline's run also tested the cases of f. The parameter job describes the later run, which found f.
+// triedCasesOf reports whether the run that produced the baseline also tested the cases that fail in f. job describes the later run, which found f.
 func (b *BaselineRun) triedCasesOf(f failure, job Experiment) bool {
 	claim := verdict.Claim{Features: b.Features.List()}
 	for _, name := range b.Profiles.List() {

@@ -43,8 +43,8 @@ var settingsByBehavior = map[string][]serviceSetting{
 	"traffic-policies":  {{"internalTrafficPolicy", "Local"}, {"externalTrafficPolicy", "Local"}},
 }
 
-// behaviorGroups returns the verdict of each spec.Behavior. A failed MUST requirement outside a behavior can also fail the behavior: if the
-// failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
+// behaviorGroups returns the verdict of each spec.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
+// if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
 	v := r.decide(r.catalogue())
 	failures := map[spec.ID][]check.Outcome{}
@@ -81,8 +81,8 @@ func hasRejectedCreate(failures []check.Outcome) bool {
 	})
 }
 
-// failuresNeedSetting reports whether the traffic failures occur only with one of the given settings. The evidence is a minimized scenario
-// that needs the setting, or that every failed case has it.
+// failuresNeedSetting reports whether the traffic failures occur only with one of the given Service settings. That is the case if a minimized failing scenario
+// still has such a setting, or if every failed case has one.
 func failuresNeedSetting(failures []check.Outcome, settings []serviceSetting) bool {
 	lacks := func(f bug.Facts) bool {
 		return f.From == "" || !slices.ContainsFunc(settings, func(s serviceSetting) bool { return f.When.Get(s.field) == s.value })

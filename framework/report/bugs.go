@@ -11,7 +11,7 @@ import (
 
 // This file finds the bugs of a report. The summary, the baseline and the comparison of reports all use it.
 
-// failure is one check's outcome for one requirement (usually a failed or inconclusive outcome), with the facts of its failed cases.
+// failure is one check's outcome for one requirement (usually failed or inconclusive). cases describes each failed test case as structured data.
 type failure struct {
 	*check.Outcome
 	check      *CheckVerdict
@@ -94,8 +94,8 @@ func indexOfCoveringBug(bugs []bug.Bug, c *CheckVerdict, id spec.ID) int {
 	return -1
 }
 
-// forResults returns a copy of the run with its known deviations adjusted to the complete results. An expectations entry whose bug is fixed
-// stops covering the requirements that the bug blocked. An old-format entry is widened to other checks that hit the same bug.
+// forResults returns a copy of the run with its expectations entries (accepted bugs) adjusted to the final results. If an entry's bug is fixed, the entry no
+// longer excuses the requirements that the bug left inconclusive. An old-format entry is widened to other checks that hit its bug.
 func (run Run) forResults(results []check.Result) Run {
 	r := &Report{Candidate: run.Candidate, Selection: run.Selection, Seed: run.Seed, NotRun: max(0, run.Planned-len(results))}
 	for _, result := range results {

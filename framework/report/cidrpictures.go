@@ -13,8 +13,8 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// cidrPicture shows the bands of a Service CIDR side by side, with the addresses that one check was allocated. Each band
-// has its own scale, or the lower band of a /16 would be too narrow to see.
+// cidrPicture shows the lower (static) and upper (dynamic) allocation bands of a Service CIDR side by side, with the cluster IPs allocated during one check.
+// Each band has its own scale, or the lower band of a /16 would be too narrow to see.
 type cidrPicture struct {
 	check.Bands
 	CIDR netip.Prefix

@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// TimeToConsistency is the time from a change until every probed client saw its effect, in seconds on the candidate's clock.
-// It includes the polling delay: at most 0.2 s, or 1 s if the assertion also expects some probes to go unanswered.
+// TimeToConsistency is the time from a change until every probed client saw its effect, in seconds on the tested implementation's clock. It includes the
+// polling delay: at most 0.2 s, or 1 s if the assertion also expects some probes to go unanswered.
 type TimeToConsistency struct {
 	Changes int     `json:"changes"`
 	P50     float64 `json:"p50Seconds"`
@@ -16,7 +16,7 @@ type TimeToConsistency struct {
 	Max     float64 `json:"maxSeconds"`
 }
 
-// consistencySeconds returns the times to consistency that the proxy suite measured.
+// consistencySeconds returns, for each change that the proxy suite timed, how many seconds passed until every client saw its effect.
 func (r *Report) consistencySeconds() (seconds []float64) {
 	for i := range r.Checks {
 		for _, c := range r.Checks[i].Convergence {

@@ -55,7 +55,7 @@ func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	return claim
 }
 
-// PassesEveryBehavior reports whether all six behaviors passed in full.
+// PassesEveryBehavior reports whether all six headline behaviors (spec.Behaviors), such as traffic policies, passed in full.
 func (r *Report) PassesEveryBehavior() bool {
 	return !slices.ContainsFunc(r.behaviorGroups(), func(g verdict.Group) bool { return g.Verdict != verdict.Passed })
 }
@@ -79,7 +79,7 @@ func (c *CheckVerdict) Deviations() []*Expectation {
 	return all
 }
 
-// storeDecisions copies the decisions that package verdict made about the check's outcomes into c's exported fields.
+// storeDecisions records in c which of its outcomes known deviations cover and which other failures block, as computed by package verdict.
 func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision, deviations []*Expectation) {
 	c.Result, c.KnownDeviation, c.Excused, c.BlockedBy, c.Effect = *c.found(), nil, nil, nil, ""
 	excused, blocked, failures, open := map[spec.ID]Expectation{}, map[spec.ID][]spec.ID{}, 0, false
@@ -179,7 +179,7 @@ func countsOf(requirements []*verdict.Requirement) (n Counts) {
 	return n
 }
 
-// Live computes the verdict of each check as soon as it ends. It cannot know yet whether the failure of a later check will block that result.
+// Live computes the verdict of each check as soon as it ends. The verdict is provisional, because a later failure may turn out to be its cause.
 type Live struct {
 	run           *Run
 	failedRecords *[]verdict.Record // a pointer, because a slice field would make Live incomparable with ==

@@ -116,7 +116,7 @@ func portableRequests(requests []string) []string {
 // Accused returns the name of the component responsible for a requirement: the service proxy, DNS, load balancer provider or control plane.
 func (r *Report) Accused(id spec.ID) string {
 	requirement := spec.Default().Get(id)
-	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // the reference implementation ran, or only this feature is claimed
+	if r.Submitter != nil && (isReference(&r.Candidate) || len(r.Profiles) == 1 && spec.IsOptional(requirement.Feature)) { // reference run, or one feature only
 		return r.Overview().Subject
 	}
 	if version := r.Candidate.Components["coredns"]; version != "" && requirement.Feature == spec.FeatureServiceDNS {

@@ -44,7 +44,7 @@ type Change struct {
 	// Untried marks a failure of cases that the old run did not try. It counts as a regression, but the bug may be old.
 	Untried bool `json:"untried,omitempty"`
 
-	oldResult, newResult string // shown instead of Old and New if those are "blocked"; see Report.Results
+	oldResult, newResult string // failed or inconclusive; shown in place of an Old or New that is "blocked"
 }
 
 // Results returns Old and New as display text.

@@ -15,7 +15,7 @@ import (
 // attributeChangesToBugs sets the Bug of each change. It also adds a change for each bug that is new or fixed in a requirement that fails in both reports.
 func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.newMatcher(), now.newMatcher()}
-	if now.format().NoPasses { // its failed cases lack fine-grained settings, so ignore the old report's passed cases too
+	if now.format().NoPasses { // this format lacks passed cases and detailed settings, so ignore the passed cases of both reports
 		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
 	}
 	if !old.format().NoFacts && !now.format().NoFacts {
@@ -54,8 +54,8 @@ func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// addNewBugs marks a failure as a regression if a baseline made from the old report would not cover it. Any other failure is an old bug, even
-// if it is now reported under a requirement that passed before.
+// addNewBugs marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not cover it. Any other failure is an old
+// bug, even if it is now reported under a requirement that passed before.
 func (d *bugDiff) addNewBugs() {
 	failures, newFailures := d.now.failures(), d.now.uncoveredFailures(d.old.acceptedDeviations(), false)
 	was, is := d.old.ByID(), d.now.ResultsByID()
@@ -93,8 +93,8 @@ func (d *bugDiff) addFixedBugs() {
 	}
 }
 
-// withdrawUntestedFixes reclassifies each Fix that is not proven: one of the requirement's failures was not retested, or its bug still shows
-// under another requirement. A requirement that was blocked counts as fixed only if the failure that blocked it is fixed.
+// withdrawUntestedFixes reclassifies each Fix that is not proven: one of the requirement's failures was not retested, or its bug still shows under another
+// requirement. A requirement whose result was blamed on another failure (blocked) counts as fixed only if that failure is fixed.
 func (d *bugDiff) withdrawUntestedFixes() {
 	failures, remaining := d.old.failures(), d.now.failures()
 	bugs, was := d.old.bugsOf(failures), d.old.ByID()

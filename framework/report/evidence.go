@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// checkEvidence returns an error if the check's evidence contradicts its verdict.
+// checkEvidence returns an error if the addresses, timelines or cases that the check recorded are invalid or contradict its verdict.
 func (c *CheckVerdict) checkEvidence() error {
 	for _, e := range c.Evidence {
 		if e.Addresses != nil {
@@ -31,8 +31,8 @@ func (c *CheckVerdict) checkEvidence() error {
 	return nil
 }
 
-// verifyAddresses verifies a passed check against the addresses that it recorded. None may be duplicate or unusable. If the
-// check tests the order of the bands, no address of the upper band may follow an address of the lower band.
+// verifyAddresses validates the cluster IPs that a passed check recorded. None may be duplicate or unusable. If the check tests allocation order, no IP from
+// the upper (dynamic) band of the Service CIDR may follow one from the lower (static) band.
 func (c *CheckVerdict) verifyAddresses(a *check.Addresses) error {
 	cidr, err := netip.ParsePrefix(a.ServiceCIDR)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// currentFormat is the value of the format field in new expectations files. Files without the field predate model-based checks of API writes.
+// currentFormat is the value of the format field in new expectations files. Files without the field predate the checks that compare API writes with a model of
+// the API server.
 const currentFormat = 2
 
 // ReadExpectations reads and validates an expectations file.

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// matcher matches the entries of an expectations file against the results of a run. It is used for a run's notes, baseline updates and report diffs.
-// It matches cases with verdict.Deviation.Covers, so it always agrees with the verdict.
+// matcher matches the entries of an expectations file (a list of accepted bugs) against the results of a run, for notes, baseline updates and report diffs. It
+// matches cases with verdict.Deviation.Covers, so it always agrees with the verdict.
 type matcher struct {
 	*Report
 	// outcomes holds the failed and inconclusive outcomes.
@@ -25,7 +25,7 @@ type matcher struct {
 	evidence func() *bug.Evidence
 	// baselineRun is the run from which the user's expectations file was generated, or nil.
 	baselineRun *Experiment
-	// These return maps keyed by requirement: the Service CIDRs on which it fully passed, and the checks that ended without a result for it.
+	// passedOnCIDRs maps a requirement to the Service CIDRs where it fully passed, and unfinishedChecks to the checks that left it undecided.
 	passedOnCIDRs, unfinishedChecks func() map[spec.ID][]string
 	// resultsByCheck returns the results of each check, keyed by the check's stable name.
 	resultsByCheck func() map[string][]*CheckVerdict
@@ -128,7 +128,7 @@ func (m *matcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []
 	return all
 }
 
-// entriesFor returns the bugs that a baseline must list to cover the failures.
+// entriesFor groups the failures into bugs, one for each entry that an expectations file needs in order to cover them.
 func (m *matcher) entriesFor(failures []failure) []bug.Bug {
 	if len(failures) == 0 {
 		return nil
@@ -151,7 +151,7 @@ func (m *matcher) acceptedDeviations() (entries []Expectation) {
 	return entries
 }
 
-// ranChecksOf reports whether at least one of the checks that x refers to passed or failed.
+// ranChecksOf reports whether at least one of the checks that expectations entry x refers to passed or failed.
 func (m *matcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
 	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {

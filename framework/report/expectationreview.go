@@ -29,7 +29,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		passed := !x.Intermittent && slices.Contains(verdicts, check.Conformant) &&
 			!slices.Contains(verdicts, check.NonConformant) && !slices.Contains(verdicts, check.Unknown) && m.passIsUnexpected(x)
 		switch builtIn := list.builtIn(x); {
-		case x.Universal: // not stale: an implementation need not share the bugs of Kubernetes
+		case x.Universal: // x is a bug of Kubernetes itself; other implementations may pass without making x stale
 		case x.Own && x.Typed() && !x.Intermittent && list.inForce(x, run.Started) && m.bugIsFixed(x) && !list.FailOnUnexpectedPass:
 			r.UnusedExpectations = append(r.UnusedExpectations, *x)
 			r.noteExpectation("known deviation %d (%s) did not occur; remove it if the bug is fixed", i+1, x.Requirement)
@@ -52,8 +52,8 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 	}
 }
 
-// passIsUnexpected reports whether it is an unexpected pass if the checks of expectations entry x pass. For an old text-based entry, it is
-// unexpected even if --focus selected only some of those checks, because CI jobs written for earlier releases rely on that.
+// passIsUnexpected reports whether the passing checks of expectations entry x should count as an unexpected pass. Normally the run must have retested x's
+// cases. An old text-based entry needs no full retest, except with --quick, because CI jobs written for earlier releases rely on that.
 func (m *matcher) passIsUnexpected(x *Expectation) bool {
 	if x.isTextBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true

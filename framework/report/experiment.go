@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// Experiment holds the selection and seed of a run, which together determine the cases that it tests. A baseline records the Experiment of its run,
-// with fields named after the command-line flags. The Go types of the list fields are not a stable API.
+// Experiment holds the selection and seed of a run, which together determine the cases that it tests. A generated expectations file records the Experiment of
+// its run, with fields named after the command-line flags. The Go types of the list fields are not a stable API.
 type Experiment struct {
 	Seed         int64   `json:"seed"`
 	Smoke        bool    `json:"smoke,omitempty"`
@@ -24,7 +24,7 @@ type Experiment struct {
 	ServiceCIDRs bug.Set `json:"service-cidr,omitempty"`
 	Profiles     bug.Set `json:"profile,omitempty"`
 	Features     bug.Set `json:"feature,omitempty"`
-	// Catalogue is the version of the catalogue, or 0 if the version is unknown.
+	// Catalogue is the version of the suite's catalogue of requirements and checks, or 0 if the version is unknown.
 	Catalogue int `json:"catalogue,omitempty"`
 }
 

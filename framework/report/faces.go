@@ -17,7 +17,7 @@ type Face struct {
 	Render func(*Report) ([]byte, error)
 }
 
-// Faces lists the standard output formats. Each is rendered only from report.json and this binary's catalogue.
+// Faces lists the standard output formats. Each is rendered only from report.json and the requirement catalogue built into this binary.
 var Faces = []Face{
 	{"html", HTMLFile, (*Report).HTML},
 	{"md", MarkdownFile, (*Report).Markdown},

@@ -18,7 +18,7 @@ import (
 const (
 	// screenLines is the space for the failures and the summary. The rest of a 60-line screen is for the run's earlier output.
 	screenLines = 53
-	// With at most maxFailuresOfOneBug failures, there is probably only one bug, so the first failure is shortened to fit the screen.
+	// Up to maxFailuresOfOneBug failures probably come from one bug, so the first is shortened until it fits the screen along with the summary.
 	maxFailuresOfOneBug = 3
 	maxListedFailures   = 20
 	maxOneLineLength    = 160

@@ -24,7 +24,7 @@ type tableCell struct {
 	Wrong bool
 }
 
-// If a case sent at most maxProbesForRandomBackend probes, the backend that answered is random and says nothing about the bug.
+// If a backend answered at most maxProbesForRandomBackend probes, load balancing chose it by chance, so its name says nothing about the bug.
 const maxProbesForRandomBackend = 2
 
 func clientLabel(p *verdict.Place) string {
@@ -60,8 +60,8 @@ func describeDestination(p *verdict.Place) string {
 	return text + ", " + p.Address + parenthesizedSuffix(p.Detail)
 }
 
-// newFailureTable returns the table of traffic cases. With one destination, each row has a client and its expected and observed
-// results. With several, each destination has a column.
+// newFailureTable returns a table of probe results by client. With one destination, each row has a client and its expected and observed results. With several,
+// each destination has a column.
 func newFailureTable(cases []verdict.Case, b displayLimits) *failureTable {
 	var clients, destinations []verdict.Place
 	for _, c := range cases {

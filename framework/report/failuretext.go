@@ -237,7 +237,7 @@ func (c *CheckVerdict) alsoUnknown(ids ...spec.ID) string {
 // managedFieldsPattern matches the managedFields of an object in a kubectl command. They are noise there, because the server set them.
 var managedFieldsPattern = regexp.MustCompile(`,"managedFields":\[\{"manager":.*?\}(?:,"subresource":"status")?\}\]`)
 
-// offendingCommands returns the requests that caused a failure, for reports that store no context.
+// offendingCommands returns the shortened kubectl commands that caused a failure. They are shown if the outcome records no Services and steps.
 func (c *CheckVerdict) offendingCommands() (commands []string) {
 	for _, command := range c.Failure.Offending {
 		commands = append(commands, truncateText(managedFieldsPattern.ReplaceAllString(command, ""), maxCommandLength))

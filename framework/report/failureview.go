@@ -37,17 +37,17 @@ type failureView struct {
 	// Rerun is the command that repeats the check. It ends with rerunFlags, the extra flags needed to reproduce this failure.
 	Rerun, rerunFlags string
 
-	// bug is empty if the report is too old to identify bugs.
+	// bug is the bug that the failure was grouped under. It is empty if the report's format is too old to identify bugs.
 	bug bug.Bug
 	// allCases lists the cases shown in the table, and failedCases only those that failed.
 	allCases, failedCases []verdict.Case
 	message               string
 	// unreachedMusts lists the MUST requirements that were not reached because a SHOULD or MAY failure ended the check.
 	unreachedMusts []spec.ID
-	// neededSettings lists the settings that a generated scenario needs in order to fail. isMinimal is set if the scenario shown is minimized.
+	// neededSettings lists the settings without which a randomly generated scenario passes. isMinimal is set if the scenario shown is minimized.
 	neededSettings string
 	isMinimal      bool
-	// complexity rates how hard the failure is to read; the lowest is shown. hasScript is set if a script can reproduce the failure.
+	// Of several failures, the one with the lowest complexity (easiest to read) is shown. hasScript is set if a script can reproduce the failure.
 	complexity int
 	hasScript  bool
 }
@@ -68,7 +68,7 @@ func (r *Report) failureViews() (views []failureView) {
 		blocks[root.Requirement] = root.Blocks
 	}
 	for _, b := range spec.Behaviors() {
-		for i, id := range b.DefinedBy { // defining requirements come first, in their listed order
+		for i, id := range b.DefinedBy { // sort the requirements that define a headline behavior first, in their listed order
 			blocks[id] = math.MaxInt - i
 		}
 	}
@@ -76,7 +76,7 @@ func (r *Report) failureViews() (views []failureView) {
 		return cmp.Or(cmp.Compare(weightByLevel[b.Level], weightByLevel[a.Level]), cmp.Compare(blocks[b.ID], blocks[a.ID]))
 	})
 	bugs := r.unexpectedBugs()
-	for _, q := range r.Requirements { // also show a blocked requirement that has a separate bug
+	for _, q := range r.Requirements { // also show a requirement that is blamed on another failure but has its own bug
 		own := slices.IndexFunc(bugs, func(b bug.Bug) bool { return b.Requirement == q.ID })
 		if q.Verdict == check.Blocked && own >= 0 && slices.ContainsFunc(bugs, func(b bug.Bug) bool { return slices.ContainsFunc(q.BlockedBy, b.Names) && b.Apart(bugs[own].Pattern) }) {
 			failed = append(failed, q)
@@ -121,8 +121,8 @@ func (r *Report) failureViews() (views []failureView) {
 	return views
 }
 
-// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms. So two
-// failures also match if they are about the same field, or about allocation counts in one behavior, unless their facts rule that out.
+// isSameBugAs reports whether two failures have the same bug or come from one assertion. One API server bug can have many symptoms, so failures also match if
+// they concern the same Service field, or allocation counts in the same spec.Behavior, unless their failed cases show distinct bugs.
 func (v *failureView) isSameBugAs(other *failureView) bool {
 	a, b := v.Requirement, other.Requirement
 	switch {
@@ -286,7 +286,7 @@ func hasWorkingDestination(cases []verdict.Case) bool {
 	})
 }
 
-// triggeringSettings returns the settings in needs, except the obvious one that requirement id is about, such as session affinity.
+// triggeringSettings returns the settings that a scenario needs in order to fail, without the one that requirement id is about anyway.
 func triggeringSettings(id spec.ID, needs []string) []string {
 	var premise string
 	switch {

@@ -111,7 +111,7 @@ type requirementView struct {
 // maxShownBugs limits the public bugs that are listed for a requirement, to keep the page small.
 const maxShownBugs = 1
 
-// checkView is a check as listed under one requirement. If Whole is false, its details appear under another requirement, whose ID is in Under.
+// checkView is a check as listed under one requirement. Its details appear only under the requirement Under, and Whole is set in that listing.
 type checkView struct {
 	*CheckVerdict
 	Class    string

@@ -33,7 +33,7 @@ func (r *Report) requirementsJUnit(name func(id spec.ID, statement string) strin
 	}
 	results, cases, explained := r.ResultsByID(), map[string][]junitCase{}, r.ExitCode() == ExitConformant
 	for _, q := range r.catalogue().Requirements {
-		if known := spec.Default().Get(q.ID); known != nil { // a stored catalogue index has no statements
+		if known := spec.Default().Get(q.ID); known != nil { // the catalogues of earlier releases omit the requirement's text
 			q.Statement, q.Unchecked = known.Statement, known.Unchecked
 		}
 		if q.Unchecked != "" && results[q.ID].ID == "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Log prints verdicts as they arrive. It prints one failure for each requirement, and a reason that many checks share only once. Blocked
-// results are left to WriteFailures, because their cause is known only at the end. A Log is not safe for concurrent use.
+// Log prints verdicts as they arrive: one failure for each requirement, and each reason for an inconclusive result once. Results blamed on another failure
+// (blocked) are left to WriteFailures, because their cause is known only at the end. A Log is not safe for concurrent use.
 type Log struct {
 	Palette Palette
 	// ShowKnownDeviations prints each known deviation with its reason. Otherwise the summary only counts them.

@@ -18,10 +18,10 @@ type Part struct {
 	Report      *Report
 }
 
-// Merge combines the parts of a run into one report, as if one process had run all checks. Blocking and other results that depend on
-// several checks are decided over all parts. The time, seed, expectations and Candidate.Tier come from run, and the rest of the candidate
-// from the parts. With several clusters, each result has its cluster's Service CIDR. A check for a fixed CIDR appears once, with its worst
-// verdict. A result of "not tested" is dropped if another cluster tested the check, unless it is about a specific CIDR.
+// Merge combines the reports of a run's clusters or shards into one, as if one process had run all checks. Results that depend on several checks, such as which
+// failure caused which, are decided over all parts. The time, seed, expectations and Candidate.Tier come from run, and the rest of Candidate from the parts.
+// With several clusters, each result has its cluster's Service CIDR. A check for a fixed CIDR appears once, with its worst verdict. A result of "not tested" is
+// dropped if another cluster tested the check, unless it is about a specific CIDR.
 func Merge(run Run, parts []Part) *Report {
 	tier := run.Candidate.Tier
 	run.Candidate, run.Planned = Described(parts), 0
@@ -97,7 +97,7 @@ func mergeResidue(a, b *candidate.Residue) *candidate.Residue {
 	return &both
 }
 
-// Described merges the candidate descriptions of the parts, and combines their capabilities. It takes the first proxy that a part identified.
+// Described merges the parts' descriptions of the tested implementation, and combines their capabilities. It takes the first proxy identified.
 func Described(parts []Part) candidate.Description {
 	var d candidate.Description
 	for _, p := range parts {

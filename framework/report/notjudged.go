@@ -18,7 +18,7 @@ func (r *Report) Partial() bool {
 		})
 }
 
-// noteMissing sets r.Missing to the claimed requirements that have a check without a result.
+// noteMissing sets r.Missing to the requirements that the implementation claims to meet and that have a check without a result.
 func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[string][]catalogues.Check) {
 	s := r.Selection
 	if s == nil || !s.Partial() && !r.Interrupted && r.NotRun == 0 {
@@ -40,7 +40,7 @@ func (r *Report) noteMissing(catalogue *spec.Catalogue, definitions func() map[s
 	})
 }
 
-// missingRequirements returns the requirements that apply to the candidate's version and have at least one check without a result.
+// missingRequirements returns the requirements that apply to the tested Kubernetes version and have at least one check without a result.
 func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 	if r.Selection == nil {
 		return nil

@@ -60,7 +60,8 @@ func (r *Report) recomputed() *Report {
 	return fresh
 }
 
-// followsEarliestRules reports whether the stored verdicts follow the oldest rules, which legacy.LastUnreachedUnknown describes.
+// followsEarliestRules reports whether the stored verdicts follow the oldest rules, under which a requirement that a check did not reach because of a known
+// deviation is "unknown" rather than "not tested".
 func (r *Report) followsEarliestRules() bool {
 	if !r.format().NoSymptoms || catalogues.Version(r.Catalogue) > legacy.LastUnreachedUnknown {
 		return false
@@ -116,7 +117,7 @@ func (r *Report) Outdated() (lines []string) {
 	return lines
 }
 
-// Standing returns the verdict for comparing reports. A report of schema version 1 is at best conformant in part.
+// Standing returns r.Verdict, lowered from conformant to InPart for schema version 1, which did not record untested requirements.
 func (r *Report) Standing() check.Verdict {
 	if r.Verdict == check.Conformant && r.format().NoUntested {
 		return InPart
@@ -132,8 +133,8 @@ func (r *Report) NotJudgedText() string {
 	return fmt.Sprint(r.Summary.Requirements.NotJudged)
 }
 
-// OnlyPathsLost reports whether the only failures that block this check on requirement id are in other, optional features. In a report of
-// revision 2, the check is then ignored for that requirement, so it does not lower the verdict that other checks give.
+// OnlyPathsLost reports whether this check's result for requirement id is blamed only on failures of other, optional features. In a report of revision 2, the
+// check is then ignored for that requirement, so it does not lower the verdict that other checks give.
 func (c *CheckVerdict) OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID) bool {
 	return legacy.OnlyPathsLost(catalogue, id, c.BlockedBy[id])
 }
@@ -184,7 +185,7 @@ func (v *failureView) unstructuredSentence() string {
 	return visible(truncateText(strings.Join(strings.Fields(text), " "), 2*maxOneLineLength))
 }
 
-// legacyExemption implements Report.Exemption for a report below revision 4.
+// legacyExemption returns why a check is out of scope, or "", under the rules of reports below revision 4. See Report.Exemption.
 func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	switch x := r.singleClusterExemption(c, d); {
 	case r.format().NoScope:
@@ -196,10 +197,10 @@ func (r *Report) legacyExemption(c *CheckVerdict, d *catalogues.Check) Exemption
 	}
 }
 
-// blockedInBaselineReason is the default reason of an entry with `inconclusive: true`.
+// blockedInBaselineReason is the default reason of a generated expectations entry with `inconclusive: true`.
 const blockedInBaselineReason = "Another failure kept it from reaching a verdict in the baseline run."
 
-// legacyBaseline implements updateBaseline for a report whose cases have no facts. It can only write a new file.
+// legacyBaseline generates an expectations file from an old report that describes failed cases only as text. It cannot update an existing file.
 func (r *Report) legacyBaseline(data []byte) (text []byte, notes []string, err error) {
 	if len(data) > 0 {
 		return nil, nil, errors.New("the report is from an earlier release and does not identify bugs; repeat the run with this one")
@@ -300,7 +301,7 @@ func (m *matcher) showsUnderFormerName(x *Expectation) bool {
 	})
 }
 
-// asCopyOf upgrades an entry that the user copied from an earlier release's built-in list: it returns x with the published entry's bug pattern.
+// asCopyOf upgrades an expectations entry that the user copied from an earlier release's built-in list: it gives x the current entry's bug pattern.
 func (x Expectation) asCopyOf(published *Expectation) Expectation {
 	if x.Typed() || x.Requirement != published.Requirement || x.Source != published.Source {
 		return x

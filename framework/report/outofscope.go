@@ -41,8 +41,8 @@ var exemptionByCapability = map[spec.Capability]Exemption{
 	spec.ProxyConfiguration: ComponentControl, spec.ProxyStops: ComponentControl, spec.RawSockets: ComponentControl,
 }
 
-// Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The result depends on the
-// check's definition d, the candidate, the claim and the other results.
+// Exemption returns why the requirements that c left untested are out of scope, or "" if they are in scope. The result depends on the check's definition d, the
+// tested implementation, the features that it claims, and the other results.
 func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	if r.format().NoReasons {
 		return r.legacyExemption(c, d)
@@ -65,8 +65,8 @@ func (r *Report) Exemption(c *CheckVerdict, d *catalogues.Check) Exemption {
 	return ""
 }
 
-// skipsOnlyOptionalFeatures reports whether everything that c left untested is optional. A requirement is optional if only a wider profile
-// claims its feature, or if it needs a load balancer and those are not claimed. If c did not run, only its first requirement counts.
+// skipsOnlyOptionalFeatures reports whether c left untested only optional features that the user claimed through a wider profile, not by name (see
+// verdict.Claim.Waives). That includes load balancers, if the run may not create any. If c did not run, only its first requirement counts.
 func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	if r.Selection == nil || !c.leftUntested() {
 		return false
@@ -83,8 +83,8 @@ func (r *Report) skipsOnlyOptionalFeatures(c *CheckVerdict) bool {
 	return !slices.ContainsFunc(c.Requirements, func(id spec.ID) bool { return c.VerdictOn(id) == check.NotJudged && !waived(id) })
 }
 
-// coveredByOtherChecks reports whether every claimed requirement in d.Deepens has passed in full or failed in some check, which makes d unnecessary. It
-// returns false if none of those requirements is claimed.
+// coveredByOtherChecks reports whether check d is unnecessary: each claimed requirement that d only retests in more depth (d.Deepens) has fully passed or
+// failed in some check. It returns false if none of those requirements is claimed.
 func (r *Report) coveredByOtherChecks(d *catalogues.Check) bool {
 	open := slices.Clone(d.Deepens)
 	if r.Selection != nil {
@@ -124,7 +124,7 @@ func (r *Report) capabilityExemption(d *catalogues.Check) Exemption {
 // controlPlaneExemption returns the exemption of a check that needs a different control plane, or "". A check that needs another Service CIDR
 // is exempt only if it passed on some CIDR, or if it must add ServiceCIDR objects, which a cluster need not allocate from.
 func (r *Report) controlPlaneExemption(c *CheckVerdict, d *catalogues.Check) Exemption {
-	// Such a check needs an API server that it can restart. Next to an existing cluster, that is an extra server, which has no nodes for traffic.
+	// On an existing cluster, only an extra API server that the suite starts can be restarted, and that server has no nodes to carry traffic.
 	if r.Candidate.Shared != nil && slices.Contains(d.Needs, spec.DataPlane) && slices.Contains(d.Needs, spec.RestartControlPlane) {
 		return ComponentControl
 	}
@@ -153,7 +153,7 @@ func (r *Report) rangeExemption(c *CheckVerdict, d *catalogues.Check) Exemption 
 	return ""
 }
 
-// mayLack reports whether the candidate lacks the given capability and is allowed to lack it.
+// mayLack reports whether the tested implementation lacks the given capability and is allowed to lack it.
 func (r *Report) mayLack(need spec.Capability) bool {
 	description := &r.Candidate
 	if exemptionByCapability[need] == "" || description.Has(need) || description.SetupErrors[need] != "" {

@@ -21,7 +21,7 @@ var (
 	runVerdicts   = append([]check.Verdict{"", InPart, AsExpected, Unlisted}, checkVerdicts...)
 )
 
-// catalogue returns the catalogue that the report was written with, or this binary's catalogue if that one is unknown.
+// catalogue returns the version of the requirement catalogue that the report was written with, or the current one if that version is unknown.
 func (r *Report) catalogue() *spec.Catalogue {
 	return cmp.Or(catalogues.Requirements(r.Catalogue), spec.Default())
 }
@@ -135,7 +135,7 @@ func (r *Report) withoutVerdicts() *Report {
 	return &fresh
 }
 
-// diffDerivedFields compares the derived fields with those of the recomputed report.
+// diffDerivedFields returns an error for each field derived from the check results, such as the verdict, that differs between r and want.
 func (r *Report) diffDerivedFields(want *Report) (problems []error) {
 	for _, field := range []struct {
 		name      string

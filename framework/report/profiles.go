@@ -58,8 +58,8 @@ func (r *Report) refusedClaims() (all []spec.Profile) {
 	return union(all)
 }
 
-// UntestedClaims returns the profiles and optional features that are explicitly claimed but whose essential requirements were not tested.
-// Before Revision 2 there are none.
+// UntestedClaims returns the profiles and optional features that are explicitly claimed but whose essential requirements were not tested. It returns nil for
+// reports below revision 2.
 func (r *Report) UntestedClaims() (all []spec.Profile) {
 	if r.format().NoScope || r.Selection == nil {
 		return nil

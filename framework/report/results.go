@@ -11,8 +11,8 @@ import (
 
 // This file maps the verdicts stored in a report to the six results that users see, such as "passed". See words.Result.
 
-// Results returns r.Requirements, adjusted for display. A blocked requirement is shown as failed if one of its cases failed, and otherwise as
-// inconclusive. Its BlockedBy field still gives the cause.
+// Results returns r.Requirements, adjusted for display. A requirement whose result is blamed on another failure (blocked) is shown as failed if one of its
+// cases failed, and otherwise as inconclusive. Its BlockedBy field still gives the cause.
 func (r *Report) Results() []RequirementVerdict {
 	all := slices.Clone(r.Requirements)
 	for i := range all {
@@ -53,7 +53,7 @@ func (r *Report) checksOf(id spec.ID) (all []*CheckVerdict) {
 	return all
 }
 
-// ResultOn is like VerdictOn, but returns the check's own verdict instead of blocked.
+// ResultOn is like VerdictOn, but where that returns Blocked (blamed on another failure), it returns the verdict that the check itself reported.
 func (c *CheckVerdict) ResultOn(id spec.ID) check.Verdict {
 	if on := c.VerdictOn(id); on != check.Blocked {
 		return on
@@ -115,7 +115,7 @@ func (r *Report) Conclusion() check.Verdict {
 	return r.Standing()
 }
 
-// isPassedQuickRun reports whether this is a --quick run that passed all six behaviors.
+// isPassedQuickRun reports whether this is a --quick run that passed all six headline behaviors (spec.Behaviors), such as traffic policies.
 func (r *Report) isPassedQuickRun() bool {
 	return r.Selection != nil && r.Selection.Quick && r.Conclusion() == InPart && r.PassesEveryBehavior()
 }

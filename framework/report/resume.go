@@ -22,7 +22,7 @@ type Invocation struct {
 	Cluster string `json:"cluster"`
 }
 
-// withResultCounts returns a copy of parts in which the last invocation is credited with the results that the earlier ones did not produce.
+// countResults returns a copy of parts in which the last invocation's Results is the total, results, minus those of the earlier invocations.
 func countResults(parts []Invocation, results int) []Invocation {
 	parts = slices.Clone(parts)
 	for i := range parts {

@@ -16,8 +16,8 @@ import (
 // This file determines whether one run tested the cases that failed in another run. Only then can a comparison show that a bug is fixed or new.
 // Reruns, merges, diffs and the notes about known deviations all use these rules.
 
-// dependsOnSeed reports whether the cases of a failure depend on the seed and the sample size. In the proxy suite, that is true only of the
-// failures of generated checks, which are marked Incidental.
+// dependsOnSeed reports whether reproducing the failure needs the same random seed and sample size. In the proxy suite, that is true only of the failures of
+// randomly generated scenarios, which are marked Incidental.
 func (f failure) dependsOnSeed() bool {
 	return f.Incidental || f.Varies && f.check.Suite != string(spec.Proxy)
 }
@@ -55,12 +55,12 @@ func (c *CheckVerdict) rerunFocus() []string {
 
 const notRepeatedReason = "the check did not run, or ended before that case"
 
-// whyNotTried explains why result c did not repeat the cases of failure f, or returns "" if it did. failedRun describes the run that found f.
+// whyNotTried explains why check result c did not retest the cases of failure f, or returns "" if it did. failedRun is the run that found f.
 func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) string {
 	if c == nil || !c.passedOrFailed() {
 		return notRepeatedReason
 	}
-	outcomes, state := c.found().Recorded(), verdict.Held // the default is a pass, because a generated check records only the requirements it saw broken
+	outcomes, state := c.found().Recorded(), verdict.Held // default to a pass: a randomized check lists only the requirements it saw broken
 	if i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Requirement == f.Requirement }); i >= 0 {
 		state = outcomes[i].State
 	} else if c.Failure != nil && !c.Failure.Diagnosed {
@@ -127,7 +127,7 @@ func (m *matcher) clearedByDedicatedChecks(f failure, other *matcher) bool {
 	return len(own) > 0 && !slices.ContainsFunc(own, func(g failure) bool { return m.whyNotCleared(g, other) != "" })
 }
 
-// splitRegressions splits the failed requirements into regressions, whose bug an earlier run would have found, and those it did not try.
+// splitRegressions splits the failed requirements into regressions, whose bug an earlier run would have found, and those that it did not test for.
 func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) (regressed, untried []spec.ID) {
 	earlier := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return !tried(f) })
 	bugs := slices.DeleteFunc(r.bugsOf(failures), func(b bug.Bug) bool {
@@ -164,14 +164,14 @@ func (m *matcher) retestedCasesOf(x *Expectation) bool {
 		return true
 	}
 	return (x.Check != "" || !slices.Contains(s.Unasked, x.Requirement)) && !slices.ContainsFunc(m.missingChecks(), func(d check.Declaration) bool {
-		// A baseline also lists bugs found by chance, so any check that writes a Service or sends its traffic may have found this one.
+		// A generated file also lists bugs found by chance, so any check that writes a Service or sends its traffic may have found this bug.
 		inPassing := fromBaseline && (d.Suite == string(spec.Proxy) || !strings.HasPrefix(string(x.Requirement), "proxy-"))
 		return (inPassing || slices.ContainsFunc(d.CanFail(), x.bug().Names)) && concerned(d.Name)
 	})
 }
 
-// bugIsFixed reports whether the run shows that the bug of expectations entry x is fixed. It returns false while a similar failure remains,
-// because one bug can have several entries, and a generated check may have matched another of them.
+// bugIsFixed reports whether the run shows that the bug of expectations entry x is fixed. It returns false while a similar failure remains, because one bug can
+// have several entries, and a randomized check may have hit the bug through the cases of another entry.
 func (m *matcher) bugIsFixed(x *Expectation) bool {
 	if !m.passedIDs[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
 		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retestedCasesOf(x) {

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// MergeRuns adds the results of a later run to an earlier report of the same implementation and claimed features. A replaced failure is
-// kept as an attempt. The merged report counts as partial, so it is never a certificate.
+// MergeRuns adds the results of a later run to an earlier report of the same implementation and claimed features. A replaced failure is kept in the check's
+// Attempts. The merged report counts as partial, so it cannot be used for certification.
 func MergeRuns(earlier, later *Report) (*Report, error) {
 	if err := checkMergeable(earlier, later); err != nil {
 		return nil, err

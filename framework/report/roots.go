@@ -12,14 +12,14 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// Root is a failed requirement that builds on no other failed requirement. It is the likely cause of the failures that it blocks.
+// Root is a root cause: a failed requirement that depends on no other failed requirement. Failures that it probably causes are marked blocked.
 type Root struct {
 	Requirement spec.ID `json:"requirement"`
 	// Blocks is the number of requirements that are blocked by this one.
 	Blocks int `json:"blocks"`
 }
 
-// VerdictOn returns the check's verdict on one of its requirements, which may be blocked. A requirement that the check did not reach
+// VerdictOn returns the check's verdict on one of its requirements, or Blocked if another failure explains it. A requirement that the check did not reach
 // because it stopped at a known deviation is not tested, rather than unknown, since other checks may still test it.
 func (c *CheckVerdict) VerdictOn(id spec.ID) check.Verdict {
 	if len(c.BlockedBy[id]) > 0 {
@@ -70,7 +70,7 @@ func (c *CheckVerdict) onMusts(isMust func(spec.ID) bool) check.Verdict {
 	return worst
 }
 
-// Violates reports whether the check failed one of the requirements, and that failure is not blocked.
+// Violates reports whether the check failed one of the requirements, and no other requirement's failure explains that.
 func (c *CheckVerdict) Violates(ids ...spec.ID) bool {
 	return slices.ContainsFunc(ids, func(id spec.ID) bool {
 		return slices.Contains(c.Requirements, id) && c.VerdictOn(id) == check.NonConformant
@@ -92,7 +92,7 @@ func (c *CheckVerdict) found() *check.Result {
 
 var weightByLevel = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
 
-// findRoots sets r.Roots and the BlockedBy field of each requirement. The verdicts of the requirements must already be set.
+// findRoots sets r.Roots (the root causes of the failures) and each requirement's BlockedBy. The requirements' verdicts must already be set.
 func (r *Report) findRoots() {
 	by := map[spec.ID][]spec.ID{}
 	for _, x := range r.Checks {

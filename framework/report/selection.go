@@ -19,14 +19,14 @@ type Selection struct {
 	ServiceCIDRs []string       `json:"serviceCIDRs,omitempty"`
 	Profiles     []spec.Profile `json:"profiles,omitempty"`
 	Features     []string       `json:"features,omitempty"`
-	// ClaimedSuites are the suites that the candidate claims. Empty means all.
+	// ClaimedSuites are the suites that the implementation claims to pass. Empty means all.
 	ClaimedSuites []string `json:"claimedSuites,omitempty"`
 	Slow          bool     `json:"slow,omitempty"`
 	// Quick is set if the run was limited to the checks that --quick selects.
 	Quick bool `json:"quick,omitempty"`
 	// Smoke is set if the run stopped after one round of the --quick checks.
 	Smoke bool `json:"smoke,omitempty"`
-	// ExploreSeconds is how long the run tested random histories (--explore) instead of running the catalogue's checks.
+	// ExploreSeconds is how long the run tested random sequences of operations (--explore) instead of running the regular checks.
 	ExploreSeconds float64 `json:"exploreSeconds,omitempty"`
 	// Shard is set if this is one shard of a run. MergeShards combines the shards.
 	Shard *Shard `json:"shard,omitempty"`
@@ -64,7 +64,7 @@ type Shard struct {
 	Plan string `json:"plan,omitempty"`
 }
 
-// Partial reports whether the selection omits something that the candidate claims, or the report is merged from several runs.
+// Partial reports whether the selection omits something that the implementation claims to support, or the report is merged from several runs.
 func (s *Selection) Partial() bool {
 	return len(s.Suites) > 0 || len(s.Focus) > 0 || len(s.Skip) > 0 || len(s.LeftOut) > 0 || s.Shard != nil || s.Quick || s.MergedRuns > 0 || s.ExploreSeconds > 0
 }
@@ -129,7 +129,7 @@ func (r *Report) list() string {
 	return r.Selection.Expectations
 }
 
-// judged returns a phrase such as "5 of 7 requirements tested". It omits the total if the report does not record one.
+// judged returns how many requirements were tested, as a phrase such as "5 of 7 requirements". It omits the total if the report records none.
 func (r *Report) judged() string {
 	n := r.Summary.Requirements
 	switch {

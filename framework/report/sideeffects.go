@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// failsItsBehavior reports whether requirement q makes its spec.Behavior fail. It returns false if q's failures are probably side effects of a
-// bug in another behavior, which leaves q's behavior inconclusive. The result affects neither the exit code nor a profile.
+// failsItsBehavior reports whether requirement q fails its behavior (a group of requirements; see spec.Behavior). If q's failures are probably side effects of
+// a bug in another behavior, q's behavior is only inconclusive. The result affects neither the exit code nor a profile.
 func (r *Report) failsItsBehavior(q *verdict.Requirement, v *verdict.Verdicts) bool {
 	switch {
 	case !q.Broken:
@@ -62,7 +62,7 @@ func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 	return true
 }
 
-// provesOffsetWrong reports whether a check saw the bands of a Service CIDR used in the right order, but with the wrong boundary.
+// provesOffsetWrong reports whether a check saw the upper band of a Service CIDR allocated first, but with the wrong boundary between the bands.
 func (r *Report) provesOffsetWrong() bool {
 	return slices.ContainsFunc(r.failures(), func(f failure) bool {
 		return f.Requirement == spec.AllocBandOffsetFormula && f.knownDeviation() == nil &&

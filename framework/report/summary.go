@@ -18,7 +18,7 @@ type summaryRow struct {
 	Items        []summaryItem
 }
 
-// summaryItem is a statement, with the requirements that it is about if they are worth naming.
+// summaryItem is one statement in the summary of a run. IDs lists the requirements to print after the text, if any.
 type summaryItem struct {
 	Text words.Phrase
 	IDs  []spec.ID
@@ -237,7 +237,7 @@ func (r *Report) profileWithLimits(p *ProfileVerdict) words.Phrase {
 	return name
 }
 
-// runItems describes the run itself: its duration, seed, selection and disturbances.
+// runItems describes the run itself: its duration, seed and selection, and any outages, retries, resumptions and extra clusters.
 func (r *Report) runItems() []summaryItem {
 	all := []words.Phrase{words.Say("took", fmt.Sprintf("%.1f", r.Seconds), r.Seed)}
 	if seconds := int(r.Seconds); seconds >= 120 {

@@ -16,7 +16,7 @@ import (
 // maxUntestedListedByID is the largest group of untested requirements that is listed by ID. Larger groups are only counted.
 const maxUntestedListedByID = 2
 
-// untestedGroup is a group of untested requirements and traffic paths that share a remedy (what a run needs to test them) or else a reason.
+// untestedGroup groups the untested requirements and traffic paths that have the same remedy (such as --slow) or, without one, the same reason.
 type untestedGroup struct {
 	remedy, reason string
 	// untested lists the requirements that were not tested at all. partlyTested lists the MUST requirements that passed but were tested only in part.
@@ -112,7 +112,7 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 	return all
 }
 
-// partlyTestedOutcomes returns, for each MUST that passed on incomplete evidence, an outcome that says what is missing.
+// partlyTestedOutcomes returns, for each MUST requirement that passed but was tested only in part, an outcome that says what was not tested.
 func (r *Report) partlyTestedOutcomes() (all []check.Outcome) {
 	left, exact := r.ByID(), map[spec.ID]bool{}
 	for _, o := range r.outcomesIn(verdict.Held) {

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/framework/words"
 )
 
-// timelinePicture shows which backend answered which client during a check. It has a lane for each client, and a column from each change to
-// the next. Horizontal positions are in percent, so that the picture fits any screen width while its text keeps its size.
+// timelinePicture shows which backend answered which client during a check. It has a row (lane) for each client, and a column from each change to the next.
+// Horizontal positions are in percent, so that the picture fits any screen width while its text keeps its size.
 type timelinePicture struct {
 	Columns []timelineColumn
 	Lanes   []timelineLane
@@ -116,7 +116,7 @@ type probeResult struct {
 	name     string
 }
 
-// probeResultsOf returns the results in a segment, backends first and sorted by name, and the number of probes with each result.
+// probeResultsOf returns the probe results in one time span of a timeline, backends first and sorted by name, and the count of each result.
 func probeResultsOf(s *check.Segment) (all []probeResult, probes map[probeResult]int) {
 	probes = map[probeResult]int{}
 	for i, counts := range []map[string]int{s.Answered, s.Otherwise} {
@@ -176,7 +176,7 @@ func columnTimeSpans(lanes []check.Lane, columns int) (begin, end []float64) {
 	return begin, end
 }
 
-// layOutBoxes places a lane's segments in a column, to scale but with a minimum width. If no time passed, they get equal widths.
+// layOutBoxes places one client's time spans in a column, to scale but with a minimum width. If no time passed, they get equal widths.
 func layOutBoxes(segments []check.Segment, legend map[probeResult]legendEntry, x, width, begin, end float64) (all []timelineBox) {
 	n := len(segments)
 	if n == 0 {

@@ -26,7 +26,7 @@ type Supervisor interface {
 // maxToleratedCrashes is how many separate crashes a run tolerates. Beyond that, the component is assumed to crash whatever the checks do.
 const maxToleratedCrashes = 3
 
-// batch selects checks by check.DisplayName.
+// batch is a set of checks to run together: those in Only, minus those in Except. Both list check.DisplayName values.
 type batch struct {
 	Only   []string `json:"only,omitempty"` // empty selects all
 	Except []string `json:"except,omitempty"`

@@ -17,8 +17,8 @@ type Turn struct {
 	Take func() bool
 }
 
-// InTurn tests several candidates in this process, one after another, until all are done or ctx ends. It uses only Selection, Candidate,
-// RunID, Version and Sink from each turn's Options, and Seed from the first turn. Call it at most once per process, and never together with Run.
+// InTurn tests several implementations in this process, one after another, until all are done or ctx ends. It uses only Selection, Candidate, RunID, Version
+// and Sink from each turn's Options, and Seed from the first turn. Call it at most once per process, and never together with Run.
 func InTurn(ctx context.Context, turns []Turn) {
 	silence()
 	suite, reporter := ginkgo.GinkgoConfiguration()

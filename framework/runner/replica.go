@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/processgroup"
 )
 
-// replicaWorkerPrefix, at the start of the workerVariable environment variable, tells a worker to build its own copy
-// (replica) of the candidate. The rest of the value is a replicaConfig in JSON.
+// replicaWorkerPrefix, at the start of the workerVariable environment variable, tells a worker to build its own in-process copy (replica) of the implementation
+// under test. The rest of the value is a replicaConfig in JSON.
 const replicaWorkerPrefix = "replica:"
 
 type replicaConfig[T any] struct {
@@ -35,8 +35,8 @@ type replicaMessage struct {
 	Leaked *candidate.Residue `json:"leaked,omitempty"`
 }
 
-// runReplicated divides the checks among this process and several workers. Each worker tests its own copy of the candidate, so that
-// no request crosses a process boundary. If workers cannot be started, this process runs their checks too.
+// runReplicated divides the checks among this process and several workers. Each worker tests its own in-process copy of the implementation, so that no request
+// crosses a process boundary. If workers cannot be started, this process runs their checks too.
 func runReplicated(ctx context.Context, o Options) error {
 	config, err := json.Marshal(replicaConfig[any]{o.Replica, o.Selection, o.RunID, o.Version, o.Seed, o.Candidate.Describe()})
 	if err != nil {
@@ -68,7 +68,7 @@ func runReplicated(ctx context.Context, o Options) error {
 	return errors.Join(failures...)
 }
 
-// startReplica starts a worker, which is killed when ctx ends. Killing it leaks nothing, because its candidate runs inside the worker process.
+// startReplica starts a worker process, which is killed when ctx ends. That leaks nothing, because the implementation it tests runs inside it.
 func startReplica(ctx context.Context, config []byte, tickets *os.File) (*exec.Cmd, io.ReadCloser, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -106,7 +106,7 @@ func (o *Options) forwardMessages(messages io.ReadCloser) error {
 // IsReplicaWorker reports whether this process is a worker that must call WorkOnReplica instead of Work.
 func IsReplicaWorker() bool { return strings.HasPrefix(os.Getenv(workerVariable), replicaWorkerPrefix) }
 
-// WorkOnReplica builds a candidate from the parent's Options.Replica, runs a share of the checks and returns the exit code.
+// WorkOnReplica builds the implementation under test from the parent's Options.Replica, runs a share of the checks and returns the exit code.
 func WorkOnReplica[T any](build func(T) (candidate.Candidate, error)) int {
 	if err := workOnReplica(build); err != nil {
 		fmt.Fprintln(os.Stderr, "worker:", err)

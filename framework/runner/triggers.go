@@ -16,7 +16,7 @@ type triggers struct {
 	all []verdict.Trigger
 }
 
-// share implements check.Setup.Triggers.
+// share stores the failure triggers in add, and returns all that are known so far. It implements check.Setup.Triggers.
 func (t *triggers) share(add []verdict.Trigger) []verdict.Trigger {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -33,7 +33,7 @@ func (s settings) Share(body io.Reader) (any, error) {
 	return s.triggers.share(add), nil
 }
 
-// triggersThrough returns a function for check.Setup.Triggers that exchanges a worker's triggers with the parent process.
+// triggersThrough returns a function for check.Setup.Triggers that exchanges the known causes of failures between a worker and its parent.
 func triggersThrough(client *remote.Client) func([]verdict.Trigger) []verdict.Trigger {
 	return func(add []verdict.Trigger) (all []verdict.Trigger) {
 		_ = client.Share(add, &all) // an error is harmless: checks just take longer to minimize their failing cases

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlcache"
 )
 
-// CheckNames lists the check titles of each requirement. A title's position determines the check's stable name. So a reworded title is
-// corrected in place, a new check is appended, and a removed check leaves an empty string.
+// CheckNames lists the check titles of each requirement. A title's position in its list determines the check's stable ID, so positions
+// must not change: a reworded title is corrected in place, a new check is appended, and a removed check leaves an empty string.
 type CheckNames map[ID][]string
 
 // DefaultCheckNames returns the embedded names. Callers must not modify them. It panics if the file is invalid, which `make verify` detects.

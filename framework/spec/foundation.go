@@ -17,7 +17,7 @@ type Foundation struct {
 type building struct {
 	// Because explains why the dependency exists.
 	Because string `json:"because"`
-	// Requirements are IDs or globs. A glob never matches a requirement in Upon, or a dependency of one.
+	// Requirements are IDs or globs. To avoid cycles, a glob skips the requirements in Upon and their dependencies.
 	Requirements []string `json:"requirements"`
 	Upon         []ID     `json:"upon"`
 }

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// listedDeviation holds the fields of a built-in known deviation that the catalogue uses. Package report reads the whole entry.
+// listedDeviation holds the fields that the catalogue needs from a built-in known deviation (expected failure). Package report reads the rest.
 type listedDeviation struct {
 	Requirement ID             `json:"requirement"`
 	Versions    string         `json:"versions"`

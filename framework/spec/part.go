@@ -1,6 +1,6 @@
 package spec
 
-// Part is one of the two components that implement Services. The author of a proxy is not responsible for the API server.
+// Part is one of the two components that implement Services. They are told apart because the author of a proxy is not responsible for the API server.
 type Part string
 
 // The two components.

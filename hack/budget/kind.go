@@ -19,11 +19,11 @@ import (
 // kindGroup is the budget group that holds the estimates for a default run on kind clusters.
 const kindGroup = "kind"
 
-// trafficWorkers is how many traffic checks run concurrently on kind. Each worker has a namespace with a pool of reusable pods.
+// trafficWorkers is how many traffic checks run concurrently on kind. Each worker process has a namespace with a pool of reusable pods.
 const trafficWorkers = 8
 
-// kindModel wraps a candidate, and counts the pods and extra API servers that the same checks would start on kind. It assumes that no idle pod or
-// server is stopped and then needed again, so a real run starts more.
+// kindModel wraps the implementation under test, and counts the pods and extra API servers that the same checks would
+// start on kind. The counts are lower bounds, because a real run may stop an idle pod or server and later start it again.
 type kindModel struct {
 	candidate.Candidate
 	checkIsSerial map[string]bool
@@ -122,12 +122,13 @@ type kindDataPlane interface {
 	candidate.ControllerOwner
 }
 
+// kindLease wraps the data plane that one check uses, and counts in model the pods that the check would start on kind.
 type kindLease struct {
 	kindDataPlane
 	model               *kindModel
 	usesPooledNamespace bool
 	pooledBackends      map[candidate.PodName]backendPool
-	clientsByNode       map[string]int // number of client pods that this lease uses, keyed by node
+	clientsByNode       map[string]int // number of client pods that the check uses, keyed by node
 }
 
 func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Pod, error) {
@@ -163,8 +164,8 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 	return p, err
 }
 
-// countSharedClient records that this lease uses one more client pod on kindNode. Client pods are reused, so it counts a new pod only if no earlier
-// lease needed as many. referenceNode is the name of kindNode in the reference implementation. The caller holds l.model.mu.
+// countSharedClient records that the current check uses one more client pod on kindNode. Checks reuse client pods, so a new pod is counted only if
+// no earlier check needed as many on that node. referenceNode is the name of kindNode in the reference implementation. The caller holds l.model.mu.
 func (l *kindLease) countSharedClient(cause, kindNode, referenceNode string) {
 	l.clientsByNode[referenceNode]++
 	if l.clientsByNode[referenceNode] > l.model.clientsByNode[kindNode] {
@@ -183,7 +184,7 @@ func (l *kindLease) takeFromPool(name candidate.PodName, from backendPool) {
 	}
 }
 
-// dropFromPool records that a check has ended a pooled backend, so that Release does not return the backend to its pool.
+// dropFromPool records that a check has stopped or deleted a pooled backend, so that Release does not return the backend to its pool.
 func (l *kindLease) dropFromPool(name candidate.PodName) {
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()

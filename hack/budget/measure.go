@@ -41,6 +41,7 @@ func budgetGroupOf(r *check.Result) string {
 	return r.Suite
 }
 
+// quantity is a resource whose use is budgeted. readTotal returns how much of it the process has used so far.
 type quantity struct {
 	name string
 	// tolerance is the percentage by which a count may exceed its budget. racingTolerance replaces it for racingGroup.

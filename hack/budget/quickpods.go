@@ -7,7 +7,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// checkQuickPods returns an error if the --quick checks start more backend pods than preflight assumes when inotify limits are low.
+// checkQuickPods returns an error if the --quick checks start more backend pods than package preflight allows
+// for when it fits a run into low inotify limits. peaks maps each check to its highest number of backend pods.
 func checkQuickPods(peaks map[string]int) error {
 	excess, large := 0, map[string]int{}
 	for _, name := range quick.Checks() {

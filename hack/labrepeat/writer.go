@@ -20,8 +20,8 @@ import (
 // maxUnrelatedServices is the number of Services that writeUnrelatedServices keeps before it deletes the oldest.
 const maxUnrelatedServices = 12
 
-// writeUnrelatedServices creates and deletes Services in the cluster under test, as another user would. The run's command must have --kubeconfig,
-// because a lab that the run starts for itself has no other users.
+// writeUnrelatedServices creates and deletes Services in the cluster under test, as another user would. The run's command
+// must have --kubeconfig, because only an existing cluster, unlike one that the run starts for itself, can have other users.
 func writeUnrelatedServices(ctx context.Context, run *exec.Cmd, random *rand.Rand) string {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfigFlagValue(run.Args))
 	if err != nil {

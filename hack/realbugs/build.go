@@ -33,7 +33,7 @@ type bug struct {
 	Edits  []sourceEdit `json:"edits"`
 }
 
-// sourceEdit inserts code into a Kubernetes source file. It searches for the field In, then from there for After, and puts Insert below that line.
+// sourceEdit inserts code into a Kubernetes source file. It finds the text In, then the next occurrence of After, and adds Insert below that line.
 type sourceEdit struct {
 	File   string `json:"file"`
 	In     string `json:"in"`

@@ -25,6 +25,7 @@ type scriptVerifier struct {
 	dryRun          bool
 }
 
+// outcome is the result of testing the reproducer script of one fault. "proven" means that the script fails with the fault and passes without it.
 type outcome string
 
 const (

@@ -107,7 +107,7 @@ func (f *runFlags) certify(ctx context.Context, out io.Writer, dir, sign string)
 	}
 	runErr := f.run(ctx, io.MultiWriter(&log, out)) // write to log first, because MultiWriter stops at an error and out may be a closed pipe
 	if _, err := os.Stat(filepath.Join(dir, report.JSONFile)); err != nil || bundle.Is(dir) || f.resume && !f.reportWritten {
-		return runErr // either nothing was tested, or the isolated child process has already written the bundle
+		return runErr // nothing was tested, or a child process in the lab's network namespace has already written the bundle
 	}
 	for name, data := range map[string][]byte{bundle.ImplementationFile: claim, bundle.LogFile: []byte(log.String())} {
 		if err := wholefile.Write(filepath.Join(dir, name), data, 0o644); err != nil {

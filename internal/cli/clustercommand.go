@@ -46,8 +46,8 @@ func (t *clusterTier) provisionWithCommands(f *runFlags, p *pipeline.Plan) (*pip
 	})
 }
 
-// childFlags returns the permission flags for the child process that tests a cluster created by --cluster-command. On these clusters, --disposable
-// does not imply --allow-disruptive. That flag creates load balancers, and a cloud keeps a load balancer after its cluster is deleted.
+// childFlags returns the permission flags for the child process that tests a cluster created by --cluster-command. On these clusters, --disposable does
+// not imply --allow-disruptive. Disruptive checks create load balancers, which would leak, because a cloud keeps them after the cluster is deleted.
 func (t *clusterTier) childFlags() (flags []string) {
 	if t.allowDisruptive {
 		flags = append(flags, "--allow-disruptive")

@@ -194,7 +194,7 @@ func (f *policyFlags) setResource(text string) error {
 // apply copies the policy flags into the options of a cluster.
 func (f *policyFlags) apply(o *cluster.Options, p *pipeline.Plan) {
 	if o.Fenced {
-		// A kind cluster belongs to the run. Its control plane and spare nodes are tainted, and its pods need no limits.
+		// This is a kind cluster that belongs to the run, so pods need no limits. They must tolerate the taints of its control plane and extra nodes.
 		o.Pods = cluster.PodOptions{
 			Tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}},
 			Resources:   &corev1.ResourceRequirements{},

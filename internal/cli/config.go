@@ -13,7 +13,7 @@ import (
 )
 
 // conflictingFlags maps a flag to the flags that it cannot be combined with. A flag on the command line overrides a conflicting --config option.
-// Conflicts with --resume and --cluster-command are left out and remain errors, because an override would send the run to another cluster.
+// The conflict between --resume and --cluster-command is left out and remains an error, because an override would send the run to another cluster.
 var conflictingFlags = map[string][]string{
 	"explore": {"smoke", "quick", "slow", "shard"},
 	"smoke":   {"quick", "slow"},
@@ -38,7 +38,8 @@ var conflictingFlags = map[string][]string{
 
 // readConfig applies the --config file. It also sets the command line that is recorded in reports, with the file's options in place of --config.
 func (f *runFlags) readConfig() error {
-	if f.configFile == "" && f.flagSet.Changed("config") { // reject this, or a script that passes an unset variable would silently test the reference
+	// Without this error, a script that passes an unset variable would silently run the default tier, the reference implementation.
+	if f.configFile == "" && f.flagSet.Changed("config") {
 		return usage("--config is empty; specify a file or omit the flag")
 	}
 	if f.configFile != "" {

@@ -21,7 +21,8 @@ type scenarioSuite struct {
 	observer             pair.Observer
 	generate             func(*rand.Rand) scenario.Scenario
 	convergenceTimeout   time.Duration
-	toleratedKinds       [][2]string
+	// toleratedKinds lists the accepted kinds of difference, each as a name and a reason.
+	toleratedKinds [][2]string
 }
 
 func (s *scenarioSuite) run(ctx context.Context, out io.Writer, f *randomFlags, o lab.Options, files []string, inputs []scenario.Scenario) error {

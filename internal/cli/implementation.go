@@ -66,8 +66,8 @@ func parseImplementation(path string, data []byte) (*implementation, error) {
 	return i, err
 }
 
-// parseBundleClaim parses the implementation file in a bundle as leniently as older releases did: it reads only the first YAML
-// document, and treats an empty list as claiming everything. The bundle's report must still match the returned claim.
+// parseBundleClaim parses the implementation file in a bundle as leniently as older releases did: it reads only the first YAML document,
+// and treats an empty list as claiming everything. It returns what the file claims to support, which the bundle's report must still match.
 func parseBundleClaim(data []byte) (bundle.Claim, error) {
 	root, err := yamlfile.Parse(bundle.ImplementationFile, data)
 	if err != nil && root == nil {
@@ -277,7 +277,7 @@ func (i *implementation) addDeclaration(name, value *yaml.Node) error {
 	return nil
 }
 
-// claim returns the claim that the report in a bundle must match.
+// claim returns what the implementation file says is supported. The report in a certification bundle must match it.
 func (i *implementation) claim() bundle.Claim {
 	c := bundle.Claim{Suites: i.Suites, Features: i.Features, ControlPlane: i.ControlPlane, DataPlane: i.DataPlane, LoadBalancer: i.LoadBalancer}
 	if i.Submitter != nil {

@@ -42,7 +42,7 @@ type interruptHandler struct {
 	firstSignalAt   time.Time // time of the first signal, or zero
 	childSignals    chan<- os.Signal
 
-	clusterResponds func() bool // set by extendCleanupWhile
+	clusterResponds func() bool // reports whether the cleanup can still make progress; set by extendCleanupWhile
 	exitCode        *int        // the exit code that matches the printed verdict; nil until a verdict is printed
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/util/memory"
 )
 
-// addKindCapabilities adds to o what only a kind cluster offers: dedicated API servers, spare nodes, low-MTU links, and control over
-// its proxies and controllers. If a capability should be available but cannot be set up, the checks that need it become inconclusive.
+// addKindCapabilities adds to o what only a kind cluster offers: dedicated API servers, extra nodes with a configurable proxy, low-MTU links, and
+// control over its proxies and controllers. If a capability should be available but cannot be set up, the checks that need it become inconclusive.
 func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan, o *cluster.Options) {
 	o.MaxTrafficWorkers = t.maxTrafficWorkers
 	o.SetupErrors = map[spec.Capability]string{}
@@ -57,7 +57,8 @@ func (t *clusterTier) addKindCapabilities(ctx context.Context, p *pipeline.Plan,
 	if !t.disposable {
 		return
 	}
-	// Skip these two steps after --kind-setup: the user's software may cache DNS records, or mistake a secondary address for the node IP.
+	// After --kind-setup, neither rely on uncached DNS nor add node addresses: the software that the user installed
+	// may cache DNS records, or mistake a secondary address for the node IP.
 	if t.deletedAfterRun && !t.ranSetUpCommand && o.Outside != nil {
 		o.UncachedDNS = kindcluster.DNSIsUncached(ctx, t.kindName)
 		if secondary, err := kindcluster.AddSecondaryAddresses(ctx, t.kindName); opened("secondary node addresses", err) {

@@ -43,8 +43,8 @@ func (t *kindTier) planClusters(f *runFlags, p *pipeline.Plan) (clusters []kindc
 	for _, u := range t.plannedClusters {
 		clusters, nodes = append(clusters, u.Options()), max(nodes, u.Nodes())
 	}
-	// Only a --quick run can fit the inotify limit by using fewer workers. The checks that --quick omits need more pods, or restart
-	// kube-proxy, which exits if it cannot get an inotify instance.
+	// If the inotify limit is low, run fewer traffic checks at once. That is enough only for --quick: the other
+	// checks need more pods, or restart kube-proxy, which exits if it cannot get an inotify instance.
 	if fit := t.capacity.QuickWorkers(nodes, countTrafficChecks(p)); p.Quick != nil && p.Parallel <= fit {
 		t.trafficWorkers = fit
 	}

@@ -124,7 +124,7 @@ func cannotTestTrafficError(reason error) error {
 	return usage("cannot test traffic on this machine: %w; to test only the API server, use --suite allocation,apischema", reason)
 }
 
-// openLab starts a lab. For a lab with nodes, the process must already be in its own Linux namespaces; see reexecInNamespaces.
+// openLab starts Kubernetes components as local processes. To have nodes, this process must be in its own Linux namespaces; see reexecInNamespaces.
 func openLab(ctx context.Context, out io.Writer, o lab.Options) (candidate.Candidate, error) {
 	progress, err := enableDownloads(out, &o)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// programRunner is implemented by candidates that run programs, such as etcd and kube-proxy, and can report their exits and save their logs.
+// programRunner is implemented by test targets that run programs, such as etcd and kube-proxy, and can report their exits and save their logs.
 type programRunner interface {
 	OnEnd(func(lab.Log))
 	KeepLogs(dir string) ([]lab.Log, error)
@@ -33,7 +33,7 @@ func reexecInLab(ctx context.Context, name string) (done bool, err error) {
 	return true, &exitError{code: code}
 }
 
-// attachLab returns a candidate for the running lab that this process has entered.
+// attachLab connects to the running lab whose network namespace this process has entered, and returns it as the implementation to test.
 func attachLab(ctx context.Context) (candidate.Candidate, error) {
 	a, err := standing.Attach(ctx)
 	if err != nil {

@@ -23,8 +23,8 @@ func enableDownloads(out io.Writer, o *lab.Options) (*labProgress, error) {
 	return p, nil
 }
 
-// labProgress prints the progress of downloads and builds. On a terminal it redraws one line. Otherwise it prints a line each time
-// another quarter of the current stage is done.
+// labProgress prints the progress of downloads and builds. On a terminal it redraws one line. Otherwise it
+// prints a line each time another quarter of the current download or build stage is done.
 type labProgress struct {
 	out             io.Writer
 	terminal        bool

@@ -37,7 +37,8 @@ func (f *runFlags) provisionClusters(p *pipeline.Plan, extraFlags []string, open
 		return nil, usage("%w", err)
 	}
 	signalHandler.setLeftoverWarning(clusters.Leaves)
-	if f.Tier == tierKind || f.keep { // no need to probe the cluster: the child process gives up on an unresponsive one
+	// Always allow the longer cleanup time, because the child process itself gives up if its cluster stops responding.
+	if f.Tier == tierKind || f.keep {
 		signalHandler.extendCleanupWhile(func() bool { return true })
 	}
 	return &pipeline.Target{Delegate: clusters.Judge, Reported: clusters.RemoveParts, Release: clusters.Close}, nil

@@ -37,8 +37,8 @@ func writeFileOrPrint(out io.Writer, kind *owned.Kind, outputPath string, text [
 	return nil
 }
 
-// writeCollectionFiles writes files into dir, a directory of bundles. It leaves no record of which files this program wrote, because
-// that record would go stale in version control.
+// writeCollectionFiles writes files into dir, a directory of bundles. It then deletes this program's record of
+// which files it wrote, because dir is under version control, where that record would go stale.
 func writeCollectionFiles(dir string, files map[string][]byte) error {
 	err := owned.Collection.Update(dir, func(d *owned.Dir) error { return d.Write(files) })
 	if err = errors.Join(err, owned.Forget(dir)); err != nil {

@@ -86,7 +86,7 @@ func printReproducer(cmd *cobra.Command, r *report.Report, id spec.ID) error {
 // flagsFromReport parses the command line that is recorded in r. It ignores flags that this release does not know.
 func flagsFromReport(r *report.Report) *runFlags {
 	f := newRunFlags(&cobra.Command{})
-	f.flagSet.ParseErrorsAllowlist.UnknownFlags = true // certify has flags that run lacks
+	f.flagSet.ParseErrorsAllowlist.UnknownFlags = true // the command may be `conformance certify`, which has flags that `conformance run` lacks
 	command := []string{"run", "--tier", r.Candidate.Tier}
 	if s := r.Selection; s != nil && len(s.Arguments) > 0 && (s.Arguments[0] == "run" || s.Arguments[0] == "certify") {
 		command = s.Arguments

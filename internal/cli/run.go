@@ -47,7 +47,7 @@ Exit codes:
 		return f.setResultsAsideOnError(rejectArguments(cmd, args))
 	}
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		// Parsing stopped at the error, so parse again to find the report directory, whose old results must be set aside.
+		// Parsing stopped at the bad flag, so parse again to find the report directory. Its old results must be moved, or CI would take them for new ones.
 		rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 		rest.ParseErrorsAllowlist.UnknownFlags, rest.Usage = true, func() {}
 		rest.AddFlag(f.flagSet.Lookup("report-dir"))
@@ -123,8 +123,8 @@ func (f *runFlags) run(ctx context.Context, out io.Writer) error {
 	return exitErrorFor(ctx, result, err)
 }
 
-// reportFailedSetUp writes only the JUnit files, in which each check is an error, so that a dashboard shows why nothing was tested. It
-// writes nothing for --resume, --rerun or certify, or if a parent process or Sonobuoy reports the failure.
+// reportFailedSetUp reports a run that could not start. It writes only the JUnit files, with each check as an error, so that a dashboard
+// shows why nothing was tested. It writes nothing for --resume, --rerun or certify, or if a parent process or Sonobuoy reports the failure.
 func (f *runFlags) reportFailedSetUp(p *pipeline.Plan, cause error) {
 	if cause == nil || p.KeepsEarlier || p.Certificate || p.Part || f.sonobuoy.enabled {
 		return

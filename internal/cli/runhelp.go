@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Topics of the help. Each tier is also a topic.
+// These are the topics of `--help TOPIC`. Each value of --tier is also a topic.
 const (
 	topicSelection = "selection"
 	topicClaim     = "claim"

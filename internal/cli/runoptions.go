@@ -16,6 +16,7 @@ import (
 )
 
 const (
+	// These are the values of --tier: the built-in implementation, Kubernetes components as local processes, new kind clusters, an existing cluster.
 	tierReference = "reference"
 	tierLab       = "lab"
 	tierKind      = "kind"
@@ -35,7 +36,8 @@ type runFlags struct {
 	version, proxyMode, agentImage        string
 	profiles                              []string
 	rerunReportPath, binDir               string
-	strict, keep, quick, smoke, resume    bool
+	// These hold the flags of the same names, which buildOptionTable describes.
+	strict, keep, quick, smoke, resume bool
 
 	reportWritten        bool
 	warnAboutCertifyGaps bool // set by `conformance init`, which warns about what certify could not test on this cluster

@@ -192,8 +192,8 @@ func itemsOfShard[T any](all []T, s candidate.Shard) (part []T) {
 	return part
 }
 
-// selectSetupsAndFaults sets in o the simulated clusters to test on, and the faults with which to test laws (invariants) 2 to 4 of
-// `selftest --help`. fullTest is true unless a flag narrowed the self-test.
+// selectSetupsAndFaults sets in o the simulated clusters to test on, and the faults (injectable bugs) with which to test
+// the invariants that `selftest --help` lists as laws 2 to 4. fullTest is true unless a flag narrowed the self-test.
 func (f *selftestFlags) selectSetupsAndFaults(o *selftest.Options, fullTest bool) error {
 	switch {
 	case f.faultSampleSize < 0:

@@ -20,8 +20,8 @@ type tier interface {
 // apiWorkerCount is the number of workers for a real API server when no check sends traffic.
 const apiWorkerCount = 4
 
-// localAPIWorkerCount returns how many workers test the API servers on this machine: two per core up to 16, but at least minWorkers.
-// The cap of 16 keeps the workers fewer than the API servers in the largest pool.
+// localAPIWorkerCount returns how many workers test the API servers on this machine: two per core up to 16, but at least
+// minWorkers. The cap of 16 keeps the number of workers below the maximum size of the pool of API servers that they draw from.
 func localAPIWorkerCount(minWorkers, cores int) int { return max(minWorkers, min(2*cores, 16)) }
 
 func (f *runFlags) selectedTier() tier {

@@ -34,21 +34,22 @@ type clusterTier struct {
 	commands        clusterCommands
 	policy          policyFlags
 
-	// Hidden flags, for a child process that tests one of several clusters.
+	// Flags that a parent process passes to the child that tests one of its clusters. All but --proxy-daemonset are hidden.
 	tierNameInReport       string
-	parentOutputKind       string
-	deletedAfterRun        bool
+	parentOutputKind       string // where the parent process shows the progress: "terminal" or "pipe"
+	deletedAfterRun        bool   // the parent process deletes the cluster, so no cleanup is needed
 	maxTrafficWorkers      int
 	ranSetUpCommand        bool // --kind-setup installed the implementation
 	proxyDaemonSet         string
 	kindName               string // name of the kind cluster
 	checkClassesToRun      []string
-	checksRunElsewhereFile string
+	checksRunElsewhereFile string // file that lists the checks that other clusters and shards run
 	cpuCoreShare           int
 
-	disposable bool
+	disposable bool // the cluster is only for tests, so checks may break it (--disposable)
 
-	kubeconfigErr error // set by validate, but not returned until open is called, so that JUnit can list the selected checks as errors
+	// kubeconfigErr is found by validate, but returned only by open. The checks are selected by then, so JUnit can list each as an error.
+	kubeconfigErr error
 }
 
 func (t *clusterTier) validate(f *runFlags) error {
@@ -215,7 +216,7 @@ func (t *clusterTier) provision(ctx context.Context, f *runFlags, p *pipeline.Pl
 		}
 		if err := printWarnings(p.Out, findings); err != nil {
 			pipeline.Close(c)
-			if p.Certificate { // stop without a report, because an incomplete bundle would block the next certify attempt
+			if p.Certificate { // write no report, because the next certify attempt would refuse to overwrite the incomplete bundle
 				return nil, &exitError{report.ExitUnknown, fmt.Errorf("the claim cannot be completed from here:\n%w", err)}
 			}
 			return nil, &pipeline.EnvironmentError{Err: err}

@@ -25,7 +25,7 @@ type kindTier struct {
 
 	fileContents [][]byte // the content of kindConfigFile or of each of clusterFiles
 
-	capacity preflight.Capacity
+	capacity preflight.Capacity // the resources that are available for kind clusters
 
 	// Set by planClusters, and passed to clusterrun.Kind.
 	plannedClusters        []schedule.Unit
@@ -47,7 +47,8 @@ func (t *kindTier) validate(f *runFlags) error {
 		return usage("--kind-parallel %d: at least one cluster is needed", t.maxClusters)
 	case t.reusedCluster != "" && (shaped || f.keep || f.proxyMode != "" || t.setUpCommand != ""):
 		return usage("--reuse takes a cluster as it is; omit --node-image, --workers, --kind-cluster, --kind-config, --proxy-mode, --kind-parallel, --kind-setup and --keep")
-	case f.binDir == "" && f.flagSet.Changed("kubernetes-bin-dir"): // reject this, or an unset shell variable would silently test the node image
+	// Without this error, a script that passes an unset variable would silently test the binaries of the node image.
+	case f.binDir == "" && f.flagSet.Changed("kubernetes-bin-dir"):
 		return usage("--kubernetes-bin-dir is empty; specify a directory or omit the flag")
 	case t.reusedCluster != "" && f.binDir != "":
 		return usage("--reuse takes a cluster as it is; omit --kubernetes-bin-dir")

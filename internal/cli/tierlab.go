@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/standing"
 )
 
-// labTier tests a lab that the run starts, or the already running lab that --attach names.
+// labTier tests a lab: real Kubernetes components as local processes. The run starts the lab, unless --attach names one that is running.
 type labTier struct {
 	surroundings    string // how the lab's upstream network treats unused addresses (--surroundings)
 	attachName      string // name of a running lab

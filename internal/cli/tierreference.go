@@ -52,8 +52,8 @@ func validateLackingFlag(names []string) error {
 	return nil
 }
 
-// parseFaults parses --fault. An empty value is a usage error, because a script that passes an empty list would otherwise run with no
-// fault, or self-test every fault.
+// parseFaults parses --fault, the bugs to inject. An empty value is a usage error, because a script that passes
+// an empty list would otherwise run with no fault, or self-test every fault.
 func parseFaults(names []string) (fault.Set, error) {
 	if names != nil && len(names) == 0 {
 		return fault.Set{}, usage("--fault is empty; specify a fault or omit the flag")

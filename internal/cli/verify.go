@@ -55,7 +55,8 @@ func newVerify() *cobra.Command {
 					problems = append(problems, fmt.Errorf("%s is stale: run make generate", page))
 				}
 			}
-			// Skip the index while this binary's embedded check names are out of date, because updating them will change the catalogue's digest.
+			// Skip the catalogue index while the check names embedded in this binary are out of date. The index depends on
+			// the catalogue's digest, which changes once the binary is rebuilt with the new names.
 			if (write || len(args) > 0) && spec.DefaultCheckNames().Compare(allCheckNames()) == nil {
 				if err := writeOrCheckCatalogueIndex(write); err != nil {
 					problems = append(problems, err)
@@ -78,7 +79,7 @@ func newVerify() *cobra.Command {
 }
 
 func writePage(page, text string) error {
-	if filepath.Base(page) == "README.md" { // the README is not generated as a whole, so skip the check for a generated file
+	if filepath.Base(page) == "README.md" { // only part of the README is generated, so do not require it to be marked as a generated file
 		return wholefile.Write(page, []byte(text), 0o644)
 	}
 	return owned.Generated.Write(page, []byte(text))

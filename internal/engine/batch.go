@@ -14,9 +14,10 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/histories"
 )
 
-// batchMember is a scenario in a batch. The members of a batch move from state to state together, and share each wait.
+// batchMember is one of several scenarios that run side by side. They all move to their next state together, so one wait for the proxies serves all.
 type batchMember struct {
 	scenario.Scenario
+	// placement writes the scenario's API objects, and knows their names, addresses and ports.
 	placement *scenario.Placement
 	// isControl marks a plain Service whose only purpose is to show that the proxies have caught up.
 	isControl bool
@@ -33,8 +34,8 @@ type batchMember struct {
 	failedProbes []scenario.Probe
 }
 
-// continuesTo reports whether m should run m.States[index]. An epilogue (extra states after the planned change) runs only
-// if all earlier probes passed. As an exception, a deletion is still tested after a failed SHOULD or a known deviation.
+// continuesTo reports whether m should run m.States[index]. An epilogue (extra states after the planned change) runs only if all earlier
+// probes passed. As an exception, an epilogue that deletes the Service still runs if only SHOULD requirements or known deviations failed.
 func (m *batchMember) continuesTo(index int) bool {
 	switch {
 	case index >= len(m.States) || m.rejected:
@@ -64,7 +65,7 @@ func (m *batchMember) failedIPHandover() bool {
 	return slices.ContainsFunc(m.findings, func(f finding) bool { return f.requirement == spec.ProxyServiceRemoved && !f.isKnownDeviation() })
 }
 
-// describeDeletion describes how the state at index deletes or re-creates Service 0. It returns "" for an update or the first creation.
+// describeDeletion describes how the state at index deletes or re-creates the Service under test (ID 0). It returns "" for an update or the first creation.
 func (m *batchMember) describeDeletion(index int) string {
 	if index == 0 {
 		return ""
@@ -106,9 +107,9 @@ func (st *Stage) runWithPortRetries(ctx context.Context, scenarios []scenario.Sc
 	return findings
 }
 
-// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so
-// a plain control Service is created last. Unless controlEveryState is set, no control Service is created after an update,
-// because the proxy sync that a control Service triggers could hide a missed update.
+// runBatch runs scenarios once. A probe that expects no answer would pass before the proxies have seen its Service, so a plain
+// control Service is created last: once that answers, the proxies have caught up. Unless controlEveryState is set, no control
+// Service is created after an update, because the proxy sync that a control Service triggers could hide a missed update.
 func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, controlEveryState bool) (batch []*batchMember) {
 	ginkgo.GinkgoHelper()
 	for _, s := range scenarios {
@@ -127,7 +128,8 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 	return batch
 }
 
-// awaitTrials waits until all trials pass. A trial that shows a known deviation, or repeats an earlier failure, gets a quarter of the timeout.
+// awaitTrials resends the probes until all have their expected outcome. It gives up after a quarter of the
+// timeout if each probe that still fails shows a known deviation or repeats an earlier failure.
 func (st *Stage) awaitTrials(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailedMusts()
@@ -145,7 +147,8 @@ func (st *Stage) awaitTrials(ctx context.Context, what string, trials []trial) [
 	}, casesOf(trials)...)
 }
 
-// runStates takes a batch through its states, and then deletes its objects. countsInResults is false for the extra runs of a diagnosis.
+// runStates takes a batch through its states, and then deletes its objects. countsInResults is false for auxiliary
+// runs, such as attempts to shrink a failed scenario. The callback observe sends the probes of each state.
 func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInResults bool, observe func(what string, trials []trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
@@ -154,7 +157,7 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			break
 		}
 		if idle := slices.MaxFunc(active, func(a, b *batchMember) int { return cmp.Compare(a.IdleBefore(index), b.IdleBefore(index)) }).IdleBefore(index); idle > 0 {
-			st.bystanders.endBatch() // stop watching the open connections, because nothing guarantees that they survive being idle
+			st.bystanders.endBatch() // stop probing unrelated open connections, because they need not survive the idle period
 			st.net.Pass(ctx, idle)
 		}
 		write := func() {
@@ -205,7 +208,8 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			}
 			st.bystanders.probeAll(ctx, what, func() []string { return st.describeServices(active, index) })
 		}
-		if countsInResults && st.provokesRaces && slices.ContainsFunc(active, (*batchMember).failedIPHandover) { // stop, because each further failure would wait for the full timeout
+		// The race has shown itself. Stop here, because each further failure would wait for the full timeout.
+		if countsInResults && st.provokesRaces && slices.ContainsFunc(active, (*batchMember).failedIPHandover) {
 			break
 		}
 		// If some probes of a new Service were answered, only certain paths are broken, so continue to test updates on the other paths.

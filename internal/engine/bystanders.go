@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// maxLostRequests is how many requests of unrelated traffic (bystanders) one check may lose. A lost request is resent at once, so
-// only a single, transient loss stays within the budget.
+// maxLostRequests is how many requests to unrelated pods and Services one check may lose. A lost request is
+// resent at once, so only a single, transient loss stays within the budget.
 const maxLostRequests = 1
 
 // bystander is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
@@ -29,19 +29,20 @@ type bystander struct {
 	pod         candidate.PodName // the pod that must answer
 }
 
-// bystanders probes the bystanders of a check while scenarios run. The methods of a nil value do nothing.
+// bystanders verifies that the scenarios do not disrupt traffic to unrelated pods and Services. Reports call
+// that traffic "bystanders". The methods of a nil value do nothing.
 type bystanders struct {
 	net *check.Network
-	// These hold the bystanders that are probed until the check ends, and those that are probed until the current batch ends.
+	// These hold the probes to repeat until the check ends, and those to repeat until the current batch of scenarios ends.
 	probedUntilCheckEnds, probedUntilBatchEnds []bystander
 	testsSourcePortReuse                       bool
 	sentCount                                  int
 	lossMessages                               []string
-	suspectServices                            []string
+	suspectServices                            []string       // the Services that had just changed at the first loss
 	lossCases                                  []verdict.Case // one for each lost request
 }
 
-// filterAnswered probes each candidate once, and returns the candidates that the expected pod answered.
+// filterAnswered sends each of the given probes once, and returns the probes that the expected pod answered.
 func (b *bystanders) filterAnswered(ctx context.Context, candidates []bystander) (all []bystander) {
 	ginkgo.GinkgoHelper()
 	outcomes := b.send(ctx, candidates)
@@ -69,7 +70,7 @@ func (by *bystander) answeredByExpectedPod(o *candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod == by.pod
 }
 
-// watchPods adds a bystander for a direct connection from the given client to each pod, in each IP family of the cluster.
+// watchPods adds probes that connect from the client straight to each pod, in each IP family. Those that work now are repeated until the check ends.
 func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.Client, port int, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
@@ -86,7 +87,7 @@ func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.
 	b.probedUntilCheckEnds = append(b.probedUntilCheckEnds, b.filterAnswered(ctx, all)...)
 }
 
-// watchService adds bystanders for a Service that does not change. Each node makes new connections, and keeps one connection open.
+// watchService adds probes to the Service of m, which does not change, until the batch ends. Each client makes new connections, and keeps one open.
 func (b *bystanders) watchService(ctx context.Context, m *batchMember) {
 	ginkgo.GinkgoHelper()
 	if b == nil || m.stopped || m.rejected {
@@ -104,7 +105,7 @@ func (b *bystanders) watchService(ctx context.Context, m *batchMember) {
 	b.probedUntilBatchEnds = b.filterAnswered(ctx, all)
 }
 
-// probeAll sends a request to each bystander. At the first loss, it records the Services that have just changed as suspects.
+// probeAll repeats every probe of unrelated traffic. At the first lost request, it records the Services that have just changed as likely causes.
 func (b *bystanders) probeAll(ctx context.Context, after string, changed func() []string) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
@@ -151,7 +152,7 @@ func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all
 	}
 }
 
-// endBatch stops probing the bystanders whose Service is deleted at the end of the current batch.
+// endBatch drops the probes to the unchanged Service, which is deleted with the current batch of scenarios.
 func (b *bystanders) endBatch() {
 	if b != nil {
 		b.probedUntilBatchEnds = nil

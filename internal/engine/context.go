@@ -24,7 +24,7 @@ var destinationKinds = map[scenario.To]string{
 	scenario.ToIngress: verdict.ToLoadBalancer, scenario.ToHealth: verdict.ToHealthCheck,
 }
 
-// addScenarioDetails adds the scenario's details, such as the kind of destination and the step, to the reported case of a trial.
+// addScenarioDetails adds the scenario's details, such as the kind of destination and the step, to c, the report entry of this probe.
 func (t *trial) addScenarioDetails(c verdict.Case, index int, broken spec.ID) verdict.Case {
 	if broken != spec.ProxyClientAddressKept && broken != spec.ProxyExternalLocalClientAddress {
 		c.Expected.Text, c.Observed.Results = strings.Replace(c.Expected.Text, clientAddressSuffix, "", 1), slices.Clone(c.Observed.Results)
@@ -95,7 +95,8 @@ func (tb *testbed) reportContextOf(f *finding, all []finding) *verdict.Context {
 		sets = append(sets, needs)
 	}
 	context.Needs = recap.Needs(sets)
-	if f.reduction == naming.Partial && len(context.Needs) > 0 { // with Needs set, the report would wrongly present the scenario as minimal
+	// Shrinking did not finish, so use a note instead of Needs, which the report presents as the minimal cause.
+	if f.reduction == naming.Partial && len(context.Needs) > 0 {
 		context.Needs, context.Notes = nil, append(context.Notes, "it passes without "+strings.Join(context.Needs, ", or without "))
 	}
 	return context
@@ -127,6 +128,7 @@ func (tb *testbed) traits(f *finding) []string {
 	return traits
 }
 
+// contextFromReplay describes the objects and steps of s for the report, by replaying s without sending any request.
 func (tb *testbed) contextFromReplay(p *scenario.Placement, s scenario.Scenario) *verdict.Context {
 	log := recap.Log{Nodes: tb.env.NodesAfter(s)}
 	for _, pod := range tb.env.Backends {

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It cannot hide a failure: the facts of
-// each probe are reported under a requirement of the same or a higher level, and are later compared with the known deviations.
+// diagnosis groups and shrinks the failed probes of a check, and assigns them to requirements. It cannot hide a failure: each failed
+// probe is reported under a requirement that is at least as strict (MUST over SHOULD), and is later compared with the known deviations.
 type diagnosis struct {
 	*Stage
 	deadline time.Time         // when all shrinking must end; zero disables shrinking
@@ -30,7 +30,7 @@ type cause struct {
 	finding
 	originalFinding finding
 	knownDeviation  bool
-	// explainedProbes holds the facts of the other failed probes that this cause explains.
+	// explainedProbes describes the other failed probes that this cause explains.
 	explainedProbes []bug.Facts
 }
 
@@ -85,10 +85,10 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 	return causes
 }
 
-// absorbs reports whether the later cause should be merged into c, because it breaks the same requirement as c or is a side effect of c.
+// absorbs reports whether the later cause should be merged into c, because the later cause breaks the same requirement as c or is a side effect of c.
 func (c *cause) absorbs(later *cause) bool {
 	sideEffect := !c.knownDeviation && (c.requirement == later.earlierFailedRequirement || later.reduction == naming.PassesAlone)
-	// Do not merge under a requirement that has a known deviation, because the report compares the deviation's symptom with each case.
+	// Keep the later cause separate if its requirement has a known deviation, because the report compares each failure with that deviation's symptom.
 	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
@@ -118,7 +118,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	d, canSync := &diagnosis{Stage: st}, st.plainServicesWork(ctx, all)
 	st.isDiagnosing, st.testsSessionTimeouts = true, false
 	for i := range all {
-		if f := &all[i]; f.isControl && canSync { // a control failed although the primary family works, so only dual-stack is broken; shrink with the primary family
+		// A plain control Service failed although the primary IP family works, so only dual-stack is broken. Use single-stack controls from now on.
+		if f := &all[i]; f.isControl && canSync {
 			st.controlFamilies = "4"
 			if f.requirement == spec.ProxyClusterIPReachable {
 				f.requirement = spec.ProxyDualStackAddresses
@@ -147,7 +148,8 @@ func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.
 	return reported
 }
 
-// plainServicesWork reports whether plain Services of the primary IP family work. Shrinking needs them to detect a proxy sync.
+// plainServicesWork reports whether plain Services of the primary IP family work. Shrinking needs that, because
+// it detects that the proxies have caught up by waiting for a new plain Service to answer.
 func (st *Stage) plainServicesWork(ctx context.Context, all []finding) bool {
 	ginkgo.GinkgoHelper()
 	failedInPrimary := slices.ContainsFunc(all, func(f finding) bool { return f.isControl && lastProbe(f.scenario).Family != 6 })
@@ -163,7 +165,8 @@ func (d *diagnosis) shrinkAndAssign(ctx context.Context, originalFinding finding
 		f = d.shrink(ctx, f, d.shrinkDeadline())
 	}
 	reduced := f.reduction == naming.Minimal || f.reduction == naming.PassesAlone
-	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.earlierFailedRequirement == "" { // the probe may have had a shortened wait, so report the failure only under the requirement that already failed
+	// A repeated failure gets a shorter timeout, so it is not proof of a new bug. Report it only under the requirement that has already failed.
+	if id := d.repeatedRequirement(&originalFinding); id != "" && !reduced && f.earlierFailedRequirement == "" {
 		f = originalFinding
 		f.earlierFailedRequirement = id
 		f.addNote("the scenario was not reduced, because this requirement has already failed")

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Resolve takes scenarios of equal length through their states, and asserts the DNS records that the oracle expects in each state.
+// Resolve takes scenarios of equal length through their states, and asserts that each state has the documented DNS records.
 func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	if len(scenarios) == 0 {

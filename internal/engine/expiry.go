@@ -20,7 +20,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// NewTimingStage returns a Stage that also tests the session affinity timeout of every probed Service.
+// NewTimingStage returns a scenario runner that also tests the session affinity timeout of every probed Service.
 func NewTimingStage(net *check.Network) *Stage {
 	kit.SettableTimeout(net)
 	st := NewStage(net)
@@ -28,13 +28,15 @@ func NewTimingStage(net *check.Network) *Stage {
 	return st
 }
 
-// awaitAndTestTimeouts is like awaitTrials, but also fails the trials whose session expires too early or never.
+// awaitAndTestTimeouts is like awaitTrials, but also fails the probes whose affinity session expires too early or never.
 func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials []trial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	if st.usesSingleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.isControl }) {
-		st.awaitProxySync(ctx, st.controlFamilies) // sync first: polling this many probes is costly, and a session begun before an update may keep its old timeout
+		// Wait for the proxies before probing: polling this many probes is costly, and a session begun before an update may keep its old timeout.
+		st.awaitProxySync(ctx, st.controlFamilies)
 		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
-			st.awaitProxySync(ctx, st.controlFamilies) // sync twice: the first sync shows only that the change has begun, and no probe can tell when a Service was re-created
+			// Wait again: the first sync shows only that the proxies have begun to apply the change, and no probe can tell when a Service was re-created.
+			st.awaitProxySync(ctx, st.controlFamilies)
 		}
 		if !st.testsSessionTimeouts {
 			st.makeFirstConnections(ctx, trials)
@@ -52,7 +54,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	if len(all) == 0 {
 		return seen
 	}
-	st.bystanders.endBatch() // stop watching the open connections, because nothing guarantees that they survive being idle
+	st.bystanders.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
 	w.Connect = func(due []int) (backends []string) {
 		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
@@ -68,7 +70,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	}
 	w.Run(all)
 	failed, held, expired := false, map[time.Duration]int{}, map[time.Duration]int{}
-	var doubtful []int // indexes of trials to repeat, to rule out that their path has no affinity at all or has stopped answering
+	var doubtful []int // indexes of the probes to repeat, to rule out that their path has no affinity at all or has stopped answering
 	var again []trial
 	for k, s := range all {
 		i := watched[k]
@@ -137,8 +139,9 @@ func (tb *testbed) recordTimeoutFailure(t *trial, s *sessions.Session, o *check.
 	c.Expected.Text, c.Observed.Text = fmt.Sprintf("still answered by %s, after the client was idle for %s", s.Backend, idle), s.MovedTo
 }
 
-// retestWithoutAffinity reruns each "session did not expire" finding without affinity. If the client still gets only one backend, the finding
-// is replaced by that imbalance. The loop stops at the first finding that cannot be replaced, since the timeout requirement then fails anyway.
+// retestWithoutAffinity reruns each "session did not expire" finding without affinity. If the client still gets
+// only one backend, the real bug is uneven load balancing, and that finding replaces the original. The loop
+// stops at the first finding that cannot be replaced, since the timeout requirement then fails anyway.
 func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []finding {
 	ginkgo.GinkgoHelper()
 	kept := func(f finding) bool { return f.reportedCase.Facts.Observed == bug.AffinityKept }
@@ -160,7 +163,8 @@ func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []
 		if found[0].requirementLevel() < stuck.requirementLevel() { // replacing a failed MUST with a SHOULD would let the run pass
 			break
 		}
-		if skippedProbes := d.tally.skippedProbes; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skippedProbes > skippedProbes { // keep the finding if a plain Service fails too: the proxy may pin clients on every Service
+		// Keep the original finding if a plain Service fails too, because the proxy may then be pinning clients on every Service.
+		if skippedProbes := d.tally.skippedProbes; len(d.runWithPortRetries(ctx, []scenario.Scenario{toPlainClusterIPScenario(plain)}, true)) > 0 || d.tally.skippedProbes > skippedProbes {
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {

@@ -21,16 +21,17 @@ type finding struct {
 	// requirement is at first the requirement that the probe broke. diagnosis.assignRequirement may replace it with a more specific one.
 	requirement spec.ID
 	message     string
-	isControl   bool
-	// reportedCase is the probe's result. placement holds the object names, addresses and ports that the scenario ran with.
-	reportedCase    verdict.Case
+	isControl   bool // the probe went to a plain Service that only shows whether the proxies have caught up
+	// reportedCase is the probe's result.
+	reportedCase verdict.Case
+	// placement holds the object names, addresses and ports that the scenario ran with.
 	placement       *scenario.Placement
-	passingVariants []scenario.Scenario
+	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
 	notes           []string
-	unanswered      bool
+	unanswered      bool // no request of the probe got a response
 	// dependsOnPinnedBackend is set if the failure depends on which backend session affinity happened to choose.
 	dependsOnPinnedBackend bool
-	reduction              naming.Reduction
+	reduction              naming.Reduction // how far the scenario was shrunk
 	// earlierFailedRequirement is the requirement of the earlier failure that this finding repeats, or "" if the failure is new.
 	earlierFailedRequirement spec.ID
 }
@@ -83,7 +84,7 @@ func (st *Stage) diagnosisOrder(f *finding) int {
 		return 4
 	case f.isControl:
 		return -2
-	case st.runsHistories && f.requirement == st.subjectRequirement: // diagnose early: the history was written to test this requirement
+	case st.runsHistories && f.requirement == st.subjectRequirement: // diagnose early: the scenario was written to test this requirement
 		return -1
 	case f.requirement == spec.ProxyAffinityBackendAdded: // diagnose late: the proxy may be losing sessions even when no backend is added
 		return 3

@@ -23,7 +23,8 @@ const raceBoundErrorProbability = 0.01
 
 // World returns the generator of histories (multi-step scenarios) for this implementation and cluster.
 func (sc *scope) World() *histories.World {
-	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)} // with PodObjects no kubelet runs, so nodes can safely leave and join
+	// The PodObjects capability means that no kubelet runs, so nodes can safely leave and join.
+	return &histories.World{Lifecycle: sc.Lifecycle(), Supports: sc.supports, Machines: sc.net.Has(spec.PodObjects)}
 }
 
 // AddNode adds a node for this check alone, and makes it the node that the scenarios modify.
@@ -74,7 +75,7 @@ func (st *Stage) RunHistories(ctx context.Context, all []scenario.Scenario) {
 	st.RunScenarios(ctx, all, len(all), 0, "")
 }
 
-// Explore runs new random histories until the time for exploring is up or one of them fails.
+// Explore runs new random histories (multi-step scenarios) until the time for exploring is up or one of them fails.
 func (st *Stage) Explore(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	world, count := st.World(), 0
@@ -111,7 +112,7 @@ func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
 	return false
 }
 
-// prepareHistories sets up the stage for histories. They request cluster IPs from the dynamic band, because other checks use the static band.
+// prepareHistories prepares st for multi-step scenarios. They request cluster IPs from the dynamic band, because other checks use the static band.
 func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	ginkgo.GinkgoHelper()
 	cidr := st.net.CIDROf(st.net.PrimaryFamily())
@@ -128,7 +129,7 @@ func (st *Stage) prepareHistories(ctx context.Context, count int) {
 	st.net.NeedAddresses(ctx, scenario.MaxServices*count)
 }
 
-// RunRaces passes cluster IPs from deleted Services to new ones, many times.
+// RunRaces provokes races in the proxy by repeatedly deleting a Service and giving its cluster IP to a new Service.
 func (st *Stage) RunRaces(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	st.provokesRaces = true

@@ -16,7 +16,7 @@ import (
 // failedMustIDs lists the MUST requirements that other checks have failed. A repeated failure needs no long wait and no shrinking.
 type failedMustIDs []spec.ID
 
-// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil if real load balancers are provisioned, as their failures may be new.
+// alreadyFailedMusts returns the MUSTs that have failed so far. It returns nil with real load balancers, which may fail those MUSTs for new reasons.
 func (st *Stage) alreadyFailedMusts() failedMustIDs {
 	if st.env.AwaitIngress != nil {
 		return nil
@@ -28,8 +28,8 @@ func (st *Stage) alreadyFailedMusts() failedMustIDs {
 // shared address. Only shrinking shows which setting is at fault.
 var genericRequirements = []spec.ID{spec.ProxyClusterIPReachable, spec.ProxyEveryWay, spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared}
 
-// requirementRepeatedBy returns the already failed requirement that p fails again, or "". The parameter broken is the requirement that p broke.
-// It returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
+// requirementRepeatedBy takes a failed probe p and the requirement that p broke. If that failure repeats one of another check, it returns the requirement
+// to report it under, and otherwise "". It returns "" for a known deviation, and for genericRequirements, which rerunWithoutTriggers handles.
 func (failed failedMustIDs) requirementRepeatedBy(p scenario.Probe, broken spec.ID) spec.ID {
 	if len(failed) == 0 || broken == "" || slices.Contains(genericRequirements, broken) || check.KnownToBreak(naming.OutsideCore(p, broken)) {
 		return ""
@@ -56,7 +56,8 @@ func (d *diagnosis) shareTrigger(f *finding) {
 	}
 }
 
-// triggersApply reports whether the scenario alone determines the result, so that the settings that provoked other checks' failures can be compared.
+// triggersApply reports whether a failure can be compared with the triggers of other checks (the Service settings that provoked their
+// failures). That requires the scenario's settings alone to determine the result, which is not so for multi-step histories or a stopped proxy.
 func (m *stageMode) triggersApply() bool { return !m.runsHistories && m.wrapBatchWrites == nil }
 
 // rerunWithoutTriggers reruns f without each known trigger (the settings that provoked an earlier failure). If it then passes, f is marked
@@ -68,7 +69,7 @@ func (d *diagnosis) rerunWithoutTriggers(ctx context.Context, f finding) finding
 	}
 	failed := d.alreadyFailedMusts()
 	for i, t := range slices.Concat(d.triggers, check.SharedTriggers()) {
-		// Skip a trigger of a different requirement level, unless its requirement is a MUST that has certainly failed.
+		// Skip a trigger whose requirement has another level (MUST or SHOULD) than that of f, unless it is a MUST that has certainly failed.
 		level, certain := spec.Default().Get(t.Requirement).Level, i < len(d.triggers) || slices.Contains(failed, t.Requirement)
 		if t.Unanswered != f.unanswered || level != spec.Default().Get(f.requirement).Level && (level != spec.Must || !certain) || check.KnownToBreak(t.Requirement) {
 			continue

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// Row defines a traffic check as data. If its steps list expected results, exactly those are asserted. Otherwise it runs like a generated
-// scenario: the oracle computes the expected results, and a failure is shrunk.
+// Row defines a table-driven traffic check. If its steps list expected results, exactly those are asserted. Otherwise
+// it runs like a generated scenario: package oracle computes the expected results, and a failure is shrunk.
 type Row struct {
 	// ID identifies the check. It is the requirement's ID followed by a sequence number.
 	ID          string
@@ -110,8 +110,8 @@ func (r *Row) scenarioPerStep(st *Stage) (scenarios []scenario.Scenario) {
 	return scenarios
 }
 
-// prepareHistoryScenario prepares the stage for one scenario, with traffic to every address of every Service after each step. It returns nil
-// if the requirement is not supported.
+// prepareHistoryScenario prepares st, and returns the row as one multi-step scenario, with traffic to every
+// address of every Service after each step. It returns nil if the requirement is not supported.
 func (r *Row) prepareHistoryScenario(ctx context.Context, st *Stage) []scenario.Scenario {
 	draft := r.buildPlan(r.Steps, func(...spec.ID) bool { return false }).States
 	if draft[0].Services[0].Provisioned {
@@ -134,5 +134,5 @@ func (r *Row) prepareHistoryScenario(ctx context.Context, st *Stage) []scenario.
 	return []scenario.Scenario{st.World().Probed(r.buildPlan(r.Steps, st.supports).Builder, r.Ignores)}
 }
 
-// DiagnosingHistories is the option that checks of histories (see RunHistories) need in addition to Diagnosing.
+// DiagnosingHistories lets a check fail the requirements that only multi-step scenarios test (see RunHistories). Use it together with Diagnosing.
 var DiagnosingHistories = check.MayFail(naming.OfHistories...)

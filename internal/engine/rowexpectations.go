@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// rowRun runs a Row whose steps list their expected results.
+// rowRun runs a table-driven check (Row) whose steps list their expected results.
 type rowRun struct {
 	net            *check.Network
 	env            scenario.Environment
@@ -55,7 +55,8 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 			}
 			if p.Unused.Number == steps.FirstNodePort {
 				p.Unused.Number = int(placement.Stored()[p.Service].Spec.Ports[0].NodePort)
-				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0) // reset the port, so that it stays 0 if the Service has no node port (that feature may be unclaimed)
+				// Reset the port, so that it stays 0 if the Service has no node port because the implementation does not support them.
+				sent.To = netip.AddrPortFrom(sent.To.Addr(), 0)
 			}
 			sent.To, sent.Protocol = netip.AddrPortFrom(sent.To.Addr(), cmp.Or(uint16(p.Unused.Number), sent.To.Port())), cmp.Or(p.Unused.Protocol, sent.Protocol)
 			cases = append(cases, check.Case{
@@ -77,7 +78,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 	}
 }
 
-// reserveAddresses reserves the row's external addresses in the Network, so that the Network's control probes use other addresses.
+// reserveAddresses reserves the external IPs and load balancer IPs of the plan, so that the Network's own connectivity probes use other addresses.
 func (run *rowRun) reserveAddresses(plan *steps.Plan) {
 	reserved := map[int]int{}
 	for _, state := range plan.States {
@@ -130,7 +131,7 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 	}
 	env.Backends = make([]candidate.Pod, scenario.AllPods)
-	unselected := "app" // the app label of pods that no selector matches; a faulty proxy might match it with a Service's name
+	unselected := "app" // the app label of pods that no selector matches; a faulty proxy might treat a Service's name as a selector
 	if slices.ContainsFunc(run.backendNumbers, func(n int) bool { return labels[n] != nil }) {
 		unselected = "backend"
 	}
@@ -156,7 +157,7 @@ func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
 		}
 		started[i] = true
 	})
-	if slices.Contains(started, false) { // the goroutine has failed the check
+	if slices.Contains(started, false) { // the goroutine that could not start its pod has already failed the check
 		check.Abort("backends or clients did not start")
 	}
 	env.AddressOf = func(client candidate.Client, family corev1.IPFamily) netip.Addr {

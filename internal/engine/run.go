@@ -30,7 +30,7 @@ var WithoutTimeout = slices.DeleteFunc(slices.Clone(naming.Diagnosable), func(id
 // ProvisionedWidth is how many scenarios run side by side when the implementation provisions real load balancers.
 const ProvisionedWidth = 2
 
-// Provision makes the stage wait for the implementation to provision load balancers, instead of writing their status itself.
+// Provision makes the scenarios wait for the implementation to provision load balancers. By default, they write status.loadBalancer themselves.
 func (sc *scope) Provision(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	kit.NeedBalancers(sc.net)
@@ -50,7 +50,7 @@ func (sc *scope) Provision(ctx context.Context) {
 	}
 }
 
-// Run tests the rows of a coverage group, omitting the values that the implementation or the environment does not support.
+// Run tests the generated combinations of Service settings in group, omitting the values that the implementation or the environment does not support.
 func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	ginkgo.GinkgoHelper()
 	rows, err := group.Rows()
@@ -79,7 +79,8 @@ func (st *Stage) Run(ctx context.Context, group *coverage.Group) {
 	st.RunScenarios(ctx, scenarios, len(rows), reduced, updated)
 }
 
-// RunClasses tests each coverage class whose requirements are supported. The callback finish edits the scenario of classes[index].
+// RunClasses runs a scenario for each class (a special input, such as a long list) whose requirements are supported.
+// The callback finish edits the scenario of classes[index].
 func (st *Stage) RunClasses(ctx context.Context, classes []coverage.Class, finish func(s scenario.Scenario, index int) scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	var scenarios []scenario.Scenario
@@ -164,12 +165,12 @@ func hasOnlyExternalClients(scenarios []scenario.Scenario) bool {
 	return len(scenarios) > 0 && !slices.ContainsFunc(scenarios, func(s scenario.Scenario) bool { return slices.ContainsFunc(s.States, probesInside) })
 }
 
-// Planner returns the planner of a rule for this implementation and cluster.
+// Planner returns the generator of the scenarios that test a rule, such as session affinity, on this implementation and cluster.
 func (sc *scope) Planner(rule *coverage.Rule) *coverage.Planner {
 	return &coverage.Planner{Lifecycle: sc.Lifecycle(), Rule: rule, Supported: sc.SupportsAll}
 }
 
-// RunPlan runs the scenarios planned for the given requirement. It creates their Services together, so that they share each wait.
+// RunPlan runs the scenarios planned for the given requirement. It creates their Services together, so that one wait for the proxies serves all.
 func (st *Stage) RunPlan(ctx context.Context, rule spec.ID, plan []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	st.usesSingleBatch = true

@@ -27,7 +27,7 @@ var twoNodeRequirements = []spec.ID{
 	spec.ProxyTerminatingLocalUsed, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyEndpointWithoutNodeRemote,
 }
 
-// supports reports whether scenarios can rely on the requirements.
+// supports reports whether scenarios may depend on all the given requirements: the implementation claims them, and this cluster can test them.
 func (sc *scope) supports(ids ...spec.ID) bool {
 	for _, id := range ids {
 		if id == coverage.HostBackends {
@@ -57,7 +57,8 @@ func (sc *scope) supports(ids ...spec.ID) bool {
 	return true
 }
 
-// hasRestriction calls check.Restricted. It also saves r as the reason to report if the check ends up with nothing to test.
+// hasRestriction reports whether the cluster has restriction r, such as no host-network pods. If so, it saves r
+// as the reason to report if the check ends up with nothing to test.
 func (sc *scope) hasRestriction(r candidate.Restriction) bool {
 	if !check.Restricted(r) {
 		return false
@@ -66,7 +67,7 @@ func (sc *scope) hasRestriction(r candidate.Restriction) bool {
 	return true
 }
 
-// SupportsAll reports whether scenarios can rely on the requirements.
+// SupportsAll reports whether the implementation claims all the given requirements, and this cluster can test them.
 func (sc *scope) SupportsAll(ids []spec.ID) bool { return sc.supports(ids...) }
 
 func (sc *scope) hasClient(from scenario.From) bool {
@@ -84,7 +85,8 @@ func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasClient(p.From))
 }
 
-// Lifecycle returns the builder of scenario epilogues, such as deletion. On a cluster in use, no Service requests a released address.
+// Lifecycle returns the builder of the states that follow a scenario's main change, such as deleting the
+// Service. On a cluster that has other users, those states never request a released address.
 func (sc *scope) Lifecycle() *coverage.Lifecycle {
 	sc.initOracleCluster()
 	return &coverage.Lifecycle{Cluster: &sc.cluster, Inherit: !sc.net.InUse(), CanSend: func(p scenario.Probe, out *oracle.Outcome) bool {

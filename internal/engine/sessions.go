@@ -22,7 +22,7 @@ type sessionPin struct {
 	stateIndex int // the scenario state in which the backend answered
 }
 
-// startsSession reports whether a trial is the first traffic to a new Service, whose clients cannot have a session yet.
+// startsSession reports whether this probe is the first traffic to a new Service, whose clients cannot have a session yet.
 func (t *trial) startsSession() bool {
 	return !slices.ContainsFunc(t.States[:t.stateIndex], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
 }
@@ -51,12 +51,12 @@ func (tb *testbed) makeFirstConnections(ctx context.Context, trials []trial) {
 	}
 }
 
-// followSessions fails each passed trial whose client has left its pinned backend. The callback observe resends trials.
+// followSessions fails each probe that passed, but whose client has left the backend that session affinity pinned it to. observe resends probes.
 func (st *Stage) followSessions(trials []trial, seen []check.Observation, observe func([]trial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	var moved []int
 	var again []trial
-	sessionPins := map[*trial]sessionPin{} // stored only after the loop, because two trials may share a path and both must see the old pin
+	sessionPins := map[*trial]sessionPin{} // stored only after the loop, because two probes may share a path and both must see the old pin
 	for i := range trials {
 		t, o := &trials[i], &seen[i]
 		if !t.expected.Session.Lasts || hasFailed(*o) || len(o.Outcomes) == 0 {
@@ -107,7 +107,7 @@ func (tb *testbed) recordBackendChange(t *trial, was sessionPin, is int, o *chec
 	o.Failure = fmt.Sprintf("the client (%s) of %s/%s moved to %s from %s, which it had %s", t.From, t.To, t.Protocol, to, from, since)
 }
 
-// dependsOnSession reports whether a failed trial might have passed if its client had been given another backend.
+// dependsOnSession reports whether a failed probe might have passed if session affinity had pinned its client to another backend.
 func (tb *testbed) dependsOnSession(t *trial, o *check.Observation) bool {
 	was, pinned := t.sessionPins[t.probe.Path()]
 	return t.requirementBrokenByMove != "" || pinned && was.stateIndex < t.stateIndex && !t.expected.Backends.Has(was.backend) &&

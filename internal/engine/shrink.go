@@ -44,8 +44,9 @@ func (d *diagnosis) shrinkDeadline() time.Time {
 // Some bugs depend on the order of generated names, and show only every other time.
 const passesToRuleOutSettings = 6
 
-// shrink reduces the scenario of f as long as it still fails. The attempts send no control probes, so only failures of the same
-// level (MUST or SHOULD) are accepted. A failure of a higher level must be confirmed by a full run with control probes.
+// shrink reduces the scenario of f as long as it still fails. The attempts skip the control probes that verify
+// the client's connectivity, so they are weak evidence, and count only if they fail at the same level (MUST or
+// SHOULD) as f. A failure of a higher level must be confirmed by a full run with control probes.
 func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) finding {
 	ginkgo.GinkgoHelper()
 	f = d.rerunWithoutTriggers(ctx, f)
@@ -105,7 +106,8 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		}
 		return results
 	}
-	admit := func(current, smaller scenario.Scenario) bool { // if the failure depends on the pinned backend, every state's endpoints matter, so never unset a condition
+	// If the failure depends on the backend that session affinity chose, the endpoints of every state matter, so never unset their conditions.
+	admit := func(current, smaller scenario.Scenario) bool {
 		return d.isWorthTrying(current, smaller) && (!found.dependsOnPinnedBackend || !hasUnsetCondition(smaller) || hasUnsetCondition(current))
 	}
 	_, f = scenario.Shrink(f.scenario, f, max(1, d.maxBatchSize()/copies), admit, try)
@@ -136,8 +138,8 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 	return f
 }
 
-// runCandidates runs scenarios, side by side if they agree on whether they idle and on their node events. For each scenario, it returns
-// a copy that failed in the last state, or else the first copy.
+// runCandidates runs the given number of copies of each scenario. Scenarios run side by side if they have the same node events, and if
+// all or none of them have idle periods. For each scenario, it returns a copy that failed in the last state, or else the first copy.
 func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*batchMember) {
 	ginkgo.GinkgoHelper()
 	var members []*batchMember

@@ -14,11 +14,11 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// Stage runs the generated scenarios of one check.
+// Stage runs the generated scenarios of one check: it writes their objects, sends their probes, and reports the failures.
 type Stage struct {
 	scope
 	stageMode
-	tally      tally
+	tally      tally // counts of the states and probes tested so far
 	bystanders *bystanders
 	now        func() time.Time // the clock that limits shrinking
 }
@@ -31,9 +31,10 @@ type stageMode struct {
 	controlFamilies string
 	// wrapBatchWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
 	wrapBatchWrites func(write func())
-	// watchesAllBystanders makes the stage also watch the kinds of unrelated traffic that are too costly to watch in every check.
+	// watchesAllBystanders adds the probes of unrelated traffic that are too costly for every check: to host-network ports, and from reused source ports.
 	watchesAllBystanders bool
-	// runsHistories means that every Service of a scenario is under test, not only Service 0. provokesRaces is set by RunRaces.
+	// runsHistories means that every Service of a scenario is under test, not only the first. provokesRaces means
+	// that the scenarios keep passing cluster IPs from deleted Services to new ones (see RunRaces).
 	runsHistories, provokesRaces bool
 	// usesSingleBatch runs the scenarios in as few batches as the external addresses allow. testsSessionTimeouts tests their affinity timeouts.
 	usesSingleBatch, testsSessionTimeouts bool
@@ -41,7 +42,7 @@ type stageMode struct {
 	isDiagnosing bool
 }
 
-// NewStage returns a stage on the first three nodes. It starts nothing yet.
+// NewStage returns a scenario runner that uses the first three nodes. It starts nothing yet.
 func NewStage(net *check.Network) *Stage {
 	tb := &testbed{net: net, pickFreeNodePort: nodePortPicker(net), convergenceTimeout: check.ConvergenceBound, env: scenario.Environment{
 		API: net.Client(), Namespace: net.Namespace(), IPv6First: net.PrimaryFamily() == corev1.IPv6Protocol,
@@ -70,7 +71,7 @@ func (st *Stage) splitIntoBatches(scenarios []scenario.Scenario) [][]scenario.Sc
 	return slices.AppendSeq([][]scenario.Scenario{append(inner, outer[:first]...)}, slices.Chunk(outer[first:], st.env.Capacity()))
 }
 
-// WriteWhileStopped makes the stage stop the given node's proxy, write each batch of objects, and then start the proxy again.
+// WriteWhileStopped makes st stop the given node's proxy, write each batch of objects, and then start the proxy again.
 func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 	st.env.Nodes = [scenario.Nodes]candidate.Node{node, st.net.Nodes()[0], st.net.Nodes()[1]}
 	st.omitsTopologyHints = true // kube-proxy can miss its zone at startup; a separate check tests that
@@ -82,5 +83,5 @@ func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 	}
 }
 
-// WatchAllBystanders makes the stage also watch the kinds of unrelated traffic that are too costly to watch in every check.
+// WatchAllBystanders adds the probes of unrelated traffic that are too costly for every check: to host-network ports, and from reused source ports.
 func (st *Stage) WatchAllBystanders() { st.watchesAllBystanders = true }

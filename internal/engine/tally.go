@@ -2,10 +2,11 @@ package engine
 
 import "github.com/service-conformance/conformance/framework/check"
 
-// tally counts what a stage has tested, for the progress line and the verdict.
+// tally counts the scenario states and probes that a check has tested, for the progress line and the verdict.
 type tally struct {
 	statesDone, statesPlanned int
-	// These count probes: those that passed in the last planned state, those that passed in an epilogue, and those that could not be sent.
+	// These count probes: those that passed in the last planned state, those that passed in an epilogue (an extra
+	// state, such as a final deletion), and those that could not be sent.
 	passedProbes, passedEpilogueProbes, skippedProbes int
 	handOverCount                                     int // cluster IPs passed from a deleted Service to a new one
 	unfinishedScenarios                               int // planned scenarios that lost their chosen node port to another Service in every attempt

@@ -33,7 +33,7 @@ type testbed struct {
 	firstSourcePort int
 }
 
-// UseTwoNodes puts the backends of the third node on the second.
+// UseTwoNodes makes the scenarios use the second node wherever they would use the third.
 func (tb *testbed) UseTwoNodes() { tb.env.Nodes[2] = tb.env.Nodes[1] }
 
 func (tb *testbed) initOracleCluster() {
@@ -84,7 +84,7 @@ func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scena
 	wanted, pods := tb.env.BackendsOf(scenarios, tb.net.HostPort), make([]candidate.Pod, scenario.AllPods)
 	numbers := slices.Sorted(maps.Keys(wanted))
 	check.Concurrently(len(numbers), func(i int) { pods[numbers[i]] = tb.net.Start(ctx, wanted[numbers[i]]) })
-	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // the goroutine has failed the check
+	if slices.ContainsFunc(numbers, func(i int) bool { return pods[i].Name == "" }) { // its goroutine has already failed the check
 		check.Abort("a backend did not start")
 	}
 	tb.env.Backends = pods
@@ -106,7 +106,8 @@ func (tb *testbed) applyState(ctx context.Context, p *scenario.Placement, index 
 	return len(rejected) == 0, lostNodePort
 }
 
-// The source ports of generated probes lie below kit.FirstChosenPort. Each check starts at a random offset, because checks share client pods.
+// The source ports of generated probes lie below those that other checks set explicitly (kit.FirstChosenPort).
+// Each check starts at a random offset, because checks share client pods and could otherwise use the same ports.
 const firstGeneratedPort, generatedPortCount = 15000, 10000
 
 // sourcePort returns the same port for the same client and destination, and different ports otherwise.

@@ -34,12 +34,12 @@ type trial struct {
 	// findViolation returns the requirement that the outcomes break, or "". Pass complete=true if the outcomes cover all requests of the probe.
 	findViolation func(outcomes []candidate.Outcome, complete bool) spec.ID
 	requirements  []spec.ID
-	// session is set if the trial's affinity timeout is tested too.
+	// session is set if the probe's affinity timeout is tested too.
 	session *sessions.Session
 	check.Case
 }
 
-// brokenRequirement returns the requirement that the outcomes of a failed trial break.
+// brokenRequirement returns the requirement that the outcomes of a failed probe break.
 func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	if id := cmp.Or(t.requirementBrokenByMove, t.findViolation(outcomes, false), t.findViolation(outcomes, true)); id != "" || t.session == nil {
 		return id
@@ -103,8 +103,8 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 			} else if change != "" && !st.runsHistories {
 				want.Text += ", after another Service on that address or with those backends " + change
 			}
-			// Silent adds a control probe that goes straight to a pod, which a load balancer's client may be unable to reach. So it is not set for such a
-			// client once the Service is deleted: that client's success before the deletion serves as the control.
+			// When no answer is expected, Silent verifies the client's connectivity with a probe straight to a pod. A load balancer's client may
+			// be unable to reach pods, so skip that once the Service is deleted: the client's success before the deletion proves its connectivity.
 			want.Silent = out.Backends == 0 && out.Health == 0 && !(probe.From.Balanced && m.States[index].Service(p.Service) == nil)
 			if p.SamePort && probe.Protocol == corev1.ProtocolTCP {
 				probe.SourcePort = st.sourcePort(&probe)

@@ -58,7 +58,7 @@ var _ = ginkgo.Describe("the longest fill", func() {
 })
 
 var _ = ginkgo.Describe("bands", func() {
-	declareBandEdgeCheck() // declared here so that it can reuse the API servers of the fill checks below
+	declareBandEdgeCheck() // declared in this container so that it can share API servers with the checks below, which use the same CIDRs
 	for _, want := range documentedCIDRSizes {
 		if !want.StartsEarly() {
 			declareFillCheck(want)

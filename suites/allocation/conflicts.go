@@ -190,8 +190,8 @@ func createConcurrently(ctx context.Context, cp *check.ControlPlane, service fun
 	return responses
 }
 
-// raceUpdatesForIPOrPort patches several Services at once to request the same cluster IP or node port, and asserts that at most one succeeds.
-// It returns a successful response, if any. All patches may be rejected, because kube-apiserver can leak the IP or port when it retries.
+// raceUpdatesForIPOrPort patches several Services at once to request the same cluster IP or node port, and asserts that at most one succeeds. It returns a
+// successful response, if any. All patches may be rejected, because kube-apiserver can leak the IP or port when it retries an update.
 func raceUpdatesForIPOrPort(ctx context.Context, cp *check.ControlPlane, id spec.ID, patch string, from ...check.ServiceOption) check.Response {
 	ginkgo.GinkgoHelper()
 	const clients = 6

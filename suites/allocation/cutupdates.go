@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// timeoutsPerSweep is how many updates one sweep sends. Their client timeouts grow from almost zero to 1.5 times the duration of an update.
+	// A sweep is a series of timeoutsPerSweep updates, whose client timeouts grow from almost zero to 1.5 times the duration of an update.
 	timeoutsPerSweep = 24
 	// The sweep is repeated up to maxSweeps times, until at least wantedDisconnects updates have been interrupted. If the server
 	// always responds before the client times out, the check passes.
@@ -90,8 +90,8 @@ func (u allocatingUpdate) expectNoLeakOnDisconnect(ctx context.Context, cp *chec
 	check.Record("updates", "%d sent, %d persisted, %d interrupted by a client disconnect", sent, stored, disconnects)
 }
 
-// createServices returns Services to update. If the update allocates a cluster IP, it must happen in a later clock second than the Service's
-// creation. In that case, createServices creates a batch of Services, and waits for the next second only once.
+// createServices returns Services to update. kube-apiserver's repair loop may wrongly release a cluster IP that is allocated in the same second in which its
+// Service was created. So for an update that allocates a cluster IP, createServices creates a batch of Services, and then waits for the next second.
 func (u allocatingUpdate) createServices(ctx context.Context, cp *check.ControlPlane) (services []*corev1.Service) {
 	const batch = 5
 	for range batch {

@@ -123,7 +123,8 @@ var _ = ginkgo.Describe("dry run", func() {
 			})).To(check.BeRefusedNodePort())
 		})
 
-	// Clusters with several kube-apiservers are known to fail this check. They pass the previous check, which needs only one rejection.
+	// Clusters with several kube-apiservers are known to fail this check, because each validates a dry run against its own, possibly stale copy of the node
+	// ports. They pass the previous check, which needs a rejection from only one server.
 	check.It(spec.AllocDryRunNodePortInUseRefused, "rejects a dry-run create with a nodePort in use on every API server",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := ranges.NodePorts(createWithFreeNodePort(ctx, cp))[0]

@@ -31,7 +31,7 @@ func expectUpdateReservesIP(ctx context.Context, cp *check.ControlPlane, family 
 		check.Concurrently(raceClientCount, func(client int) {
 			for i := client; i < len(requests); i += raceClientCount {
 				a := update(ctx, requests[i])
-				if requests[i] != "" && !a.Accepted() { // skip it: a separate check tests that a requested IP is granted
+				if requests[i] != "" && !a.Accepted() { // ignore the rejection of an explicitly requested IP, which a separate check tests
 					continue
 				}
 				Expect(a).To(check.BeAccepted())
@@ -120,8 +120,8 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		})
 })
 
-// allocationOrderTrials is how many times a create with one free and one used IP is tried. A leak occurs only if the server allocates the free
-// IP first. Even in random order that happens in at least one of eight creates, so it almost surely happens in some trial.
+// allocationOrderTrials is how many dual-stack creates with one free and one used IP are sent. The free IP can leak only if the server allocates it first. A
+// server that picks the order at random is assumed to do so at least one time in eight, so it almost surely does so in one of these creates.
 var allocationOrderTrials = check.TrialsUntil(1. / 8)
 
 // expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free. It first

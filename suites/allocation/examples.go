@@ -37,7 +37,7 @@ var _ = ginkgo.Describe("worked examples", func() {
 			title = "treats " + firstUsableIP + " as the first and " + e.Last + " as the last usable address of " + e.CIDR
 		}
 		args := []any{check.PreferExclusive(), check.Also(e.otherRequirements()...), check.OnServiceCIDR(e.CIDR)}
-		if e.bandStartRequirement == spec.AllocExample20StaticStart { // quick runs may skip the /20, which adds little to the /24 and the /16
+		if e.bandStartRequirement == spec.AllocExample20StaticStart { // let quick runs skip the /20, because the /24 and /16 test nearly the same
 			args = append(args, ranges.DeepensFormula)
 		}
 		check.It(e.bandStartRequirement, title, append(args, e.expectBoundaries)...)
@@ -71,7 +71,7 @@ func (e *documentedExample) expectBoundaries(ctx context.Context, cp *check.Cont
 			expectIPAllocatable(ctx, cp, end.Next())
 			a := cp.Create(ctx, check.Service("dynamic"))
 			if !end.Less(ranges.ClusterIP(a)) {
-				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // not a failure if other Services have filled the upper band, so end the check in that case
+				ranges.RoomIn(ctx, cp, cp.CIDR()).Need() // ends the check as not tested if other Services have nearly filled the upper band
 			}
 			Expect(end.Less(ranges.ClusterIP(a)), check.As("spec.clusterIP").Got(a).Expected("an address above %s, where the lower band of %s ends", end, cp.CIDR()).Observed("%s", ranges.ClusterIP(a))).To(BeTrue(), "a dynamically allocated cluster IP is above the lower band: %s", a)
 		}, e.bandEndRequirement)

@@ -15,7 +15,8 @@ import (
 // smallCIDR has five free addresses, as Service "kubernetes" takes the sixth. It is too small to be split into bands.
 const smallCIDR = "10.96.0.0/29"
 
-// cidrForDeletionChecks is reserved for checks that delete the default ServiceCIDR, because Kubernetes 1.33 leaks addresses after that deletion.
+// cidrForDeletionChecks is used only by checks that delete the default ServiceCIDR. Kubernetes 1.33 leaks addresses after that deletion, which would break
+// other checks that reuse an API server with the same CIDR.
 const cidrForDeletionChecks = "10.96.64.0/29"
 
 var _ = ginkgo.Describe("exhaustion", func() {

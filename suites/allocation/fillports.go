@@ -56,7 +56,7 @@ func testExhaustedDefaultPortRange(ctx context.Context, cp *check.ControlPlane) 
 				continue
 			}
 			a := cp.Create(ctx, check.Service("skipped", check.Unserved(), requestingNodePort(port)))
-			if a.Accepted() { // skip a port that cannot be requested: it has leaked, so dynamic allocation could not have used it
+			if a.Accepted() { // the port was free, so dynamic allocation must find it; a rejection would mean that the port has leaked
 				Expect(cp.Delete(ctx, "skipped")).To(check.BeAccepted())
 				Expect(cp.Create(ctx, serviceWithPorts(1))).To(check.BeAccepted(), "node port %d is free", port)
 			}

@@ -21,8 +21,8 @@ const (
 // alsoReleaseOnUpdateOption marks a check as also testing that an update releases an IP or node port only after the update is persisted.
 var alsoReleaseOnUpdateOption = check.Also(spec.AllocUpdateFreesWhenStored)
 
-// skipInQuickRunOption lets a quick run skip a check, provided that another check tests AllocUpdateFreesWhenStored.
-// One check below omits this option for that purpose.
+// skipInQuickRunOption lets a quick run skip a check, provided that another check tests the requirement AllocUpdateFreesWhenStored. One check below omits this
+// option, so that every run tests that requirement.
 var skipInQuickRunOption = check.Deepens(spec.AllocUpdateFreesWhenStored)
 
 var _ = ginkgo.Describe("the history of several clients", func() {

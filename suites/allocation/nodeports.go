@@ -59,7 +59,7 @@ func countLeakedPorts(ctx context.Context, cp *check.ControlPlane, ports, got []
 	return len(missing)
 }
 
-// withoutLeakedPorts removes the leaked ports from the first slice, by keeping only those that were allocated (the second slice).
+// withoutLeakedPorts returns the expected ports (the first slice). If any leaked, it keeps only those that were really allocated (the second slice).
 func withoutLeakedPorts(ports, got []int, leaked int) []int {
 	if leaked == 0 {
 		return ports

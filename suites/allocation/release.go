@@ -24,7 +24,8 @@ const (
 	dynamicReuseTimeout = ranges.ReuseLag
 )
 
-// releaseCheckArgs returns the arguments for check.It. The resulting check asserts that the change releases the IPs and ports of each Service kind.
+// releaseCheckArgs returns the check.It arguments for a check that creates each given kind of Service, applies change with the given API verb, and asserts that
+// the cluster IPs and node ports that the Service gives up are released.
 func releaseCheckArgs(change *plan.Change, verb plan.Verb, kinds ...*plan.Kind) []any {
 	var cases []plan.Case
 	for _, k := range kinds {

@@ -93,7 +93,7 @@ var _ = ginkgo.Describe("bands of a range in use", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			port := int(cp.FreeNodePorts(ctx, 1)[0])
 			winner := expectOneAccepted(createConcurrently(ctx, cp, func(int) *corev1.Service { return check.Service(cp.Name("racer"), requestingNodePort(port)) }), check.BeRefusedNodePort())
-			cp.Delete(ctx, winner.Name) // free the port for the race below, because the rejected creates may have leaked every other port
+			cp.Delete(ctx, winner.Name) // reuse this port in the race below, because the rejected creates may have leaked all other ports
 			raceUpdatesForIPOrPort(ctx, cp, spec.APINodePortInUse, fmt.Sprintf(`{"spec":{"type":"NodePort","ports":[{"port":80,"nodePort":%d}]}}`, port))
 		})
 })

@@ -314,7 +314,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			check.NeedUnrestricted(candidate.NoServiceCIDRs)
 			valid := [][]string{{"10.97.0.0/24"}, {"fd00::/112"}, {"10.97.0.0/24", "fd00::/112"}}
-			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // an admission policy may reject CIDRs outside the pool
+			if pool := cp.ServiceCIDRPool().CIDRs; len(pool) > 0 { // the ranges set aside for tests; an admission policy may reject other CIDRs
 				valid = [][]string{{pool[0].String()}}
 			}
 			skipUnlessCreateAllowed(ctx, cp, check.ServiceCIDRs, check.ServiceCIDR(cp.Namespace(), valid[len(valid)-1]...))

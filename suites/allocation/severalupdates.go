@@ -122,8 +122,8 @@ func (r *releasingUpdate) runRound(ctx context.Context, cp *check.ControlPlane, 
 		}
 		return create("owner", options).Accepted()
 	}
-	// With a single updater, save a request by guessing a free IP or port. Concurrent updaters may release the IP or port twice,
-	// so they always use findFreeValue, which picks one that dynamic allocation will not give to an unrelated Service.
+	// With a single updater, save a request by guessing a free IP or port. Concurrent updates may make the server release the IP or port twice, which must not
+	// affect other Services. So those rounds use findFreeValue, which picks from the lower band, where dynamic allocation is unlikely.
 	created := (clients == 1 && r.lastRoundValue != "" && take(r.guessFreeValue(cp, r.lastRoundValue))) || take(r.findFreeValue(ctx, cp))
 	if !created {
 		return nil, "" // another client has taken the value in the meantime

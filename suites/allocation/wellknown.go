@@ -86,8 +86,8 @@ var _ = ginkgo.Describe("well-known addresses", func() {
 
 	check.It(spec.AllocDNSAddressNotReserved, "assigns the tenth address of the Service CIDR on request to a Service other than cluster DNS", check.WithoutDNSService(), check.OnEachServiceCIDR("10.96.0.0/16"),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			// On a disposable cluster, setup frees the tenth address only from a DNS Service in kube-system. So a Service in another
-			// namespace may still have the address. That alone proves that the address is not reserved for DNS, so the check passes.
+			// Before this check, the framework may remove the DNS Service in kube-system to free the tenth address, but it leaves other namespaces alone. If a
+			// Service in another namespace has the address, that proves that the address is not reserved for DNS, so the check passes.
 			if owner := tenthAddressOwner(ctx, cp); owner != "" && !strings.HasPrefix(owner, metav1.NamespaceSystem+"/") {
 				check.Record(tenthAddress(cp), "already allocated to %s", owner)
 				check.Asserted()

@@ -11,7 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// These checks apply every change of IPs and ports to every kind of Service, with every API verb. See docs/contributing/write-model.md.
+// These checks are generated from tables. They apply every change that affects cluster IPs or node ports to every kind of Service, with every API verb. See
+// docs/contributing/write-model.md.
 var _ = ginkgo.Describe("generated writes", func() {
 	for _, kind := range plan.Kinds {
 		check.It(spec.AllocUnique, "generated: keeps the fields and allocations of "+kind.Name+" right through every write", writeplan.Changes(kind.DualStack, kind)...)

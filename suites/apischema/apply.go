@@ -175,8 +175,8 @@ var _ = ginkgo.Describe("server-side apply of ports", func() {
 		})
 })
 
-// duplicateKeyPattern matches the error for a repeated list key. Checks match the message because kube-apiserver returns a 500 (k8s.io/apimachinery
-// v0.37.1, managedfields/internal/structuredmerge.go, line 147). Requirement api-apply-client-error covers the status code.
+// duplicateKeyPattern matches the error for a repeated list key. Checks match the message, not the status code, because kube-apiserver returns a 500
+// (k8s.io/apimachinery v0.37.1, managedfields/internal/structuredmerge.go, line 147). The requirement api-apply-client-error tests the status code.
 var duplicateKeyPattern = regexp.MustCompile(`(?i)duplicate|\bports?\b`)
 
 var _ = ginkgo.Describe("a configuration that does not fit the schema", func() {

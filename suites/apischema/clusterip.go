@@ -39,8 +39,8 @@ func unusedClusterIP(ctx context.Context, cp *check.ControlPlane, family corev1.
 	return ip
 }
 
-// createWithFreeIP picks a free address, passes it to the callback, and creates the Service that the callback returns. After
-// a rejection it retries with another address, because the rejected create may have leaked the first address.
+// createWithFreeIP picks a free cluster IP and creates the Service that the service callback builds for it. After a rejection it retries
+// with a newly picked address, because a concurrent check may have taken the first address, or the rejected create may have leaked it.
 func createWithFreeIP(ctx context.Context, cp *check.ControlPlane, family corev1.IPFamily, service func(ip string) *corev1.Service) (ip string, a check.Response) {
 	ginkgo.GinkgoHelper()
 	const attempts = 20
@@ -92,12 +92,13 @@ func whyClusterIPUnavailable(ctx context.Context, cp *check.ControlPlane, ip str
 	return "no Service uses it, but " + a.String()
 }
 
-// expectClusterIPReleased asserts that a Service's former address is free. The UID identifies the address's former IPAddress object.
+// expectClusterIPReleased asserts that ip, a Service's former cluster IP, was released. The object argument is the UID that the
+// IPAddress object for ip had before the release. If that UID has changed, ip was released and has since been allocated again.
 func expectClusterIPReleased(ctx context.Context, cp *check.ControlPlane, ip string, object types.UID) {
 	ginkgo.GinkgoHelper()
 	check.Asserted()
 	var obstacle string
-	for range 2 { // try twice, because the IPAddress that caused a rejection may be gone before cp.TakenAgain looks it up
+	for range 2 { // try twice, because the IPAddress object that blocks the create may be deleted before cp.TakenAgain reads its UID
 		obstacle = whyClusterIPUnavailable(ctx, cp, ip)
 		if obstacle == "" {
 			check.ShownFree()
@@ -118,8 +119,8 @@ func expectClusterIPInUse(ctx context.Context, cp *check.ControlPlane, ip string
 	expectRejectedAsInUse(cp.Create(ctx, serviceRequestingIP(cp, ip)), clusterIPErrorPaths, "%s should be in use", ip)
 }
 
-// expectRejectedAsInUse asserts that a request for a cluster IP in use was rejected with an error on one of the
-// given field paths, and reports whether the request was rejected.
+// expectRejectedAsInUse asserts that a request for an allocated cluster IP was rejected with an error on one of the given field paths, and
+// reports whether it was rejected. A failure is reported against the requirement spec.APIClusterIPInUse, and the calling check continues.
 func expectRejectedAsInUse(a check.Response, fields []string, description ...any) bool {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APIClusterIPInUse, func() { Expect(a).To(check.BeInvalid(fields...), description...) })

@@ -77,7 +77,7 @@ var _ = ginkgo.Describe("clusterIPs", func() {
 		Expect(a).To(check.BeAccepted())
 		Expect(check.Field(a.Service, "spec.clusterIPs")).To(Equal([]string{ip}), "in the response")
 		Expect(check.Field(getStoredService(ctx, cp, "a"), "spec.clusterIPs")).To(Equal([]string{ip}), "as stored")
-		// Test a headless Service too. Its clusterIPs can only have been copied from clusterIP, whereas the allocator could have set them above.
+		// The IP allocator may have filled in clusterIPs above. A headless Service gets no IP, so its clusterIPs must have been copied from clusterIP.
 		if cp.Claims(spec.FeatureHeadlessService) {
 			cp.Arrange(ctx, check.Service("headless", check.Headless()))
 			Expect(check.Field(getStoredService(ctx, cp, "headless"), "spec.clusterIPs")).To(Equal([]string{corev1.ClusterIPNone}), "with clusterIP None")

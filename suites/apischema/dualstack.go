@@ -15,7 +15,7 @@ import (
 // dualStackPolicies are the policies that give a Service both IP families on a dual-stack cluster.
 var dualStackPolicies = []corev1.IPFamilyPolicy{corev1.IPFamilyPolicyPreferDualStack, corev1.IPFamilyPolicyRequireDualStack}
 
-// These checks do not test that the new cluster IP is reserved against other Services. Package allocation tests that.
+// These checks do not test that other Services cannot get the cluster IP that the upgrade adds. The checks in package allocation do.
 var _ = ginkgo.Describe("the upgrade to dual-stack", func() {
 	for _, c := range dualStackClusters {
 		for _, policy := range dualStackPolicies {

@@ -36,7 +36,7 @@ func sliceCaseWithPorts(wantAccepted bool, ports string) endpointSliceCase {
 	return endpointSliceCase{wantAccepted, `"addressType":"IPv4","endpoints":[],"ports":[` + ports + `]`}
 }
 
-// joinNumberedEntries formats n comma-separated entries. The format string gets two numbers, which can serve as the last octets of an IPv4 address.
+// joinNumberedEntries returns n distinct, comma-separated entries. The format needs two %d verbs, whose values are valid as IPv4 octets.
 func joinNumberedEntries(n int, format string) string {
 	entries := make([]string, n)
 	for i := range entries {

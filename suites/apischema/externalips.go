@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("external IPs", func() {
 
 	check.It(spec.APIExternalIPsUnmanaged, "assigns a requested clusterIP that another Service lists in externalIPs", func(ctx context.Context, cp *check.ControlPlane) {
 		var last check.Response
-		for i := range 10 { // another client may take a released address, but not ten times in a row
+		for i := range 10 { // retry, because a concurrent check may take the address that this check has just released
 			// Get a free address by creating and deleting a Service. Listing a live cluster IP in externalIPs would divert its traffic.
 			own := cp.Arrange(ctx, check.Service(fmt.Sprintf("own-%d", i)))
 			ip := own.Spec.ClusterIP

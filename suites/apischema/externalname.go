@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("externalName", func() {
 func expectRejectionOrWarning(a check.Response, typ corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if warnings, _ := warningsAbout("externalName", a); a.Accepted() && len(warnings) == 0 && !check.ClaimsByName(spec.ProfileDistribution) {
-		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // warnings are optional unless the implementation claims to support them
+		check.NeedClaimed(spec.APIWarningExternalNameIgnored) // warnings are optional, so skip the check unless the implementation claims to send them
 	}
 	Expect(a).To(Or(check.BeInvalid("spec.externalName"), And(check.BeAccepted(), check.Warn("externalName"))), "type %s", typ)
 }

@@ -49,8 +49,8 @@ var _ = ginkgo.Describe("a list", func() {
 			Expect(check.Field(list, "metadata.resourceVersion")).NotTo(BeEmpty())
 			Expect(serviceNames(list.Items), check.As("Services in the list of the first namespace")).To(Equal([]string{"here"}))
 			Expect(serviceNames(getServiceListPage(ctx, cp, "/api/v1/namespaces/"+elsewhere+"/services").Items), check.As("Services in the list of the second namespace")).To(Equal([]string{"there"}))
-			// With resourceVersion=0, a cache may serve the list. The second namespace is a truncated copy of a real namespace's name,
-			// which catches a cache that matches namespaces by prefix.
+			// With resourceVersion=0, the server may answer from its cache. Also list a nonexistent namespace whose name is a prefix of
+			// an existing one, to catch a cache that matches namespaces by prefix.
 			for _, namespace := range []string{cp.Namespace(), strings.TrimRight(elsewhere[:len(elsewhere)-1], "-")} {
 				for _, svc := range getServiceListPage(ctx, cp, "/api/v1/namespaces/"+namespace+"/services", check.Query("resourceVersion", "0")).Items {
 					Expect(svc.Namespace).To(Equal(namespace), "the namespace of Service %s in a list with resourceVersion=0", svc.Name)

@@ -44,8 +44,8 @@ func expectSourceRangesRejected(ctx context.Context, cp *check.ControlPlane, val
 	}
 }
 
-// expectTypeChangeAccepted asserts that the server accepted a LoadBalancer's type change although the client left the given field set.
-// A rejection because of a different field makes the check inconclusive, as a separate requirement covers that field.
+// expectTypeChangeAccepted asserts that a change from LoadBalancer to type kind was accepted, although the client did not clear the
+// LoadBalancer-only field at path. If the server rejects only other fields, the check is inconclusive, because separate requirements cover them.
 func expectTypeChangeAccepted(a check.Response, path string, kind corev1.ServiceType) {
 	ginkgo.GinkgoHelper()
 	if fields := a.Fields(); len(fields) > 0 && !slices.Contains(fields, path) {
@@ -121,7 +121,8 @@ var _ = ginkgo.Describe("allocateLoadBalancerNodePorts", func() {
 
 var _ = ginkgo.Describe("loadBalancerClass", func() {
 	check.It(spec.APILoadBalancerClassMeaning, "stores loadBalancerClass as it was set", func(ctx context.Context, cp *check.ControlPlane) {
-		// Try a dry run first. If the server drops the class, a real create could provision a load balancer, so the suite's safety guard blocks it.
+		// A server that drops the class could provision a real load balancer. Where the suite guards against that, it would block the
+		// real create below, so test with a dry run first.
 		if cp.Guarded() && cp.Claims(spec.FeatureDryRun) {
 			a := cp.Create(ctx, check.Service("classified", asLoadBalancer()), check.DryRun())
 			Expect(a).To(check.BeAccepted())

@@ -95,11 +95,11 @@ var _ = ginkgo.Describe("the metadata", func() {
 			Expect(cp.Create(ctx, check.Service("", check.ExternalName("example.com")))).To(check.BeInvalid("metadata.name"))
 		})
 
-	// This uses a small Service CIDR, because a server that allocates before it validates the name may try every address.
+	// Use a small Service CIDR to keep the request fast: a server that allocates the IP before it validates the name may try every address.
 	check.It(spec.APINameRequired, "rejects a ClusterIP Service without name or generateName", check.OnServiceCIDR("10.96.0.0/28"), check.Exclusive(),
 		func(ctx context.Context, cp *check.ControlPlane) {
 			a := cp.Create(ctx, check.Service("", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
-			// The rejection may have nothing to do with the name. Create a valid Service to see whether the server can allocate an IP at all.
+			// An error other than 422 Invalid may mean that IP allocation is broken. If a valid Service fails too, report that as an allocation failure.
 			if invalid, _ := check.BeInvalid().Match(a); !invalid && !a.Accepted() {
 				check.Deciding(func() { cp.Arrange(ctx, check.Service("named")) }, spec.AllocDynamicAssigned)
 			}
@@ -336,6 +336,7 @@ var _ = ginkgo.Describe("concurrent change", func() {
 		})
 })
 
-// resourceVersionErrorPattern matches the error for a new object that has a resourceVersion. Checks match the message because kube-apiserver
-// returns a 500 (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). Requirement api-resource-version-client-error covers the code.
+// resourceVersionErrorPattern matches the error for a new object that has a resourceVersion. Checks match the message, not the status code,
+// because kube-apiserver returns a 500 (storage/etcd3/store.go in k8s.io/apiserver, v0.37.1, lines 297-299). The requirement
+// api-resource-version-client-error tests the status code.
 var resourceVersionErrorPattern = regexp.MustCompile(`(?i)resource ?version`)

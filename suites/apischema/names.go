@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// serviceWithoutSelector returns a Service with no selector. The default selector contains the name, which may be invalid as a label value.
+// serviceWithoutSelector omits the default selector, app=<name>, because a name under test may not be a valid label value.
 func serviceWithoutSelector(name string) *corev1.Service {
 	return check.Service(name, check.With(func(s *corev1.Service) { s.Spec.Selector = nil }))
 }

@@ -34,7 +34,8 @@ func withNodePorts(ports ...int32) check.ServiceOption {
 	})
 }
 
-// expectNodePortInUse is like expectNodePortRejected, but a failure counts against api-node-port-in-use, not the check's requirement.
+// expectNodePortInUse asserts that another Service cannot get the node port. A failure is reported against the requirement
+// spec.APINodePortInUse, not the requirement of the calling check, and the check continues.
 func expectNodePortInUse(ctx context.Context, cp *check.ControlPlane, port int32, because string) {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APINodePortInUse, func() { expectNodePortRejected(ctx, cp, port, because) })

@@ -153,7 +153,7 @@ var _ = ginkgo.Describe("the spec", func() {
 				s.Spec.PublishNotReadyAddresses = true
 			})))
 			svc.Spec.Ports, svc.Spec.ExternalIPs, svc.Spec.PublishNotReadyAddresses, svc.Spec.Selector = svc.Spec.Ports[1:], nil, false, nil
-			svc.Spec.ExternalTrafficPolicy = "" // clear the policy explicitly; a separate check tests that the server clears it
+			svc.Spec.ExternalTrafficPolicy = "" // invalid without externalIPs; a separate check tests that the server clears it itself
 			Expect(cp.Update(ctx, svc)).To(check.BeAccepted())
 			stored := cp.Get(ctx, "replaced").Service
 			Expect(stored, check.As("the stored Service")).NotTo(BeNil())
@@ -179,7 +179,7 @@ var _ = ginkgo.Describe("the status", func() {
 	balancer := func(name string) *corev1.Service {
 		return check.Service(name, check.OfType(corev1.ServiceTypeLoadBalancer), check.With(func(s *corev1.Service) {
 			no, class := false, unimplementedLBClass
-			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // so that no controller writes the status
+			s.Spec.AllocateLoadBalancerNodePorts, s.Spec.LoadBalancerClass, s.Spec.Selector = &no, &class, nil // keeps controllers from writing the status
 		}))
 	}
 	withIngress := func(svc *corev1.Service) *corev1.Service {

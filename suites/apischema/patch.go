@@ -230,7 +230,7 @@ var _ = ginkgo.Describe("a patch", func() {
 				types.MergePatchType:          `{"spec":{"ports":[{"port":70000}]}}`,
 				types.StrategicMergePatchType: `{"spec":{"ports":[{"port":70000,"name":"a"},{"port":80,"name":"b"}]}}`,
 			}) {
-				// Accept either index, because another requirement tests where the new port goes in the list.
+				// The strategic merge patch adds the invalid port, which may end up at either index. Another requirement tests the order of ports.
 				Expect(cp.Patch(ctx, "patched", patch, body)).To(check.BeInvalid("spec.ports[0].port", "spec.ports[1].port"), "%s", patch)
 			}
 			Expect(cp.Get(ctx, "patched").Service).To(HaveField("ResourceVersion", svc.ResourceVersion))

@@ -21,9 +21,9 @@ func createWithPorts(ctx context.Context, cp *check.ControlPlane, ports ...corev
 	return cp.Create(ctx, check.Service(cp.Name("ports"), check.WithPorts(ports...)))
 }
 
-// expectAcceptedWithControl asserts that a Service built with the first option is accepted, and returns the Service. If it is
-// rejected, a second Service is created with the control option. If the control Service is rejected too, or the optional
-// valid function returns false for it, the rejection has an unrelated cause and the check is inconclusive.
+// expectAcceptedWithControl asserts that a Service built with option is accepted, and returns it. After a rejection, it creates a control
+// Service: a similar one, built with control, that lacks the value under test. If the control Service is rejected too, or the optional
+// valid function returns false for it, the first rejection had an unrelated cause and the check is inconclusive.
 func expectAcceptedWithControl(ctx context.Context, cp *check.ControlPlane, option, control check.ServiceOption, valid func(*corev1.Service) bool) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	a := cp.Create(ctx, check.Service(cp.Name("tried"), option))

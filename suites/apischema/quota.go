@@ -25,8 +25,8 @@ type quotaNamespace struct {
 	namespace string
 }
 
-// newQuotaNamespace creates a namespace with a quota of 1 on the named resource. It first sets the quota to 0 and waits
-// until the given Service is rejected, because usage might not be counted before admission control has seen the quota.
+// newQuotaNamespace creates a namespace with a quota of 1 on the named resource. Admission control may not count usage until it has
+// seen the quota. So the quota starts at 0, and is raised to 1 once a dry-run create of the Service limited is rejected.
 func newQuotaNamespace(ctx context.Context, cp *check.ControlPlane, name corev1.ResourceName, limited *corev1.Service) quotaNamespace {
 	ginkgo.GinkgoHelper()
 	q := quotaNamespace{cp, cp.NewNamespace(ctx)}

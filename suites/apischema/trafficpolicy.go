@@ -29,8 +29,8 @@ type serviceVariant struct {
 // externalIPPolicyVersions are the versions in which externalTrafficPolicy applies to external IPs of Services of type ClusterIP.
 const externalIPPolicyVersions = ">=1.29"
 
-// supportedVariants returns the variants that the server's version supports. It omits variants that need a feature that the implementation
-// does not claim, but always keeps the first variant, so that the check has something to test.
+// supportedVariants returns the variants that the server's Kubernetes version supports. It omits those that need an optional feature which
+// the implementation under test does not claim to support, except for the first variant, so that the check has something to test.
 func supportedVariants(cp *check.ControlPlane, all []serviceVariant) (cases []serviceVariant) {
 	for _, c := range all {
 		if (c.versionRange == "" || cp.OfVersion(c.versionRange)) && (len(cases) == 0 || cp.MayUse(c.option)) {

@@ -17,15 +17,16 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// loadBalancerSpecJSON holds the spec fields that a patch to type LoadBalancer sets. They match the fields that serviceOfType sets.
+// loadBalancerSpecJSON holds the spec fields for a patch to type LoadBalancer, so that the result equals a LoadBalancer from serviceOfType.
 const loadBalancerSpecJSON = `"loadBalancerClass":"` + unimplementedLBClass + `","externalTrafficPolicy":"Local"`
 
-// serviceTypes are the four Service types. The checks give a LoadBalancer the policy Local, so that it has a health check node port.
+// serviceTypes are the four Service types, in the order that typeChangeCase relies on.
 var serviceTypes = []corev1.ServiceType{
 	corev1.ServiceTypeClusterIP, corev1.ServiceTypeNodePort, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeExternalName,
 }
 
-// serviceOfType returns a Service of the given type, configured to be allocated every kind of IP and node port that the type supports.
+// serviceOfType returns a Service of the given type that gets every kind of IP and node port that the type supports. A LoadBalancer
+// has externalTrafficPolicy Local, so that it also gets a health check node port.
 func serviceOfType(name string, typ corev1.ServiceType) *corev1.Service {
 	switch typ {
 	case corev1.ServiceTypeExternalName:
@@ -88,7 +89,8 @@ func expectNodePortReserved(ctx context.Context, cp *check.ControlPlane, nodePor
 	})
 }
 
-// typeChangeCase returns the generated test case for a change from type serviceTypes[from] to type serviceTypes[to].
+// typeChangeCase returns the test case that changes a Service from serviceTypes[from] to serviceTypes[to]. If the types are equal, the case
+// only adds a label. plan.HealthCheck is a LoadBalancer with a health check node port.
 func typeChangeCase(from, to int, verb plan.Verb) plan.Case {
 	c := plan.Case{
 		Kind: []*plan.Kind{plan.ClusterIP, plan.NodePort, plan.HealthCheck, plan.ExternalName}[from], Verb: verb,
@@ -138,7 +140,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 
 	check.It(spec.APITypeChangeHoldsClusterIP, "keeps the new cluster IP reserved after a change from ExternalName to ClusterIP", func(ctx context.Context, cp *check.ControlPlane) {
-		const services = 50 // the server loses the reservation only in a race, so it takes many updates to catch the bug
+		const services = 50 // a buggy server frees the new IP only if its IP repair loop races with the update, so try many updates
 		cp.RaceRepairLoop(ctx, cp.PrimaryFamily(), services, func(ctx context.Context, requests []string) {
 			var ips []string
 			for _, ip := range requests {
@@ -147,7 +149,7 @@ var _ = ginkgo.Describe("a change of the type", func() {
 					field = fmt.Sprintf(`"clusterIP":%q`, ip)
 				}
 				cp.Arrange(ctx, check.Service(name, check.ExternalName(externalNameHost)))
-				// Ignore the rejection of a requested address, because a separate check tests requested addresses.
+				// Skip this Service if the server rejects its explicit clusterIP. A separate check tests that such requests are accepted.
 				a := cp.MergePatch(ctx, name, patchFromExternalName(corev1.ServiceTypeClusterIP, field))
 				if ip == "" || a.Accepted() {
 					Expect(a).To(check.BeAccepted())

@@ -147,7 +147,7 @@ var _ = ginkgo.Describe("the proxy subresource", func() {
 	check.It(spec.APIProxyNoEndpoints, "returns 503 from the proxy subresource of a Service without endpoints",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			cp.Arrange(ctx, check.Service("no-endpoints", check.With(func(s *corev1.Service) { s.Spec.Selector = nil })))
-			// Create the Endpoints object, because there may be no controller to do so, and before 1.37 the proxy returns 404 without it.
+			// Before 1.37, the API server proxy returns 404 if there is no Endpoints object. Create an empty one, as there may be no controller to do so.
 			endpoints := cp.Client().CoreV1().Endpoints(cp.Namespace())
 			_, err := endpoints.Create(ctx, &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: "no-endpoints"}}, metav1.CreateOptions{})
 			check.Must(err)

@@ -24,8 +24,8 @@ func createDryRun(ctx context.Context, cp *check.ControlPlane, options ...check.
 	return a
 }
 
-// warningsAbout is like check.Warnings, but returns only the warnings that match pattern. Admission control may
-// add unrelated warnings to any response, so a check cannot assert that there are none at all.
+// warningsAbout returns the response's warnings that match pattern, and a description of them for failure messages. Checks filter
+// warnings because admission control may add unrelated ones to any response.
 func warningsAbout(pattern string, a check.Response) ([]string, *check.Subject) {
 	all, subject := check.Warnings(a)
 	about := regexp.MustCompile("(?i)" + pattern)

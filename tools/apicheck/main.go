@@ -89,8 +89,8 @@ func writeSnapshot(dir, snapshot string) error {
 
 const internalPrefix = "github.com/service-conformance/conformance/internal/"
 
-// movedPackages maps the old path to the current path, below internal/, of packages whose types appear in the released API. Other modules cannot
-// import internal packages, so moving one is not an incompatible change.
+// movedPackages lists internal packages that have moved since the release and whose types appear in its API, as old path to new path under internal/.
+// Other modules cannot import internal packages, so readSnapshot applies these moves to keep them from being reported as incompatible.
 var movedPackages = map[string]string{"catalogues": "result/definition", "scratch": "util/scratch", "transcript": "result/transcript", "verdict": "result/verdict"}
 
 func readSnapshot(snapshot string) (api []*types.Package, err error) {

@@ -20,7 +20,7 @@ const (
 	Proxy
 )
 
-// Hairpin traffic and access to Services from a node's host network can be disabled too, although they are declared behaviors, not features.
+// Hairpin traffic and host network access to Services can be disabled too. They are not features, but behaviors that an implementation declares.
 const (
 	Hairpin    = string(spec.Hairpin)
 	HostAccess = string(spec.HostAccess)
@@ -52,7 +52,7 @@ var componentsByFeature = map[string]Part{
 }
 
 // Claimable reports whether the self-test can make the reference implementation claim the feature while lacking it. It is false for
-// features that the environment provides, such as DNS, and for declared behaviors, whose false declarations faults already test.
+// features that the environment provides, such as DNS, and for Hairpin and HostAccess, where faults already simulate a false claim.
 func Claimable(feature string) bool {
 	switch feature {
 	case spec.FeatureDualStack, spec.FeatureServiceCIDR, spec.FeatureServiceDNS, spec.FeatureServiceEnvironment, Hairpin, HostAccess:

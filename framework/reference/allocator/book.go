@@ -7,8 +7,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Function types of rules. A "number" is the offset of an IP address or node port within its range. A range is split into a lower
-// band, preferred for requested numbers, and an upper band, preferred for dynamic allocation.
+// Function types of rules. They identify an IP address or node port by its offset within the range. A range is split into a lower
+// band, preferred for values that clients request, and an upper band, preferred for dynamic allocation.
 type (
 	// lowerBandSizeRule returns the size of the lower band. Its arguments are the total size and the allocatable size of the range.
 	lowerBandSizeRule = func(size, usable uint64) (offset uint64)

@@ -261,7 +261,7 @@ func allocateInAscendingOrder(r *bandRules) {
 }
 
 // allocateIgnoringUsage returns an edit that allocates a random address or port of the upper band, even if it is in use.
-// The allocation fails if the callback returns false for the chosen offset.
+// The allocation fails if the callback, suits, returns false for the chosen offset.
 func allocateIgnoringUsage(suits func(b *bands, n uint64) bool) func(*bandRules) {
 	return func(r *bandRules) {
 		r.gives.Wrap(func(right allocateRule) allocateRule {

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// Feature gates of Kubernetes that a second server may be started with.
+// These are the Kubernetes feature gates that Server.Another accepts when it creates a second API server.
 const (
 	// strictIPFeatureGate controls whether ambiguous IP and CIDR forms, such as leading zeros, are rejected (KEP-4858).
 	strictIPFeatureGate = "StrictIPCIDRValidation"
@@ -51,7 +51,7 @@ func (s *Server) Another(gates map[string]bool) (*Server, error) {
 	return a, nil
 }
 
-// All API servers of a cluster share one record of allocations, whatever their feature gates. No server frees an allocation that a Service holds.
+// A second API server shares the first one's record of allocated IPs and node ports, whatever its feature gates. It frees nothing that is in use.
 var shareAllocations = rulebook.Rule(clusterRules, "record-shared", func(s, another *Server, _ map[string]bool) (*service.Rules, error) {
 	config := another.rulesConfig()
 	config.Beside = s.rules.Load()

@@ -60,9 +60,9 @@ type (
 	strategicMergeRule = func(document, patch map[string]any, lookup strategicpatch.LookupPatchMeta) (map[string]any, error)
 	// applyRule merges a server-side apply configuration into the live object.
 	applyRule = func(application) (runtime.Object, error)
-	// markDeletedRule stores an object with its deletion timestamp set.
+	// markDeletedRule replaces the stored entry e with marked, a copy of the object that has its deletion timestamp set.
 	markDeletedRule = func(s *Server, res *resource, e *entry, marked object) (*entry, error)
-	// commitRule stores the result of an update and ends the allocation transaction.
+	// commitRule calls store to persist an update, and then commits or rolls back tx, the update's IP and node port allocations.
 	commitRule = func(rq *request, old *entry, tx transaction, store func() (object, error)) (object, error)
 	// deleteRule deletes one of the objects that a deletecollection request selects.
 	deleteRule = func(rq *request, e *entry, options *metav1.DeleteOptions) (object, error)

@@ -84,7 +84,7 @@ func (s *Server) removeObject(res *resource, namespace, name string) error {
 	}
 }
 
-// control runs the endpoint controllers after a write. The old object is nil on create, and the new object is nil on delete.
+// control runs the endpoint controllers after a write. It receives the old object (nil on create) and the new object (nil on delete).
 func (s *Server) control(res *resource, was, is object) {
 	if !s.options.Controllers || s.controllersDown.Load() {
 		return

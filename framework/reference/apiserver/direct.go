@@ -53,7 +53,7 @@ func (s *Server) RoundTrip(r *http.Request) (*http.Response, error) {
 		}()
 		<-a.headersReady
 	} else {
-		answer() // served synchronously, because starting a goroutine per request would take a sixth of a test run's work
+		answer() // other requests are served inline, because a goroutine per request would account for a sixth of a test run's work
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -91,7 +91,7 @@ var startupFaults = []clusterEdit{
 		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
-// rulesWithPrivateAllocations returns Service rules with a private copy of the allocations. The copy misses later changes by other servers.
+// rulesWithPrivateAllocations returns Service rules with their own allocators, filled from storage. They miss what other servers allocate later.
 func (s *Server) rulesWithPrivateAllocations() (*service.Rules, error) {
 	rules, err := service.New(s.rulesConfig())
 	if err != nil {

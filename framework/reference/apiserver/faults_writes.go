@@ -169,7 +169,7 @@ var updateFaults = []requestEdit{
 					return right(rq, old, tx, store)
 				}
 				result, err := store()
-				if err != nil || deletable(result) { // the bug: if the update deletes the Service, rolling back leaks the IPs and ports that the update removed
+				if err != nil || deletable(result) { // the injected bug: if the update deletes the Service, the rollback leaks the IPs and ports it removed
 					tx.Rollback()
 				} else {
 					tx.Commit()
@@ -301,7 +301,7 @@ var dryRunFaults = []requestEdit{
 	}},
 }
 
-// raceWindow is long enough for other clients to complete a few requests.
+// raceWindow is how long a fault pauses to provoke a race. It is long enough for other clients to complete a few requests.
 const raceWindow = 3 * time.Millisecond
 
 var deleteFaults = []requestEdit{

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// podNetwork sends a GET with the given path and query to a pod. It returns the response body, or nil if the connection is refused.
+// podNetwork is a function that sends a GET for target (a path and query) to a pod. It returns the body, or nil if the connection is refused.
 type podNetwork = func(to netip.AddrPort, target string) []byte
 
 // ConnectPods sets the function through which the proxy subresource reaches pods. The function sends a GET with a path and query

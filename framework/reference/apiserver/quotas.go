@@ -60,7 +60,7 @@ var (
 	onQuotaExceeded = rulebook.Rule(clusterRules, "quota-exceeded", transaction.Rollback, spec.APIQuota)
 )
 
-// withinQuota returns tx if the write fits every ResourceQuota. Otherwise it rolls tx back and returns an error. old is nil on create.
+// withinQuota returns tx, the allocations for svc, if svc fits every ResourceQuota. Otherwise it rolls tx back and fails. old is nil on create.
 func (s *Server) withinQuota(tx transaction, svc, old *corev1.Service) (transaction, error) {
 	quotas, _ := s.store.list(resourceQuotas, svc.Namespace)
 	for _, q := range quotas {

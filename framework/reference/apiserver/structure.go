@@ -51,7 +51,7 @@ func untypedSchema(elements string, relationship schema.ElementRelationship) sch
 }
 
 // applySchemaBuilder derives the server-side apply schema from Go types and their json and patchStrategy tags.
-// structurerules.go supplies the information that the types lack.
+// The tables in structurerules.go supply the markers, such as +listType, that reflection cannot read.
 type applySchemaBuilder struct {
 	types map[string]schema.Atom
 }

@@ -31,7 +31,7 @@ func keyedMergeRule(keys ...string) mergeRule {
 // mergeRules maps a struct type and a JSON field name to the field's merge rule. A list without an entry follows its patchStrategy
 // tag, and is atomic if it has none. In a map without an entry, each key is owned separately.
 var mergeRules = map[reflect.Type]map[string]mergeRule{
-	// Apply may use two keys for a list where a strategic merge patch uses one.
+	// Server-side apply may identify list elements by two fields, whereas the patchMergeKey tag names only one.
 	reflect.TypeFor[corev1.Container]():                {"ports": keyedMergeRule("containerPort", "protocol")},
 	reflect.TypeFor[corev1.EphemeralContainerCommon](): {"ports": keyedMergeRule("containerPort", "protocol")},
 	reflect.TypeFor[corev1.ServiceSpec](): {

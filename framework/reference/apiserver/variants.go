@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	// severalServers is the variant that simulates several API servers with lagging caches.
+	// severalServers is the variant (a conformant alternative behavior) that simulates several API servers with lagging caches.
 	severalServers = variant.Register(variant.Variant{
 		Name:        "several-api-servers",
 		Description: "Each write goes to one of three API servers, whose caches of ServiceCIDRs, IPAddresses and node ports lag.",

@@ -31,7 +31,7 @@ type Zone struct {
 	*book
 	services        map[string]*corev1.Service // keyed by "<name>.<namespace>"
 	slicesByService map[string][]*discoveryv1.EndpointSlice
-	// HasEndpointsObject, if set before the first query, reports whether a Service has an Endpoints object. Only faults use it.
+	// HasEndpointsObject, if set before the first query, reports whether a Service has an Endpoints object. Only faults (deliberate bugs) use it.
 	HasEndpointsObject func(*corev1.Service) bool
 }
 

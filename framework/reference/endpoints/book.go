@@ -18,7 +18,7 @@ type (
 	conditionRule = func(svc *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions)
 	// targetPortRule resolves the targetPort of a Service port on a pod. It returns 0 if the pod lacks the port.
 	targetPortRule = func(t *reconciler, p *corev1.ServicePort, pod *corev1.Pod) int32
-	// hintRule returns the topology hints for the ready endpoint e. Each value of trafficDistribution has a hintRule.
+	// hintRule returns the topology hints for the ready endpoint e. There is one such rule for each value of trafficDistribution.
 	hintRule = func(t *reconciler, all []*discoveryv1.Endpoint, e *discoveryv1.Endpoint) discoveryv1.EndpointHints
 	// metadataRule fills in part of the metadata for a controller's EndpointSlices. manager is the controller's managed-by label value.
 	metadataRule = func(t *reconciler, manager string, f *sliceMetadata)

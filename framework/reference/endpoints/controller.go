@@ -92,7 +92,7 @@ var (
 		c.Endpoints = t.desiredEndpointsObject()
 	}, spec.ProxySelectorAllLabels, spec.ProxySliceLabels, spec.ProxySelectorAdded, spec.ProxyOddPodHarmless, spec.ProxyManyPorts, spec.ProxyEndpointsSettle, spec.ProxySlicesRestored)
 
-	// Without a selector, only mirrored slices are updated. If the selector was removed, the slices generated earlier stay, as the user may want them.
+	// Without a selector, only slices mirrored from the Endpoints object are updated. Slices left from a removed selector stay, as the user may want them.
 	reconcileWithoutSelector = rulebook.Rule(registry, "endpoints-without-selector", func(t *reconciler, c *Changes) {
 		c.planSlices(t.mirroredSlices, t.groupMirroredEndpoints(), t.sliceMetadataFor(MirrorManager))
 	}, spec.ProxySelectorlessUntouched, spec.ProxySelectorlessEndpointsMirrored)

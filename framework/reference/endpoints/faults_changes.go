@@ -189,7 +189,7 @@ var objectChangeFaults = []faultEdit{
 		spec.ProxyEndpointsObjectTruncated), func(b *book) { setOverCapacityAnnotation.In(b).Off() }},
 }
 
-// readinessFlapThreshold is how many readiness changes within one second trigger the fault quick-readiness-lost.
+// readinessFlapThreshold is how many readiness changes within one second make the fault "quick-readiness-lost" leave an endpoint unready.
 const readinessFlapThreshold = 4
 
 func skipReconcileIf(blocked func(*reconciler) bool) func(*book) {

@@ -41,7 +41,7 @@ var generatedSliceMetadataRules = rulebook.List(registry, copyServiceLabels, set
 
 var mirroredSliceMetadataRules = rulebook.List(registry, copyEndpointsMetadata)
 
-// commonSliceMetadataRules applies to both generated and mirrored slices.
+// commonSliceMetadataRules applies both to slices generated from pods and to slices mirrored from an Endpoints object.
 var commonSliceMetadataRules = rulebook.List(registry, setOwnerReference, setServiceNameLabel, setManagedByLabel)
 
 var (

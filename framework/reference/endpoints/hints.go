@@ -81,7 +81,7 @@ var (
 
 	setAutoModeHints = rulebook.Rule(registry, "endpoints-hints-by-cpu", setHintsByCPUShare, spec.ProxyTopologyModeAuto)
 
-	// Auto mode needs at least as many endpoints as zones. spareEndpoints is the number that remain after each zone has received its minimum.
+	// Auto mode needs at least as many endpoints as zones. spareEndpoints is how many remain once each zone has enough to avoid overload.
 	hasEnoughEndpointsForHints = rulebook.Rule(registry, "endpoints-enough-for-hints", func(endpoints, zones, spareEndpoints int) bool {
 		return endpoints >= zones && spareEndpoints >= 0
 	}, spec.ProxyTopologyModeAuto)

@@ -51,7 +51,7 @@ var (
 		return t.selects(t.Service, pod)
 	}, spec.ProxySelectorAllLabels)
 
-	// A pod is an endpoint while it runs, ready or not.
+	// A pod can be an endpoint, ready or not, until its phase is Succeeded or Failed.
 	canPodBeEndpoint = rulebook.Rule(registry, "endpoints-running-pod", func(_ *corev1.Service, pod *corev1.Pod) bool { return !isInTerminalPhase(pod) }, spec.ProxySliceConditions, spec.ProxyEndedPodNoEndpoint)
 )
 
@@ -71,7 +71,6 @@ func isReady(pod *corev1.Pod) bool {
 	})
 }
 
-// isInTerminalPhase reports whether the pod is in a terminal phase. Such a pod is never an endpoint.
 func isInTerminalPhase(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }

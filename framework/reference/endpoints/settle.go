@@ -95,7 +95,7 @@ func (g *endpointGroup) fillFreeSpace(planned []*plannedSlice) (rest []discovery
 	return rest
 }
 
-// addSlice plans a slice of g with the given endpoints. It reuses a slice from the idle list if the address type matches.
+// addSlice plans a slice of g with the given endpoints. If idle, the unneeded existing slices, has one of g's address type, it reuses that one.
 func (g *endpointGroup) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
 	s := &plannedSlice{desired: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
 	if i := slices.IndexFunc(*idle, func(e *discoveryv1.EndpointSlice) bool { return e.AddressType == g.addressType }); i >= 0 {

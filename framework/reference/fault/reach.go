@@ -98,6 +98,6 @@ func (r *Reach) cachedRuleIndexes(key faultBookKey) (places []int, known bool) {
 	return places, known
 }
 
-// RecordedBy returns a copy of s that records in r which checks the disabled faults could affect. The caller must build a new set of
-// rules for each check, or a rule call could be attributed to the wrong check.
+// RecordedBy returns a copy of s that makes Apply record in r which checks the disabled faults could affect. The caller must build a new set of
+// rules for each check, because a set records each fault's effect on a rule only once, for the check that is running then.
 func (s Set) RecordedBy(r *Reach) Set { return Set{s.on, r} }

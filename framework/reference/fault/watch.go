@@ -29,7 +29,7 @@ const (
 	ruleMovedOrRemoved                // the fault moves or removes this rule, so it may affect every call
 )
 
-// instrumentRules wraps each rule of book. When a wrapped rule is called, it records in r which of the edits could change the call's result.
+// instrumentRules wraps the rules in book that the edits of disabled faults would change. Each call then records in r the faults that could alter it.
 func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 	right := rule.Places(book)
 	answers, changing := pureRuleTypes(book)
@@ -93,7 +93,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 
 type reflectedFunc = func([]reflect.Value) []reflect.Value
 
-// pureRuleTypes returns the function types that a book declares as pure (see rule.Pure).
+// pureRuleTypes returns the function types that a set of rules declares in rule.Pure: the read-only ones, and those that modify their arguments.
 func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	answers, changing = map[reflect.Type]bool{}, map[reflect.Type]bool{}
 	kinds := rule.Kinds(book)
@@ -146,7 +146,7 @@ func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int)
 }
 
 // markCurrentCheckAffectedIf records that c's fault affects the running check, if isAffected is true. It skips a change that is already
-// recorded, which is safe because each check has separate ruleChange values.
+// recorded. That loses nothing, because the rules and their ruleChange values are rebuilt for each check.
 func (r *Reach) markCurrentCheckAffectedIf(c *ruleChange, isAffected bool) {
 	first := isAffected && !c.isRecorded.Swap(true)
 	if first {

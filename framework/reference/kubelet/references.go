@@ -10,7 +10,7 @@ import (
 // expandServiceVariableReferences expands each $(NAME) that refers to a Service variable, unless the pod defines NAME itself. All other
 // text is unchanged.
 //
-// References between the pod's own variables are not expanded. They depend on order, which candidate.Pod does not record.
+// References between the pod's own variables are not expanded. That would need their declaration order, which candidate.Pod does not record.
 func expandServiceVariableReferences(r *Rules, value string, own map[string]string, serviceVars envVars) string {
 	var out strings.Builder
 	for {

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// editsByDeclaredBehavior holds the edits that give the proxy a non-default behavior, keyed by declaration and value, such as "unused-port: drop".
+// editsByDeclaredBehavior maps each non-default behavior that an implementation may declare, such as "unused-port: drop", to the rule change for it.
 var editsByDeclaredBehavior = map[spec.Declarable]map[string]func(*book){
 	spec.AffinityScope:   {"service": shareAffinityAcrossPorts},
 	spec.AffinityTimer:   {"fixed": func(b *book) { renewSession.In(b).Off() }},

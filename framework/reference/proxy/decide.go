@@ -49,7 +49,7 @@ type Decision struct {
 	Source netip.Addr
 	// On is the endpoint's nodeName, or empty if it has none.
 	On string
-	// Service identifies the Service and port, so that the flow can be matched to them later.
+	// Service is an opaque key of the Service port. KeepsFlow and EndpointsOf use it to find the port again.
 	Service string
 	// Kind is the kind of Service address. ExternalLocal is true if the Service has externalTrafficPolicy Local.
 	Kind          Kind
@@ -68,7 +68,7 @@ type connection struct {
 
 func (c *connection) serviceSpec() *corev1.ServiceSpec { return &c.dest.port.service.Spec }
 
-// Decide returns what the node does with an incoming packet. The callback counts an endpoint's open connections, for IPVS schedulers.
+// Decide returns what the node does with an incoming packet. open counts an endpoint's connections for IPVS schedulers (-1 if its pod is dead).
 func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(netip.AddrPort) int) Decision {
 	if !areRulesInEffect.In(n.book).Do(n) {
 		return Decision{Answer: Pass}
@@ -107,10 +107,10 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 	}
 }
 
-// key identifies the Service port in a Decision and across syncs.
+// key returns an identifier of the Service port that stays the same across syncs. It is stored in Decision.Service.
 func (p *servicePort) key() string { return string(p.service.UID) + p.port.Name }
 
-// picksForeignRealServer reports whether IPVS picks the real server that another program added. That server is as likely as any endpoint.
+// picksForeignRealServer randomly decides whether IPVS picks the backend ("real server") that another program added. It is as likely as any endpoint.
 func (c *connection) picksForeignRealServer() bool {
 	return c.random.IntN(1+len(c.dest.port.v4)+len(c.dest.port.v6)) == 0
 }
@@ -139,7 +139,7 @@ func (c *connection) destination() *destination {
 	return lookUpService.In(c.book).Do(c, t)
 }
 
-// foreignVirtualServer returns the destination of an IPVS virtual server that another program added for the target, or nil.
+// foreignVirtualServer returns the Service port behind t if t is an IPVS virtual server that another program copied to a new address, or nil.
 func (c *connection) foreignVirtualServer(t target) *destination {
 	if !c.isIPVSMode() || !c.hasForeignVirtualServers {
 		return nil
@@ -205,7 +205,7 @@ func (c *connection) actionForUnmatchedPacket() Answer {
 
 // Rules for packets that match no Service port. In every proxy mode, the reference handles them as kube-proxy's nftables mode does.
 var (
-	// A Service IP is not a node address, so a host process that listens on all addresses is not reachable through a Service IP.
+	// A node does not treat a Service IP as its own address, so a host process that listens on all addresses is not reachable through that IP.
 	isTreatedAsNodeAddress = rulebook.Rule(registry, "proxy-service-address-taken-for-node", func(*connection) bool { return false }, spec.ProxyHostPortsHidden, spec.ProxyExternalIPOfNode)
 
 	unusedPortAction = rulebook.Rule(registry, "proxy-unused-port-refused", func(*Node) Answer { return Refuse }, spec.ProxyNftablesUnusedPortRejected, spec.ProxyCapturesPort)
@@ -226,7 +226,7 @@ var (
 		})
 	}, spec.ProxyLoadBalancerSourceRanges)
 
-	// The ranges apply only to load balancer IPs.
+	// loadBalancerSourceRanges applies only to load balancer IPs.
 	sourceRangesApply = rulebook.Rule(registry, "proxy-source-ranges-of-load-balancer", func(c *connection) bool {
 		return c.dest.kind == LoadBalancer
 	}, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerAddressShared, spec.ProxyLoadBalancerSourceRangesInCluster, spec.ProxyLoadBalancerSourceRangesExternalIPs)
@@ -275,7 +275,7 @@ var (
 // Hairpins reports whether hairpin traffic works for d, that is, whether a pod gets a response when d forwards its packet to itself.
 func (n *Node) Hairpins(d Decision) bool { return supportsHairpin.In(n.book).Do(n, d) }
 
-// KeepsFlow reports whether an existing UDP flow, routed by d, stays with its endpoint.
+// KeepsFlow reports whether an existing UDP flow stays with the endpoint that the earlier decision d chose for it.
 func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 	if n.programmed == nil {
 		return true

@@ -10,7 +10,7 @@ import (
 // New returns the rules with the enabled faults applied. Each cluster needs its own Rules, because some faults keep state.
 func New(faults fault.Set) *Rules { return NewBehaving(nil, faults) }
 
-// NewBehaving is like New, but the proxy follows the given declarations, such as "unused-port: drop", instead of its defaults.
+// NewBehaving is like New, but overrides the proxy's defaults where implementations may differ. An example of a behavior is "unused-port: drop".
 func NewBehaving(behaviors map[spec.Declarable]string, faults fault.Set) *Rules {
 	b := registry.NewBook()
 	for d, value := range behaviors {

@@ -42,7 +42,7 @@ var collisionFaults = []faultEdit{
 }
 
 // dropOtherServicesIf returns an edit under which a change to one Service breaks other Services in its namespace, until they are next updated.
-// The callback receives the changed Service before and after the change (nil if deleted), and reports whether its third argument breaks.
+// hit reports whether the change of one Service from old to next (nil if it was deleted) breaks the Service other.
 func dropOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		var last []*corev1.Service

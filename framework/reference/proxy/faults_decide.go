@@ -190,8 +190,8 @@ func ignoreDestinationsIf(matches ignoreDestinationRule) func(*book) {
 	return func(b *book) { ignoreDestinationRules.Append(b, matches) }
 }
 
-// overrideInNFTablesMode returns a rule wrapper that forces the given action in nftables mode. It also forces the action on the nodes
-// that all checks share, because those have no configured proxy mode.
+// overrideInNFTablesMode returns a rule wrapper that forces the given action in nftables mode. It also forces the action on the cluster's
+// default nodes, which all checks share (Own is false), because those have no configured proxy mode.
 func overrideInNFTablesMode(answer Answer) func(right func(*Node) Answer) func(*Node) Answer {
 	return func(right func(*Node) Answer) func(*Node) Answer {
 		return func(n *Node) Answer {
@@ -236,7 +236,7 @@ var nodePortFaults = []faultEdit{
 		spec.ProxyNftablesNodePortsPrimary), func(b *book) { servesNodePortsByDefault.In(b).Replace(func(*Node, netip.Addr) bool { return true }) }},
 }
 
-// changeNodePortAddresses returns an edit that lets the callback override the correct result (its bool argument) of servesNodePortsOn.
+// changeNodePortAddresses returns an edit under which served decides whether node address a serves node ports. right is the correct answer.
 func changeNodePortAddresses(served func(n *Node, a netip.Addr, right bool) bool) func(*book) {
 	return func(b *book) {
 		servesNodePortsOn.In(b).Wrap(func(right nodeAddressRule) nodeAddressRule {

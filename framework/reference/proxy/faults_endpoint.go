@@ -174,7 +174,7 @@ func keepUnreadyAfterTerminating(b *book) {
 	})
 }
 
-// lostEndpointThreshold is the total number of endpoints after which the fault endpoints-beyond-5000-lost starts to ignore endpoints.
+// lostEndpointThreshold is the total number of endpoints after which the fault "endpoints-beyond-5000-lost" starts to ignore endpoints.
 const lostEndpointThreshold = 5000
 
 func matchesPortNameOnly(sp *servicePort, p *discoveryv1.EndpointPort) bool {
@@ -193,7 +193,7 @@ func omitEndpointsIf(matches func(*Objects, *servicePort, []*discoveryv1.Endpoin
 	}
 }
 
-// changeEndpoints returns an edit that recomputes a port's endpoints from the current and the previous ones.
+// changeEndpoints returns an edit that replaces a port's endpoints with the result of change, given its current and previous endpoints.
 func changeEndpoints(change func(now, before []*Endpoint) []*Endpoint) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		collectEndpoints.In(b).Wrap(func(right collectEndpointsRule) collectEndpointsRule {
@@ -207,7 +207,7 @@ func changeEndpoints(change func(now, before []*Endpoint) []*Endpoint) func(*boo
 	})
 }
 
-// withPreviousSnapshot wraps an edit, and passes it a function that returns the previous snapshot of Services and EndpointSlices.
+// withPreviousSnapshot lets a fault depend on past state: it passes edit a function that returns the Services and endpoints indexed last time.
 func withPreviousSnapshot(edit func(b *book, earlier func() *Objects)) func(*book) {
 	return func(b *book) {
 		last := &Objects{}

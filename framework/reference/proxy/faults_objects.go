@@ -55,7 +55,7 @@ var serviceFaults = []faultEdit{
 			}
 		})
 	}},
-	// Package reference declares this fault, because it also edits a rule of that package.
+	// This fault also edits a rule in package reference, so its name and description are declared there.
 	{fault.HeadlessProxied, func(b *book) { skipServiceRules.Find(b, isHeadlessService).Off() }},
 	{rulebook.Fault("service-stops-with-its-deletion", "A Service stops forwarding as soon as its deletion starts, regardless of finalizers.",
 		spec.ProxyFinalizerKeepsTraffic), func(b *book) {
@@ -115,8 +115,8 @@ func keepOldServiceIf(matches func(now *corev1.Service) bool) func(*book) {
 	})
 }
 
-// HeadlessTarget maps an endpoint IP of a headless Service plus the Service port to that IP plus the targetPort.
-// Only the fault (deliberate bug) headless-service-proxied uses it.
+// HeadlessTarget translates podIP:port to podIP:targetPort if the pod is an endpoint of a headless Service, and reports whether it did.
+// A correct proxy never does this. Only the fault (deliberate bug) "headless-service-proxied" calls it.
 func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (netip.AddrPort, bool) {
 	for _, s := range o.services {
 		if s.Spec.ClusterIP != corev1.ClusterIPNone {
@@ -279,7 +279,7 @@ var healthCheckPortFaults = []faultEdit{
 	})},
 	{rulebook.Fault("health-check-port-first-only", "The proxy keeps a Service's first health check node port and ignores later ones.",
 		spec.ProxyHealthCheckPortFollows), func(b *book) {
-		first := map[types.UID]int{} // the first port that a Service ever had
+		first := map[types.UID]int{} // the first healthCheckNodePort that each Service had
 		registerHealthCheckPort.In(b).Wrap(func(right func(*Objects, *service)) func(*Objects, *service) {
 			return func(o *Objects, s *service) {
 				switch port := int(s.Spec.HealthCheckNodePort); {

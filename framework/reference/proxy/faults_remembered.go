@@ -450,7 +450,7 @@ func runAfterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// collectMatchingServices returns a set to which each sync adds the UIDs of matching Services. The predicate receives the previous
+// collectMatchingServices returns a set that keeps growing: each new snapshot adds the UIDs of its matching Services. matches receives the previous
 // version of a Service (nil if the Service is new) and its current version.
 func collectMatchingServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
@@ -469,7 +469,7 @@ func dropConnectionsIf(b *book, matches func(*connection) bool) {
 	clientFilterRules.Append(b, func(c *connection) bool { return !matches(c) })
 }
 
-// dropInsteadOfReject returns an edit that drops the matching connections to a Service without endpoints.
+// dropInsteadOfReject returns an edit that silently drops the matching connections to a Service without endpoints, instead of rejecting them.
 func dropInsteadOfReject(matches func(*connection) bool) func(*book) {
 	return func(b *book) {
 		for _, r := range []*rule.Rule[policyRule]{applyClusterPolicy.In(b), applyLocalPolicy.In(b)} {

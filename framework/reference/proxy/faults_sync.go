@@ -121,7 +121,7 @@ var startupFaults = []faultEdit{
 	}},
 	{rulebook.Fault("started-proxy-keeps-gone", "After a restart, the proxy keeps the rules for objects deleted while it was down.",
 		spec.ProxyGapFollowed), func(b *book) {
-		before := map[*Node]*Objects{} // the objects programmed at the last restart
+		before := map[*Node]*Objects{} // the objects that each node had programmed when its proxy last restarted
 		onStart.In(b).Wrap(func(right func(*Node)) func(*Node) {
 			return func(n *Node) {
 				right(n)
@@ -343,7 +343,7 @@ func (o *Objects) withVersion(version uint64) *Objects {
 	return &c
 }
 
-// withoutEverySecondService returns a copy of the snapshot that has no routes for every second Service in earlier.
+// withoutEverySecondService returns a copy of o without the routes of every second Service of the previous snapshot, earlier.
 func (o *Objects) withoutEverySecondService(earlier *Objects) *Objects {
 	lost := map[string]bool{}
 	for i, s := range earlier.services {
@@ -392,7 +392,7 @@ func unionOfEndpoints(now, before []*Endpoint) []*Endpoint {
 	return all
 }
 
-// runSyncStepOnlyIf returns an edit that runs the sync step r only if the predicate holds. Its argument isFirstSync is true on the first sync.
+// runSyncStepOnlyIf returns an edit that skips r, one step of a proxy sync, unless matches returns true.
 func runSyncStepOnlyIf(r rule.Rule[syncStep], matches func(n *Node, isFirstSync bool) bool) func(*book) {
 	return func(b *book) {
 		syncSteps.Find(b, r).Wrap(func(right syncStep) syncStep {

@@ -120,7 +120,7 @@ var updateFaults = []faultEdit{
 	}},
 }
 
-// ignorePartOfUpdate hides part of each Service update from the proxy. The callback copies fields from old, which the proxy saw last, to next.
+// ignorePartOfUpdate hides part of each Service update from the proxy. undo reverts fields of next to those of old, the version last seen.
 func ignorePartOfUpdate(undo func(old, next *corev1.Service)) func(*book) {
 	return func(b *book) {
 		seen := map[types.UID]*corev1.Service{}

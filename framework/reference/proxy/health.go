@@ -126,7 +126,7 @@ func (n *Node) isUpToDate(now time.Time) bool {
 	return n.programmed != nil && !isSyncOverdue.In(n.book).Do(n, now)
 }
 
-// metricsText returns the metrics that the specification mentions.
+// metricsText returns the body of /metrics in the Prometheus text format. It has only the kube-proxy metrics that a requirement mentions.
 func (n *Node) metricsText() string {
 	var b strings.Builder
 	for i := range metricRules.In(n.book) {

@@ -15,7 +15,7 @@ import (
 // Node is a node with its proxy, including the programmed rules and kernel state. It is not safe for concurrent use.
 type Node struct {
 	candidate.Node
-	// Own is true if one check added this node for its exclusive use. Other nodes are shared, and their proxies sync without delay.
+	// Own is true if one check added this node for its exclusive use. All checks share the other nodes, whose proxies sync without delay.
 	Own bool
 	// Draining is true if the node is about to be removed, which makes the proxy's /healthz fail (KEP-3836).
 	Draining bool
@@ -28,24 +28,24 @@ type Node struct {
 	config     candidate.ProxyConfiguration
 	running    bool
 	startCount int
-	programmed *Objects // nil before the first sync
+	programmed *Objects // the Services and endpoints that the last sync programmed; nil before the first sync
 	// Sync settings and history.
 	minSyncInterval, syncPeriod time.Duration
 	lastSyncTime                time.Time
 	syncCount                   int
 	programmedChangeCount       int // the number of syncs that programmed a change
 	failedSyncCount             int
-	rulesFlushed                bool
-	rulesDeleted                bool // another program has deleted individual rules
-	updatesBlocked              bool
+	rulesFlushed                bool      // another program has flushed all of the proxy's packet filter rules
+	rulesDeleted                bool      // another program has deleted individual rules
+	updatesBlocked              bool      // another program prevents the proxy from writing its rules
 	hasForeignVirtualServers    bool      // another program has added a copy of each IPVS virtual server
 	syncPendingSince            time.Time // when a change first failed to be programmed
-	disconnected                bool
-	watchExpired                bool // the API server restarted while the proxy was disconnected, so its watches have expired
-	hasForeignRules             bool // another program has installed packet filter rules
+	disconnected                bool      // the proxy receives no changes from the API server
+	watchExpired                bool      // the API server restarted while the proxy was disconnected, so its watches have expired
+	hasForeignRules             bool      // another program has installed packet filter rules
 	realServerState             realServerState
 	removedAddresses            []netip.Addr // secondary addresses that are currently removed
-	startCountAtAddressAdd      int          // the value of startCount when the node last gained an address
+	startCountAtAddressAdd      int          // the value of startCount (proxy starts so far) when the node last gained an address
 
 	affinitySessions   map[affinityKey]*affinityEntry
 	roundRobinCounters map[*servicePort]int
@@ -105,10 +105,10 @@ var (
 	}, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode, spec.ProxyDualStackNodePorts, spec.ProxyNftablesNodePortsPrimary)
 )
 
-// Programmed returns the objects that the node currently routes packets by.
+// Programmed returns the snapshot of Services and endpoints that the node currently routes packets by, or nil before the first sync.
 func (n *Node) Programmed() *Objects { return n.programmed }
 
-// Reprogram replaces the programmed objects without a sync.
+// Reprogram makes the node route packets by the given snapshot of Services and endpoints at once, without a proxy sync.
 func (n *Node) Reprogram(objects *Objects) { n.programmed = objects }
 
 // Starts returns how many times the node's proxy has started.

@@ -89,9 +89,9 @@ func (r *Rules) NewObjects(version uint64, services []*corev1.Service, slices []
 	return o
 }
 
-// The proxy serves all ports of a Service as long as the Service exists, even while it is being deleted.
+// indexServices builds the routes and endpoints of o. Every port of a Service is served as long as the Service exists, even while it is terminating.
 var indexServices = rulebook.Rule(registry, "proxy-services-served", func(o *Objects, services []*corev1.Service, slices []*discoveryv1.EndpointSlice) {
-	headless := map[string]bool{} // the slices of these Services are kept despite their headless label, although nothing is proxied to them
+	headless := map[string]bool{} // slices of headless Services are kept despite their headless label; only a fault that proxies them uses them
 	for _, svc := range services {
 		if svc.Spec.ClusterIP == corev1.ClusterIPNone {
 			headless[svc.Namespace+"/"+svc.Name] = true

@@ -121,7 +121,7 @@ func fallbackEndpoints(n *Node, es []*Endpoint) []*Endpoint {
 var hintRules = rulebook.List(registry, matchNodeHint, matchZoneHint)
 
 var (
-	// Node hints are tried before zone hints. A kind of hint is used only if all ready endpoints have it and some hint matches this node.
+	// Node hints are tried first, then zone hints. Each kind is used only if all ready endpoints have such a hint and at least one matches this node.
 	filterByHints = rulebook.Rule(registry, "proxy-hints-narrow", func(n *Node, ready, all []*Endpoint) []*Endpoint {
 		for i := range hintRules.In(n.book) {
 			if !areHintsComplete.In(n.book).Do(n, hintRules.In(n.book)[i].Do, ready, all) {

@@ -35,7 +35,7 @@ func (n *Node) Rewrite(config candidate.ProxyConfiguration) {
 // Stop stops the proxy. Its programmed rules stay in effect.
 func (n *Node) Stop() { onStop.In(n.book).Do(n) }
 
-// Rules for starting, stopping and reconnecting the proxy. The rules with an empty body exist only so that faults can replace them.
+// Rules for starting, stopping and reconnecting the proxy. Those with an empty body are hooks that a fault (deliberate bug) can replace.
 var (
 	// Without IPVS in the kernel the proxy does not run in ipvs mode.
 	kernelSupportsMode = rulebook.Rule(registry, "proxy-ipvs-verified", func(config *candidate.ProxyConfiguration) bool {
@@ -60,16 +60,16 @@ var (
 		n.running, n.startCount, n.lastSyncTime = true, n.startCount+1, time.Time{}
 	}, spec.ProxyRestartKeepsTraffic)
 
-	// After reconnecting, the proxy catches up with the changes that it missed.
+	// After reconnecting, the proxy catches up with the changes that it missed. The body is empty, because the next sync does that.
 	onReconnect = rulebook.Rule(registry, "proxy-reconnected-follows", func(*Node) {}, spec.ProxyGapFollowed)
 
-	// The proxy keeps following changes after the API server restarts.
+	// The proxy keeps following changes after the API server restarts. That needs no action, so this rule is only a hook for faults.
 	onServerRestart = rulebook.Rule(registry, "proxy-restarted-server-followed", func(*Node) {}, spec.ProxyGapFollowed, spec.ProxyRestartKeepsTraffic)
 
-	// When its watches expire, the proxy lists all objects again.
+	// When its watches expire, the proxy lists all objects again. The body is empty, because every sync here reads a full snapshot.
 	onWatchExpired = rulebook.Rule(registry, "proxy-expired-watch-lists-anew", func(*Node) {}, spec.ProxyGapFollowed)
 
-	// The proxy leaves the rules of other programs alone.
+	// The proxy leaves the packet filter rules of other programs alone.
 	keepForeignRules = rulebook.Rule(registry, "proxy-neighbours-kept", func(*Node) {}, spec.ProxyNeighboursUntouched)
 
 	onStop = rulebook.Rule(registry, "proxy-end-keeps-rules", func(n *Node) { n.running = false }, spec.ProxyRestartKeepsTraffic)
@@ -95,7 +95,7 @@ func (n *Node) MeetServerAgain() {
 	onServerRestart.In(n.book).Do(n)
 }
 
-// Running reports whether the proxy runs.
+// Running reports whether the proxy has been started and has not stopped since.
 func (n *Node) Running() bool { return n.running }
 
 // Interfere simulates an outside change to the node's packet filter rules, its addresses or its connection to the API server.
@@ -167,7 +167,7 @@ var (
 		return since >= n.syncPeriod
 	}, spec.ProxySyncPeriodInterference, spec.ProxyIPVSPeriodicSync, spec.ProxyIPVSDesiredState)
 
-	// The nodes that all checks share ignore the sync periods, so that their proxies are always up to date.
+	// The cluster's default nodes, which all checks share, ignore the sync periods, so that their proxies are always up to date.
 	isSharedNodeSyncDue = rulebook.Rule(registry, "proxy-sync-of-shared-nodes", func(*Node, *Objects, time.Duration) bool {
 		return true
 	}, spec.ProxyScale, spec.ProxyServiceAdded)

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Declared is the type of a struct field that holds any number of rules. Each element points to a Rule, a slice of Rules or a Pure.
+// Declared holds a package's registered rules in a single struct field. Each element is a *Rule, a *[]Rule or a *Pure.
 type Declared []any
 
 // Entries describes the rules of a book, sorted by name. A book is a struct, or a pointer to one, whose fields are rules or lists of rules.
@@ -19,7 +19,7 @@ func Entries(book any) []Entry {
 	return entries
 }
 
-// collectEntries returns an Entry for each rule in v. It uses reflection, because the fields of a book are unexported.
+// collectEntries returns an Entry for each rule in v. It uses reflection, because each package keeps its rules in unexported struct fields.
 func collectEntries(v reflect.Value) (entries []Entry) {
 	switch {
 	case v.Type() == declaredType:

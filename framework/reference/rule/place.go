@@ -72,7 +72,7 @@ func (p *Place) Call(arguments []reflect.Value) []reflect.Value { return p.funct
 // Identity returns a value that is equal for two rules only if they hold the same closure.
 func (p *Place) Identity() uintptr { return *(*uintptr)(p.function.Addr().UnsafePointer()) }
 
-// Watch intercepts calls to the rule. The callback receives the original function and the call's arguments.
+// Watch routes every call to the rule through do, which receives the rule's original function (right) and the call's arguments.
 func (p *Place) Watch(do func(right func([]reflect.Value) []reflect.Value, arguments []reflect.Value) []reflect.Value) {
 	right := reflect.ValueOf(p.function.Interface()).Call
 	p.function.Set(reflect.MakeFunc(p.Kind(), func(arguments []reflect.Value) []reflect.Value { return do(right, arguments) }))

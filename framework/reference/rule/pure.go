@@ -11,7 +11,7 @@ type Pure struct {
 	Changes []reflect.Type
 }
 
-// Kinds returns the function types that the book declares as pure. book is a pointer to a struct.
+// Kinds returns the Pure value in book, which lists the function types of its pure rules. book is a pointer to a struct of rules.
 func Kinds(book any) (kinds Pure) {
 	findPureTypes(reflect.ValueOf(book).Elem(), &kinds)
 	return kinds

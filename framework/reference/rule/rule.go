@@ -34,7 +34,7 @@ func New[F any](name string, do F, cites ...spec.ID) Rule[F] {
 // Replace sets the rule's function.
 func (r *Rule[F]) Replace(do F) { r.Do = do }
 
-// Wrap replaces the rule's function with the callback's result. The callback receives the current function.
+// Wrap replaces the rule's function with around(right), where right is the current function, usually the correct implementation.
 func (r *Rule[F]) Wrap(around func(right F) F) { r.Do = around(r.Do) }
 
 // Off makes the rule do nothing and return zero values.

@@ -18,7 +18,7 @@ type (
 	portDefaultRule = func(svc *corev1.Service, i int)
 	// adjusting is a rule that modifies svc before it is stored, for example to keep a field of the stored Service or to clear a field.
 	adjusting = func(r *Rules, svc, old *corev1.Service)
-	// checking is a rule that validates a Service, and portChecking one that validates spec.ports[i]. The next types validate single fields.
+	// A checking rule validates a Service, a portChecking rule validates spec.ports[i], and each validate...Rule validates a single field.
 	checking               = func(r *Rules, svc, old *corev1.Service) field.ErrorList
 	portChecking           = func(r *Rules, svc *corev1.Service, i int) field.ErrorList
 	validatePortNumberRule = func(port int32, path *field.Path) field.ErrorList
@@ -28,7 +28,7 @@ type (
 	validateIngressRule    = func(r *Rules, ingress *corev1.LoadBalancerIngress, path *field.Path, stored []string) field.ErrorList
 	// inferFamiliesRule infers ipFamilies from the requested cluster IPs, or rejects them.
 	inferFamiliesRule = func(r *Rules, svc *corev1.Service) field.ErrorList
-	// allocating is a rule that allocates or releases a Service's cluster IPs or node ports. The next types are single steps of that work.
+	// An allocating rule allocates or releases a Service's cluster IPs or node ports. The types below it are the signatures of its single steps.
 	allocating          = func(t *Transaction, svc, old *corev1.Service) error
 	assignNodePortRule  = func(t *Transaction, svc, old *corev1.Service, i int) error
 	takeClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
@@ -60,7 +60,7 @@ type book rulebook.Book
 
 var registry = rulebook.NewRegistry[book](pureRuleTypes)
 
-// These lists set the order in which rules from several files run. If all rules of a list are in one file, the list is declared in that file.
+// Each list sets the order in which its rules run. These lists combine rules from several files; other lists are declared next to their rules.
 var (
 	serviceDefaults = rulebook.List(registry,
 		affinityDefault, affinityNoneDropsConfig, affinityTimeoutDefault, typeDefault, externalPolicyDefault, internalPolicyDefault,

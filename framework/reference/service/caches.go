@@ -14,14 +14,14 @@ import (
 // cacheLagByServer holds, for each simulated API server, the number of writes by which its informers lag behind storage.
 var cacheLagByServer = [...]int{0, 3, 8}
 
-// maxReleaseLag limits how long a released address still appears allocated. The concurrency checks tolerate only this much lag.
+// maxReleaseLag limits how long a lagging API server still sees a released address as allocated. The concurrency checks tolerate no more lag.
 const maxReleaseLag = 5 * time.Millisecond
 
 // caches simulates the stale views that several API servers have of their shared allocations. The views are stale in the same cases as in
 // kube-apiserver (paths are relative to pkg/registry/core/service):
 //   - A server allocates only from the ServiceCIDRs in its informer (ipallocator/cidrallocator.go).
 //   - Dynamic allocation skips the IPAddresses in its informer, even deleted ones (ipallocator/ipallocator.go).
-//   - A dry run consults the node ports as the server last wrote them (allocator/storage/storage.go).
+//   - A dry run sees the node port allocations as of that server's last write (allocator/storage/storage.go).
 //
 // All other operations use the shared storage, so nothing is allocated twice. Rules.mu guards caches. A nil *caches has no lag.
 type caches struct {
@@ -120,7 +120,7 @@ func (c *caches) serviceDeleted(svc *corev1.Service) {
 	}
 }
 
-// dryRunPort returns the error that a dry run gets when it requests port from a server with a stale cache. err is the error without staleness.
+// dryRunPort returns the result of a dry run's request for a node port. err is the true result, which is inverted if the server's view of port is stale.
 func (c *caches) dryRunPort(port int, err error) error {
 	switch {
 	case c == nil || !c.stalePortsByServer[c.currentServer][port]:

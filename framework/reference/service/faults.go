@@ -47,6 +47,5 @@ func skipValidationIf(condition func(svc, old *corev1.Service) bool) func(checki
 	}
 }
 
-// alwaysTrue and alwaysFalse are constant predicates that faults substitute for a rule.
 func alwaysTrue(*corev1.Service) bool  { return true }
 func alwaysFalse(*corev1.Service) bool { return false }

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// lateReservationDelay is how long the fault address-held-late waits before it reserves a cluster IP.
+// lateReservationDelay is how long the fault "address-held-late" waits before it reserves a cluster IP.
 const lateReservationDelay = 50 * time.Millisecond
 
 // allocationFaults affect which Service holds a cluster IP or node port, and for how long.

@@ -12,7 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// raceWindow is long enough for other clients to complete a few requests. staleCacheDuration is shorter than a check's retry delay.
+// raceWindow is how long a fault pauses to provoke a race: long enough for other clients to complete a few requests.
+// staleCacheDuration is how long a fault keeps a stale answer. It is shorter than the delay before a check retries a request.
 const raceWindow, staleCacheDuration = 3 * time.Millisecond, 60 * time.Millisecond
 
 // concurrencyFaults simulate races and stale caches that only concurrent clients notice. Each API server has its own fault state.

@@ -243,7 +243,7 @@ var healthCheckFaults = []faultEdit{
 }
 
 // allocateNodePortsInListOrder makes updates allocate node ports in list order, instead of the requested ports first. If onlyDryRuns is
-// true, only dry runs are affected. The callback assigns a node port to spec.ports[i], given the highest node port of the earlier entries.
+// true, only dry runs are affected. draw picks a node port for spec.ports[i] if it requests none, given the highest node port of the earlier entries.
 func allocateNodePortsInListOrder(onlyDryRuns bool, draw func(t *Transaction, svc, old *corev1.Service, i int, highest int32) error) func(right allocating) allocating {
 	return func(right allocating) allocating {
 		return func(t *Transaction, svc, old *corev1.Service) error {

@@ -10,7 +10,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// narrowWriteFaults each affect only one specific kind of API write. They verify that the invariant checks and generated checks catch such bugs.
+// narrowWriteFaults are deliberate bugs that each affect only one specific kind of API write. They prove that the general checks (the
+// invariant checks and the generated ones) catch such narrow bugs.
 var narrowWriteFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
 		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {

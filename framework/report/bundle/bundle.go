@@ -113,7 +113,7 @@ func Is(dir string) bool {
 	return !errors.Is(errors.Join(err, noManifest), fs.ErrNotExist)
 }
 
-// Claim holds the parts of an implementation file that a report must agree with.
+// Claim holds what the vendor states in implementation.yaml. The bundle's report must agree with it.
 type Claim struct {
 	Submitter    report.Submitter
 	Suites       []string

@@ -91,7 +91,7 @@ func (a *resultVerifier) isSkipJustifiedByText(c *report.CheckVerdict, d *catalo
 	return a.acceptUnverified(formatOf(a.Report).NoUntested)
 }
 
-// isLegacyFeatureUnclaimed also accepts the rule of reports below revision 3: one unclaimed requirement made the whole check not applicable.
+// isLegacyFeatureUnclaimed is like isFeatureUnclaimed, but below revision 3 any one unclaimed requirement justifies skipping the whole check.
 func (s skippedCheck) isLegacyFeatureUnclaimed() bool {
 	return s.isFeatureUnclaimed() || formatOf(s.Report).NoSymptoms && s.reasonNamesUnclaimedFeature()
 }
@@ -107,8 +107,8 @@ func (s skippedCheck) lacksLegacyCapability() bool {
 	return s.lacksCapability()
 }
 
-// isLegacyDeclaredOtherwise accepts two older rules. Below revision 3, a declaration applied even if a claimed profile required another value.
-// In schema 1, a missing declaration also made a check not applicable.
+// isLegacyDeclaredOtherwise reports whether a behavior that the implementation declared justifies the skip, under two older rules. Below revision 3, a
+// declaration applied even if a claimed profile required another value. In schema 1, a missing declaration also justified a skip.
 func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
 	if f := formatOf(s.Report); f.NoSymptoms {
 		return s.acceptUnverified(s.declaresAnotherValue() && (s.reasonArgs[2] != "" || f.NoUntested))
@@ -116,8 +116,8 @@ func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
 	return s.isDeclaredOtherwise()
 }
 
-// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check. It is for reports below revision
-// 3, whose results store only one known deviation, so it looks up a deviation for every requirement diagnosed as failed.
+// kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check. Reports below revision 3 store only one known
+// deviation per result, so it looks in the catalogue for a deviation for every requirement that the check found violated.
 func (a *resultVerifier) kubernetesFailsByDefault(c *report.CheckVerdict) bool {
 	if formatOf(a.Report).NoScope || c.KnownDeviation == nil {
 		return false

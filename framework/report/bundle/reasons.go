@@ -74,7 +74,7 @@ func (s skippedCheck) isReasonCodeTrue(code verdict.Reason) bool {
 	}
 }
 
-// acceptUnverified returns plausible unchanged. If that is true, it counts the result as one that only repeating the run could confirm.
+// acceptUnverified is for a "not applicable" reason that only repeating the run could confirm. It returns plausible, and counts the result if true.
 func (a *resultVerifier) acceptUnverified(plausible bool) bool {
 	if plausible {
 		a.unverifiableCount++
@@ -98,7 +98,7 @@ func (a *resultVerifier) claimsRequirement(id spec.ID) bool {
 	return a.claim.Includes(a.index.Requirements.Get(id))
 }
 
-// firstUnclaimedRequirement returns the first requirement of a check that is outside the claim, or nil.
+// firstUnclaimedRequirement returns the first requirement of a check that the implementation does not claim to meet, or nil.
 func (a *resultVerifier) firstUnclaimedRequirement(c *report.CheckVerdict) *spec.Requirement {
 	for _, id := range c.Requirements {
 		if !a.claimsRequirement(id) {
@@ -170,7 +170,7 @@ func (s skippedCheck) lacksCapability() bool {
 	return !c.Has(missing) && check.NotApplicableWithout(c, missing)
 }
 
-// requirementPrefixByDeclaration maps each declaration to the ID prefix of the requirements that it can make not applicable.
+// requirementPrefixByDeclaration maps each behavior that an implementation can declare to the ID prefix of the requirements it can exempt.
 var requirementPrefixByDeclaration = map[spec.Declarable]string{
 	spec.AffinityTimeout: "proxy-affinity-", spec.LoadBalancers: "proxy-loadbalancer-", spec.ProxyHealth: "proxy-node-drain-", spec.UDPFlows: "proxy-udp-",
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/plaintext"
 )
 
-// resultVerifier compares the check results of a report with the index of its catalogue.
+// resultVerifier compares the results in a submitted report with the checks and requirements of the suite release that wrote the report.
 type resultVerifier struct {
 	*report.Report
 	index     *catalogues.Index
@@ -107,7 +107,8 @@ func (a *resultVerifier) isWronglyInapplicable(o check.Outcome) bool {
 	return o.State == verdict.Inapplicable && a.claimsRequirement(o.Requirement) && a.rejectionMessage(a.index.Requirements.Get(o.Requirement).Feature) == ""
 }
 
-// hasDeclaredRequirements reports whether c lists the declared requirements, followed only by requirements that it diagnosed as failed or unknown.
+// hasDeclaredRequirements reports whether result c lists the requirements in its check's definition (declared), followed only by requirements that the check
+// found failed or inconclusive at run time.
 func (a *resultVerifier) hasDeclaredRequirements(declared []spec.ID, c *report.CheckVerdict) bool {
 	n := min(len(declared), len(c.Requirements))
 	return slices.Equal(declared, c.Requirements[:n]) && !slices.ContainsFunc(c.Requirements[n:], func(id spec.ID) bool {
@@ -152,7 +153,7 @@ func (a *resultVerifier) verifyCompleteness() {
 			}
 		}
 	}
-	// On tiers other than lab and reference, and with --service-cidr, checks use the cluster's Service CIDRs instead of the ones they declare.
+	// Checks run on their own declared Service CIDRs only on the lab and reference tiers without --service-cidr. Otherwise they use the cluster's.
 	ownCIDRs := len(a.selection.ServiceCIDRs) == 0 && (a.Candidate.Tier == "lab" || a.Candidate.Tier == "reference")
 	for _, name := range slices.Sorted(maps.Keys(a.index.Checks)) {
 		definitions := a.index.Checks[name]

@@ -26,7 +26,7 @@ type Matrix struct {
 	Catalogues []string `json:"catalogues"`
 	// Requirements are the rows, in the order of their IDs.
 	Requirements []Row `json:"requirements"`
-	// Declarations are the choices that the implementations declare.
+	// Declarations are the behaviors that each implementation states it has chosen, where several are allowed.
 	Declarations []Declared `json:"declarations"`
 
 	results []map[spec.ID]report.RequirementVerdict // one map for each column

@@ -20,8 +20,8 @@ A report of one component, such as a proxy, does not cover the behaviors of the 
 
 `
 
-// newestTable shows the behaviors of each implementation's newest reports. The entries are sorted by catalogue and then by
-// version, newest first.
+// newestTable renders a Markdown table with the result of each headline behavior (spec.Behaviors) in each implementation's newest reports. The entries must be
+// sorted by catalogue and then by version, newest first.
 func newestTable(all []Entry) string {
 	var b, others strings.Builder
 	b.WriteString(newestTableHeader + "| implementation | catalogue | verdict |")

@@ -1,4 +1,4 @@
-// Command controller imitates what the controllers of distributions do to the Services in the cluster of $KUBECONFIG.
+// Command controller imitates what the controllers of Kubernetes distributions do to the Services in the cluster of $KUBECONFIG.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// resourceLedger is a directory with a file for each load balancer and listener that exists outside of the API.
+// resourceLedger is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.
 type resourceLedger string
 
 func (l resourceLedger) setExists(kind string, svc *corev1.Service, exists bool) {

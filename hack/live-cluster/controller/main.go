@@ -1,4 +1,4 @@
-// Command controller annotates every Service in the cluster of $KUBECONFIG, and removes the finalizer of admission.yaml.
+// Command controller annotates every Service in the cluster of $KUBECONFIG, and removes the finalizer that the policy in admission.yaml adds.
 package main
 
 import (

@@ -44,9 +44,8 @@ type (
 	}
 )
 
-// WriteOutcome writes the outcome as a single test case into ReportDir, and returns the path of the file. Sonobuoy
-// counts test cases and ignores the exit code. Without this file, it would pass a run that was interrupted before any
-// check failed, and would show nothing for a run that could not start.
+// WriteOutcome writes the outcome as a single test case into ReportDir, and returns the path of the file. Sonobuoy counts test cases and ignores the exit
+// code. Without this file, Sonobuoy would pass a run that was interrupted before any check failed, and would show nothing for a run that could not start.
 func (r *Results) WriteOutcome(o Outcome) (path string, err error) {
 	all := outcomeSuites{Suite: outcomeSuite{Name: "run", Tests: 1, Time: "0", Case: outcomeCase{Name: "the run as a whole", Classname: "conformance"}}}
 	switch s := &all.Suite; {

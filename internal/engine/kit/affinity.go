@@ -23,8 +23,8 @@ func Sticky() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.SessionAffinity = corev1.ServiceAffinityClientIP })
 }
 
-// connectionsPerClient is how many connections each of many clients makes in one assertion. Without affinity, the probability
-// that every client stays on one pod by chance is far below check.FalseAlarm.
+// connectionsPerClient is how many connections each of many clients makes in one assertion. Without affinity, the
+// probability that every client stays on one pod by chance is far below the accepted error rate, check.FalseAlarm.
 const connectionsPerClient = 4
 
 // ManyClients returns an external client for each available source IP, all with the same gateway node.

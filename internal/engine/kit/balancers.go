@@ -47,7 +47,7 @@ func EventuallyService(ctx context.Context, net *check.Network, svc *corev1.Serv
 }
 
 // BalancerOf waits for the load balancer of a Service, and returns its ingress IPs with the first port. The optional callback observe is called
-// with the Service once it has an ingress point. A timeout fails proxy-loadbalancer-created and any requirements passed last.
+// with the Service once it has an ingress point. A timeout fails the requirement proxy-loadbalancer-created, and those in the variadic parameter.
 func BalancerOf(ctx context.Context, net *check.Network, svc *corev1.Service, observe func(now *corev1.Service), deciding ...spec.ID) (addresses []netip.AddrPort) {
 	ginkgo.GinkgoHelper()
 	check.Deciding(func() {

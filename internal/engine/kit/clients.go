@@ -28,8 +28,7 @@ func PrimaryOf(net *check.Network, node candidate.Node) netip.Addr {
 	return check.AddressOf(node.Addresses, net.PrimaryFamily())
 }
 
-// NodePortsAt returns cases for the TCP and UDP node ports of an Exposed Service at address a, from an external client
-// whose gateway is node.
+// NodePortsAt returns cases for the TCP and UDP node ports of svc (built by Exposed) at address a, from an external client whose gateway is node.
 func NodePortsAt(a netip.Addr, node string, svc *corev1.Service, want check.Want) []check.Case {
 	return []check.Case{
 		{From: check.Outside(node), To: netip.AddrPortFrom(a, uint16(svc.Spec.Ports[0].NodePort)), Want: want},
@@ -53,7 +52,7 @@ func BackendsAndClients(ctx context.Context, net *check.Network, app string, nod
 	return pods, clients
 }
 
-// NodeCount returns the number of distinct nodes among the first three. In a smaller cluster, they repeat.
+// NodeCount returns the number of distinct nodes among the first three. In a smaller cluster, net.Node returns some nodes twice.
 func NodeCount(net *check.Network) int {
 	return len(slices.Compact([]string{net.Node(0), net.Node(1), net.Node(2)}))
 }
@@ -93,13 +92,12 @@ func EachWay(to netip.AddrPort, want check.Want, clients ...candidate.Client) []
 	return cases
 }
 
-// ToClusterIP returns a TCP and a UDP case from each client to the cluster IP of an Exposed Service.
+// ToClusterIP returns a TCP and a UDP case from each client to the cluster IP of svc, which must have been built by Exposed.
 func ToClusterIP(svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	return EachWay(check.ServiceAddress(svc, ExposedPort), want, clients...)
 }
 
-// ToNodePorts returns cases from each client to a node port of an Exposed Service on each of the first three nodes,
-// alternating TCP and UDP.
+// ToNodePorts returns cases from each client to a node port of svc (built by Exposed) on each of the first three nodes, alternating TCP and UDP.
 func ToNodePorts(net *check.Network, svc *corev1.Service, want check.Want, clients ...candidate.Client) []check.Case {
 	var cases []check.Case
 	for k, c := range clients {
@@ -127,16 +125,15 @@ func ExactlyBy(n int, pods ...candidate.Pod) check.Want {
 	return want
 }
 
-// ExposeSelectorless creates an Exposed Service without a selector. The check then creates its EndpointSlices.
+// ExposeSelectorless creates a Service with TCP and UDP port 80, and no selector. The check then creates its EndpointSlices.
 func ExposeSelectorless(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, Exposed(name, append(slices.Clone(options), WithoutSelector())...))
 }
 
-// Settled waits until the clients' nodes have finished syncing the existing Services, by waiting until a newer Service
-// is served. kube-proxy in ipvs mode fills its ipsets after the virtual servers, in any order, so a new Service that
-// has already answered may refuse connections for the rest of that sync (pkg/proxy/ipvs/proxier.go (v1.37.1) lines 1168
-// and 1454). That must not fail the next assertion of a check.
+// Settled waits until the clients' nodes have finished syncing the existing Services, by waiting until a newer Service is served. kube-proxy in ipvs
+// mode fills its ipsets after the virtual servers, in any order, so a new Service that has already answered may refuse connections for the rest of
+// that sync (pkg/proxy/ipvs/proxier.go (v1.37.1) lines 1168 and 1454). Without this wait, those refusals could fail the check's next assertion.
 func Settled(ctx context.Context, net *check.Network, pod candidate.Pod, clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
 	net.Expect(ctx, "another Service is created", CaughtUp(ctx, net, pod, clients...)...)

@@ -89,9 +89,8 @@ func AnnounceAs(ctx context.Context, net *check.Network, svc *corev1.Service, mo
 	net.ChangeStatus(ctx, svc.Name, `{"status":{"loadBalancer":{"ingress":[`+strings.Join(points, ",")+`]}}}`)
 }
 
-// ExposeOutside creates an Exposed Service with node ports, an external IP and, if the implementation supports it, a
-// load balancer IP. It returns the Service and those IPs, in that order, which external clients reach through their
-// gateway node.
+// ExposeOutside creates a Service with TCP and UDP port 80, node ports, an external IP and, if the implementation supports it, a
+// load balancer IP. It returns the Service and those IPs, in that order, which external clients reach through their gateway node.
 func ExposeOutside(ctx context.Context, net *check.Network, name string, options ...check.ServiceOption) (*corev1.Service, []netip.Addr) {
 	ginkgo.GinkgoHelper()
 	addresses := []netip.Addr{net.ExternalAddress()}

@@ -17,8 +17,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Unbroken asserts that every TCP connection from the clients to the address has the wanted result while change() runs. If the
-// Service is new, call Settled first.
+// Unbroken asserts that every TCP connection from the clients to the address has the wanted result while change()
+// runs. If the Service is new, first call Settled, which waits until the proxies have finished programming it.
 func Unbroken(ctx context.Context, net *check.Network, to netip.AddrPort, want check.Want, change func(), clients ...candidate.Client) {
 	ginkgo.GinkgoHelper()
 	EveryRequest(ctx, net, change, Connections(EachWay(to, want, clients...))...)
@@ -50,7 +50,7 @@ func lostTrafficSubject(lost []string) *check.Subject {
 	return check.As("traffic that failed during the change").Expected("none").Observed("%s", strings.Join(lost, "\n"))
 }
 
-// probeDuringChange sends the cases throughout a change, and describes each one that had an unexpected outcome.
+// probeDuringChange sends the cases throughout a change, and describes each case that had an unexpected outcome.
 func probeDuringChange(ctx context.Context, net *check.Network, change func(), cases ...check.Case) (lost []string) {
 	ginkgo.GinkgoHelper()
 	if len(cases) == 0 {

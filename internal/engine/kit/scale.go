@@ -24,7 +24,7 @@ func ByWriters(n int, f func(i int)) {
 const (
 	Thousand     = 1000
 	TenEndpoints = 10
-	TenOf        = TenEndpoints + 2
+	TenOf        = TenEndpoints + 2 // the number of backend pods, from which each Service picks its endpoints
 	PortsOfEach  = 17
 	FirstOfPorts = check.BackendPort + 1
 )

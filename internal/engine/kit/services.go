@@ -20,7 +20,7 @@ func Exposed(name string, options ...check.ServiceOption) *corev1.Service {
 	return check.Service(name, append([]check.ServiceOption{ports}, options...)...)
 }
 
-// ExposedPort is the port of an Exposed Service.
+// ExposedPort is the TCP and UDP port of the Services that Exposed builds.
 const ExposedPort = 80
 
 // WithoutSelector removes the selector, so that the check can manage the endpoints.
@@ -28,7 +28,7 @@ func WithoutSelector() check.ServiceOption {
 	return check.With(func(s *corev1.Service) { s.Spec.Selector = nil })
 }
 
-// ExposedAt returns address a with the port of an Exposed Service.
+// ExposedAt returns address a with the port ExposedPort.
 func ExposedAt(a netip.Addr) netip.AddrPort { return netip.AddrPortFrom(a, ExposedPort) }
 
 // WithHintsEnabled replaces trafficDistribution with the topology-mode annotation on Kubernetes versions before 1.31.
@@ -47,7 +47,7 @@ func InBothFamilies() check.ServiceOption {
 	return check.WithPolicy(corev1.IPFamilyPolicyRequireDualStack)
 }
 
-// AtFamily returns the cluster IP of an Exposed Service in the given IP family, with its port.
+// AtFamily returns the cluster IP of svc in the given IP family, with the port ExposedPort.
 func AtFamily(svc *corev1.Service, family corev1.IPFamily) netip.AddrPort {
 	ginkgo.GinkgoHelper()
 	for _, ip := range svc.Spec.ClusterIPs {

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The Service CIDR of most clusters is too large to fill. An added ServiceCIDR is split into bands by the same formula. If most of
-// its upper band is reserved, a few dozen allocations reveal the exact boundary between the bands.
+// The Service CIDR of most clusters is too large to fill. So the check adds a ServiceCIDR, which the same formula splits into a lower (static) and an
+// upper (dynamic) band. With most of the upper band reserved by IPAddress objects, a few dozen allocations reveal the exact boundary between the bands.
 
 // requirementsByHostBits maps the host bits of each added CIDR to the requirements that state its band offset.
 var requirementsByHostBits = map[int][]spec.ID{
@@ -29,8 +29,8 @@ var requirementsByHostBits = map[int][]spec.ID{
 const (
 	// unreservedCount is how many addresses stay free at the start of each upper band. It equals the size of the upper band of an IPv4 /26.
 	unreservedCount = 46
-	// minCIDRShare is the smallest share of all allocations that a ServiceCIDR in use is assumed to get. kube-apiserver iterates over
-	// a Go map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), which starts at one of at least eight slots.
+	// minCIDRShare is the smallest share of all allocations that a ServiceCIDR in use is assumed to get. kube-apiserver iterates over a Go
+	// map (AllocateNextService in ipallocator/cidrallocator.go, v1.37.1), and that iteration starts at a random one of at least eight slots.
 	minCIDRShare = 1. / 16
 	// maxAmbiguityProbability bounds the chance (about 2/16 + 2/46) that a random allocation order also fits a wrong band offset.
 	maxAmbiguityProbability = 0.2
@@ -93,7 +93,8 @@ func allocateFromAddedCIDRs(ctx context.Context, cp *check.ControlPlane, fills [
 	}
 }
 
-// assertAddedBands asserts the band order and offset of each fill. It returns the CIDR sizes whose result was ambiguous and needs a retry.
+// assertAddedBands asserts that each added ServiceCIDR used its upper band first, and has the right boundary
+// between its bands. It returns the CIDR sizes whose result was ambiguous and needs a retry.
 func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 	ginkgo.GinkgoHelper()
 	for _, f := range fills {
@@ -115,7 +116,7 @@ func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 		case len(f.sequentialAddrs) < unreservedCount:
 			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.sequentialAddrs), f.cidr)
 		case len(f.sequentialAddrs) < unreservedCount+minBandSize:
-			// This prevents a certificate but is not a failure, because the server may prefer the upper band of another ServiceCIDR.
+			// This is inconclusive, and so prevents certification. It is no failure, because the server may prefer another ServiceCIDR's upper band.
 			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",
 				f.cidr, len(f.sequentialAddrs)-unreservedCount)
 		case !f.fitsAnotherOffset():

@@ -60,7 +60,7 @@ func removeAddedCIDRs(ctx context.Context, cp *check.ControlPlane, names []strin
 		reserved += len(f.reservedAddrs)
 	}
 	deleteReservations(ctx, cp, reserved)
-	// A ServiceCIDR that outlasts the wait is terminating, so nothing is allocated from it, and the end of the run reports it.
+	// Ignore a timeout: a remaining ServiceCIDR is terminating, so nothing is allocated from it, and the run reports it as a leftover at the end.
 	_ = wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, 2*CIDRDeletion, true, func(ctx context.Context) (bool, error) {
 		names = slices.DeleteFunc(names, func(name string) bool {
 			_ = cidrs.Delete(ctx, name, metav1.DeleteOptions{}) // the poll retries a failed delete

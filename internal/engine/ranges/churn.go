@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// The bands can be tested without filling a range. Services are created and deleted again, a few at a time, until a
-// server without bands would almost certainly have allocated a value of the lower band.
+// The split of a range into a lower (static) and an upper (dynamic) band can be tested without filling the range. Services are created
+// and deleted again, a few at a time, until a server without bands would almost certainly have allocated a value of the lower band.
 const (
 	// sampleClientCount is how many clients sample cluster IPs, each holding one at a time. Node ports are sampled by one client,
 	// nodePortsPerService at a time, because kube-apiserver rewrites one shared record for each port and concurrent writes would conflict.
@@ -27,12 +27,12 @@ const (
 	nodePortsPerService = 32
 	// maxSampleSize bounds the size of a sample. A /16 whose bands are free needs 5,295 allocations.
 	maxSampleSize = 6000
-	// quickSampleSize is the sample size in a run without slow checks, if other checks can fill a Service CIDR.
+	// quickSampleSize is the sample size in a run without slow checks, where other checks find the exact band boundary by filling a Service CIDR.
 	quickSampleSize = 1000
 	// quickPortSampleSize is the node port sample size in a run without slow checks, if other checks fill the range on dedicated API servers.
 	quickPortSampleSize = 4 * nodePortsPerService
-	// namesPerClient is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted
-	// Service (syncService in pkg/controller/endpoint, v1.37.1). It queues each name only once, so reusing names bounds its backlog.
+	// namesPerClient is how many names each client uses in turn. The Endpoints controller sends a rate-limited request for every deleted Service
+	// (syncService in pkg/controller/endpoint, v1.37.1). The controller queues each name only once, so reusing names bounds its backlog.
 	namesPerClient = 32
 	// maxHeldAddresses limits how many upper-band addresses are requested explicitly beforehand, to test that dynamic allocation skips them.
 	maxHeldAddresses = 64
@@ -164,7 +164,9 @@ func holdUpperAddresses(ctx context.Context, cp *check.ControlPlane, n int) (hel
 // (allocateNextService in pkg/registry/core/service/ipallocator/ipallocator.go, v1.37.1).
 func sampleByCreateAndDelete(ctx context.Context, cp *check.ControlPlane, n, clients int) []netip.Addr {
 	ginkgo.GinkgoHelper()
-	if usesBitmapAndIPAddress(cp) { // use one client: a concurrent create could pick a half-released address (alloc-history-explained tests that race)
+	// Use one client, because a concurrent create could pick an address that is free in the bitmap but still has its
+	// IPAddress object, and be rejected. The requirement alloc-history-explained covers that race.
+	if usesBitmapAndIPAddress(cp) {
 		clients = 1
 	}
 	return createAndDelete(ctx, cp, n, clients, spec.AllocDeleteReleases, func() *corev1.Service { return check.Service(cp.Name("sample"), check.Unserved()) },

@@ -38,7 +38,8 @@ const (
 	LargestFill = 1 << 16
 	// maxQuickFillSize is the size of the largest CIDR that a run without slow checks fills: a /20.
 	maxQuickFillSize = 1 << 12
-	// maxQuickReservedSize is the limit if IPAddress objects can reserve most addresses. A /19 is the smallest CIDR with a capped band offset.
+	// maxQuickReservedSize replaces maxQuickFillSize if IPAddress objects can reserve most addresses. It is a /19,
+	// the smallest CIDR whose lower band is limited by the cap of 256 addresses.
 	maxQuickReservedSize = 1 << 13
 	// maxPlainFillSize is the largest CIDR size that a run without slow checks fills entirely with Services. Larger CIDRs are partly reserved
 	// with IPAddress objects. It is a /23, so that the fill includes addresses that end in .0 and .255.

@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Numbers are the documented sizes and bounds of a Service CIDR. They are literals, not computed, so that a fill tests the formula.
+// Numbers are the documented sizes and bounds of a Service CIDR. They are literals, so that they do not depend on this suite's own band formula.
 type Numbers struct {
 	CIDR string
 	// Usable is the number of usable addresses. Lower is the size of the lower band, which is 0 if there are no bands.
@@ -24,7 +24,7 @@ type Numbers struct {
 	OfSize, OfLast, OfBands []spec.ID
 }
 
-// These timeouts let a slow server finish a fill.
+// These timeouts let a slow server allocate every address of a Service CIDR.
 const (
 	// FillTimeout is enough for 4094 creates at 5 per second.
 	FillTimeout = 15 * time.Minute
@@ -32,7 +32,7 @@ const (
 	SlowFillTimeout = 30 * time.Minute
 )
 
-// DeepensFormula marks a check that only adds a data point for the offset formula. The checks of the /27, /23 and /19 suffice for a verdict.
+// DeepensFormula lets a run skip a check that only tests the band offset formula on one more CIDR size. The /27, /23 and /19 suffice for a verdict.
 var DeepensFormula = check.Deepens(spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum, spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize,
 	spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused)
 
@@ -60,7 +60,8 @@ func (n Numbers) Filling() check.Option {
 	stated := slices.Compact(slices.Sorted(slices.Values(slices.Concat(n.sizeRequirements(), n.OfLast, n.OfBands))))
 	Filled := combineOptions(bandedFillOptions, check.OnServiceCIDR(n.CIDR), check.Also(stated...))
 	switch {
-	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR): // this slow check only adds evidence: its band sizes follow from the offset formula and its cap
+	// A run may skip this slow check, because its band sizes follow from the offset formula and its cap, which other checks test.
+	case slices.Contains(check.ServiceCIDRMatrix(check.FillSlow), n.CIDR):
 		return combineOptions(Filled, check.Slow(), check.Needs(spec.SmallServiceCIDR), check.Timeout(SlowFillTimeout), check.Deepens(slices.Concat([]spec.ID{
 			spec.AllocBandOffsetFormula, spec.AllocBandOffsetMaximum, spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper, spec.AllocUnique, spec.AllocExhaustedRefused,
 		}, n.OfSize, n.OfLast)...))

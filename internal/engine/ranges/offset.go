@@ -14,11 +14,12 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// minBandSize is the lower limit in the band offset formulas.
+// minBandSize is the smallest size that the band offset formulas give the lower (static) band.
 const minBandSize = 16
 
-// bandSample bounds the band offset of a range that cannot be filled. Cluster IPs and node ports are given as positions,
-// which count from 0 at the first usable value. The positions of an IPv6 CIDR do not fit an int.
+// bandSample estimates the band offset (the size of the static band) of a range that is too large to fill, from
+// a sample of dynamic allocations. Cluster IPs and node ports are given as positions, which count from 0 at the
+// first usable value. They are floats, because the positions in an IPv6 CIDR do not fit an int.
 type bandSample struct {
 	rangeName string
 	size      float64   // the number of usable values

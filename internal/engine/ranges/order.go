@@ -90,8 +90,8 @@ func (f *Filled) expectLowerBandNext() {
 	}
 }
 
-// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. The second result is true if
-// this holds only if concurrent requests are reordered, which is accepted only if both parts are too large to arise by chance.
+// splitsHighThenLow reports whether all addresses above some boundary were allocated before all those below it. overlapping is true if
+// that holds only after reordering concurrent requests. Such a split counts only if both of its parts are too large to arise by chance.
 func (f *Filled) splitsHighThenLow() (divided, overlapping bool) {
 	all := f.All()
 	order := make([]int, len(all)) // indexes of all, from the highest address to the lowest
@@ -146,7 +146,7 @@ func (f *Filled) expectBandOrder(boundsIDs ...spec.ID) {
 	if overlapping {
 		check.Record(verdict.OverlappingBands, "only concurrent requests got a lower address before the last of the higher ones")
 	}
-	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the order is right, so only the boundary can be wrong
+	if boundsIDs := append(slices.Clone(boundsIDs), spec.AllocBandOffsetFormula); divided { // the high addresses came first, so only the boundary can be wrong
 		check.Deciding(func() { f.expectUpperBandFirst(); f.expectLowerBandNext() }, boundsIDs...)
 		check.Shown(spec.AllocUpperBandFirst, spec.AllocLowerBandAfterUpper) // both order requirements hold, because the boundary assertions above passed
 	} else {

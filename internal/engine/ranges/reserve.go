@@ -33,9 +33,9 @@ const (
 	deletePageSize = 500
 )
 
-// usesBitmapAndIPAddress reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their IPAddress. It
-// rejects the Service if that object exists (pkg/registry/core/service/ipallocator/cidrallocator.go, v1.33.4, lines 366-373).
-// Probing for this would leak an address in the bitmap.
+// usesBitmapAndIPAddress reports whether kube-apiserver of this release draws addresses from a bitmap, and then creates their
+// IPAddress. That release rejects the Service if the IPAddress already exists (pkg/registry/core/service/ipallocator/cidrallocator.go,
+// v1.33.4, lines 366-373). The version decides, because probing for this behavior would leak an address in the bitmap.
 func usesBitmapAndIPAddress(cp *check.ControlPlane) bool { return cp.KnownVersion(">=1.33 <1.34") }
 
 // canReserve tests, with one address, whether an IPAddress object keeps Services from getting that address. If not, the caller
@@ -82,7 +82,7 @@ func (f *Filled) reserveMostOfUpperBand(ctx context.Context, cp *check.ControlPl
 			inside = append(inside, addr)
 		}
 	}
-	if !cp.Discardable() { // a discardable server is replaced, which is faster than deleting the reservations
+	if !cp.Discardable() { // no cleanup is needed on a server that is emptied or replaced after the check
 		ginkgo.DeferCleanup(func(ctx ginkgo.SpecContext) { deleteReservations(ctx, cp, len(f.reservedAddrs)) }, ginkgo.NodeTimeout(SlowFillTimeout))
 	}
 	check.Must(f.reserve(ctx, cp, inside))

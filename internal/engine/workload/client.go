@@ -32,7 +32,7 @@ type ownedService struct {
 	name        string
 	state       *state
 	isGone      bool     // whether the Service does not exist
-	heldValues  []string // its cluster IPs or node ports, as register names
+	heldValues  []string // its cluster IPs or node ports, as the history names them
 	createdAt   time.Duration
 	lostRequest *lostRequest // the last request, if its outcome is unknown
 }
@@ -99,9 +99,9 @@ func (c *client) sendRandomRequest(ctx context.Context) {
 	switch now := c.now(); {
 	case c.wasDown(now, now):
 		// Clients only read while a server restarts. kube-apiserver then compares all addresses and node ports with its Services,
-		// and exits after a minute if concurrent creates disturb that. If it sees a Service before its IPAddress, re-creating the
-		// IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries to write the
-		// node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
+		// and exits after a minute if concurrent creates keep that repair from finishing. If it sees a Service before its IPAddress,
+		// re-creating the IPAddress fails and is not retried (ipallocator/controller/repairip.go, v1.37.1, lines 230-263). It tries
+		// to write the node ports only four times within half a second (portallocator/controller/repair.go, lines 99-107).
 		c.startedRequestCount.Add(-1)
 		c.readRecentService(ctx)
 	case roll < 2:
@@ -149,7 +149,7 @@ func (c *client) nextState(own *ownedService) *state {
 	return own.state.nextStates[c.random.IntN(len(own.state.nextStates))]
 }
 
-// pickValueToRequest picks the IP or node port to request in an update to state f, or "". Replacing a value always needs an explicit request.
+// pickValueToRequest picks the IP or node port to request in an update to state f, or "". An update that replaces an IP or port always names the new one.
 func (c *client) pickValueToRequest(own *ownedService, f *state) string {
 	p := f.requestablePool(own.heldValues)
 	if p != nil && len(f.poolsGained(own.heldValues)) == 0 {
@@ -169,7 +169,8 @@ func newService(name, specification string) string {
 
 func specPatch(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`, specification) }
 
-// effectsOfWrite returns the effects of a create or update to state f, and applies them to the client's view of the Service.
+// effectsOfWrite returns what a create or update to state f allocated and released, for the history. It also
+// applies the change to the client's view of the Service.
 func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *ownedService, f *state, requestedValue string) []history.Effect {
 	gains := f.poolsGained(own.heldValues)
 	switch {
@@ -277,6 +278,7 @@ func (c *client) delete(ctx context.Context, own *ownedService) {
 	c.services = slices.DeleteFunc(c.services, func(x *ownedService) bool { return x == own })
 }
 
+// deletionEffects returns the history entries for a successful delete: the Service is gone, and its IPs or node ports are free.
 func (c *client) deletionEffects(own *ownedService) []history.Effect {
 	effects := []history.Effect{history.Turn(serviceRegister(own.name), c.registerValue(own), history.Free)}
 	for _, r := range own.heldValues {
@@ -393,7 +395,7 @@ func (c *client) removeCIDR(ctx context.Context) {
 	c.addedCIDRName = ""
 }
 
-// cleanUp resolves the lost requests, and deletes the client's Services.
+// cleanUp finds out whether the unanswered requests took effect, and deletes the client's Services.
 func (c *client) cleanUp(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	for _, own := range slices.Clone(c.services) {

@@ -26,10 +26,10 @@ type ipAddressEvent struct {
 	ip   *networkingv1.IPAddress
 }
 
-// only the first server is ever restarted, so watch through the last one
+// watchIPAddresses starts recording the watch events of IPAddress objects. It uses the last server, because only the first is ever restarted.
 func (s *Run) watchIPAddresses(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	last := s.servers[len(s.servers)-1] // this server is never restarted
+	last := s.servers[len(s.servers)-1]
 	if !last.Has(spec.ServiceCIDRAPI) {
 		return
 	}

@@ -49,8 +49,8 @@ func RecordWithRestart(ctx context.Context, workload func(*check.ControlPlane) *
 	return s
 }
 
-// Run holds the recorded history of a workload. Only the client that created a Service changes it, but all clients read it. A
-// rejected request never holds a value, even briefly, so every conflict is with an accepted request.
+// Run holds the recorded history of a workload. Only the client that created a Service changes it, but all clients read it. The requests
+// are designed so that a rejected one never holds an IP or node port, even briefly. So every conflict must be with an accepted request.
 type Run struct {
 	*Workload
 	servers         []*check.ControlPlane
@@ -67,8 +67,8 @@ type Run struct {
 	history             history.History
 	serviceNames        []string   // the names of all Services created so far
 	outages             []timeSpan // when the first server was down
-	// minAgeForUpdate is how old a Service must be before an update gives it an address. kube-apiserver may take the
-	// address away from a Service that was created in the same second, which AllocUpgradeSecondaryUnique covers.
+	// minAgeForUpdate is how old a Service must be before an update gives it an address. The delay avoids a bug that the requirement
+	// AllocUpgradeSecondaryUnique covers: kube-apiserver may take the address away from a Service that was created in the same second.
 	minAgeForUpdate    time.Duration
 	watchesIPAddresses bool             // whether the server has IPAddress objects
 	ipAddressEvents    []ipAddressEvent // the watch events of the IPAddress objects
@@ -115,7 +115,7 @@ func (s *Run) now() time.Duration {
 	}
 }
 
-// execute runs the clients, and calls halfwayAction halfway through. Then it deletes all Services and requests every value, to find leaks.
+// execute runs the clients, and calls halfwayAction halfway through. Then it deletes all Services and requests every IP or node port, to find leaks.
 func (s *Run) execute(ctx context.Context, halfwayAction func()) {
 	ginkgo.GinkgoHelper()
 	clients := make([]*client, clientCount)
@@ -205,6 +205,7 @@ func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	}
 }
 
+// serviceRegister returns the key under which the history tracks a Service. In linearizability testing, such a tracked variable is a register.
 func serviceRegister(name string) string { return serviceRegisterPrefix + name }
 
 const serviceRegisterPrefix = "Service "
@@ -212,12 +213,12 @@ const serviceRegisterPrefix = "Service "
 // holderSeparator joins the Services that hold one value at the same time, or the values that one Service holds.
 const holderSeparator = " and "
 
-// impossibleEffect returns an effect that makes the history non-linearizable. It records a response that is wrong in any order.
+// impossibleEffect returns an effect that makes the history non-linearizable. Use it for a response that is wrong in any order of the requests.
 func impossibleEffect(register string) history.Effect {
 	return history.See(register, "an impossible state")
 }
 
-// registerValueFor returns the value of the register of a Service that holds these addresses or node ports.
+// registerValueFor returns the value that the history records for a Service that holds these addresses or node ports.
 func (s *Run) registerValueFor(heldValues []string) string {
 	if len(heldValues) == 0 {
 		return s.noValuesDescription

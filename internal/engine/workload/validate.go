@@ -20,13 +20,15 @@ import (
 func (s *Run) Validate(ctx context.Context, id spec.ID) {
 	ginkgo.GinkgoHelper()
 	for _, ip := range s.recreatedAddresses(ctx) {
-		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip}) // exempt this address from the linearizability test; another requirement tests that it stays free
+		// Let the linearizability test accept this address as allocated at any time. Another requirement tests that a released address stays free.
+		s.history.Clouds = append(s.history.Clouds, history.Cloud{Register: ip})
 	}
 	check.Record("responses", "%s", s.summarizeResponses())
 	check.Record("history", "%d requests from %d clients in %.1f s (%.0f per second)", len(s.history.Operations), clientCount, s.duration.Seconds(), float64(s.sentCount)/s.duration.Seconds())
 	began := time.Now()
 	s.validateBands()
-	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) { // the second test, on the whole history, runs only if the first passes, or it would repeat the failure
+	// Test the whole history only if the filtered history passes. Otherwise the same failure would be reported twice.
+	if s.expectLinearizable(s.withoutReadsDuringRelease(), id) {
 		s.expectLinearizable(&s.history, spec.AllocUpdateFreesWhenStored)
 	}
 	check.Record("linearizability check time", "%.1f s", time.Since(began).Seconds())
@@ -82,7 +84,7 @@ func bugKindOf(u *history.Unexplained) string {
 
 // withoutReadsDuringRelease returns the history without the reads of an address or node port that overlap an update that releases it.
 func (s *Run) withoutReadsDuringRelease() *history.History {
-	updates := map[string][]timeSpan{} // keyed by register and holder
+	updates := map[string][]timeSpan{} // keyed by the IP or node port, and the Service that held it
 	key := func(register, holder string) string { return register + " of " + holder }
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]

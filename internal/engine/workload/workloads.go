@@ -40,7 +40,7 @@ type valuePool struct {
 
 // state is one configuration of a Service, such as single-stack or ExternalName.
 type state struct {
-	pools       []*valuePool // the pool from which a Service without a cluster IP or node port may request one
+	pools       []*valuePool // a Service in this state holds one value from each of these pools
 	requestable *valuePool   // the pool from which a Service that holds no values yet may request one
 	nextStates  []*state     // the states that the Service can change to
 	// weight is the relative share of creates that use this state.
@@ -216,7 +216,7 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	return p
 }
 
-// portRegisterPrefix starts the register name of a node port.
+// portRegisterPrefix starts the key under which the history tracks a node port, as in "node port 30080".
 const portRegisterPrefix = "node port "
 
 // NodePorts returns a workload whose Services gain, change and lose a node port.
@@ -250,7 +250,7 @@ func NodePorts(cp *check.ControlPlane) *Workload {
 	}}
 }
 
-// initialRegisters returns the registers that existing Services hold before the workload starts.
+// initialRegisters returns the cluster IPs or node ports that existing Services hold before the workload starts, as the history's initial state.
 func (p *Workload) initialRegisters(ctx context.Context, cp *check.ControlPlane) map[string]string {
 	ginkgo.GinkgoHelper()
 	held := map[string]string{}

@@ -16,12 +16,12 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// nearlyFullFreeCount is how many values stay free in a nearly full upper band. With so few, a server that ignores the bands usually picks
-// from the lower band. Yet a server that is slow to notice releases still finds a free value.
+// nearlyFullFreeCount is how many values stay free when the upper (dynamic) band of a range is nearly full. With so few, a server that ignores the
+// bands usually picks from the lower (static) band. Yet a server that is slow to notice releases still finds a free value.
 const nearlyFullFreeCount = 6
 
-// Bands returns the body of a check that fills and empties a small range. At each fill level, it makes the server allocate dynamically
-// with every type of request. It needs exclusive use of the control plane.
+// Bands returns the body of a check that fills and empties a small Service CIDR or node port range. At each fill level, every type of dynamic request
+// must get a value from the upper band, or from the lower (static) band only if the upper is full. The check needs exclusive use of the control plane.
 func Bands(which plan.Pool) check.Body {
 	return func(ctx context.Context, cp *check.ControlPlane) {
 		p := newPool(ctx, cp, which)
@@ -80,7 +80,7 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 	return p
 }
 
-// occupy creates a Service for each value. A value that the server refuses has leaked, and so is unavailable anyway.
+// occupy creates a Service that holds each given cluster IP or node port. If the server refuses one, it has leaked, and so is unavailable anyway.
 func (p *pool) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
 		if p.holders[v] != "" {
@@ -125,7 +125,7 @@ func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, 
 	}, id)
 }
 
-// awaitReleases waits until the simplest request gets a value of the band, which shows that the server has noticed the latest releases.
+// awaitReleases waits until a dynamic allocation gets an IP or port from the given band, which shows that the server has noticed the latest releases.
 func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 	limit := check.Bounded(ranges.ReuseLag)
 	if p.cp.Simulated() {
@@ -147,8 +147,8 @@ func (p *pool) allocateOnce(ctx context.Context, requestCase plan.Case) (check.R
 	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
 }
 
-// testAllocation tests one kind of request, and reports whether to continue with the others. A wrong result counts only if explicit
-// requests show that the band has room, and if the wrong result recurs once the server has caught up.
+// testAllocation tests one kind of dynamic allocation, and reports whether to continue with the other kinds. If a value from the band is expected, a
+// wrong result counts only if explicit requests show that the band has room, and if it recurs after the server has had time to notice releases.
 func (p *pool) testAllocation(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {

@@ -96,7 +96,7 @@ func (t *trial) requirementsForRejection(c plan.Case, request plan.Request, old 
 		return rule
 	}
 	switch {
-	case citesField(a, "spec.externalIPs"): // the server rejected the external IPs, which the change sets only as a means to test another rule
+	case citesField(a, "spec.externalIPs"): // the rejection is about the external IPs, not about the rule that this change tests
 		return ids(spec.APIExternalIPsValues)
 	case len(a.Fields()) == 0 && !isAllocationError(a): // the server did not understand the verb or patch type
 		return w.Verb
@@ -120,7 +120,7 @@ func requirementsForExistence(c plan.Case) []spec.ID {
 	return ids(spec.APIDeleteRemoves)
 }
 
-// requirementsForConflict returns the requirements that are broken if the competitor gets v although another Service holds it.
+// requirementsForConflict returns the requirements that are broken if the competing Service gets the IP or port v although another Service holds it.
 func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.ID {
 	switch {
 	case v.IP.IsValid():
@@ -132,7 +132,7 @@ func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.
 }
 
 // requirementsForDuplicate returns the result of requirementsForConflict, followed by the requirements of the likely cause of the duplicate.
-// The conflict requirements come first, so that the report lists the failure under the behavior "conflicts".
+// The conflict requirements come first, because the report files a failure by its first requirement, and this one belongs under "conflicts".
 func (t *trial) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
 	breaks := requirementsForConflict(v, competitor)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
@@ -172,8 +172,8 @@ func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 	return ids(spec.APINodePortRefusedWhole, spec.AllocNodePortRefusedUpdateLeaksNothing, spec.APIUpdateRefusedWhole)
 }
 
-// requirementsForLeak returns the requirements that are broken if a value is refused although no Service holds it. If one of them belongs to
-// the behavior "conflicts" in the report, it comes first. The requirement of the changed field follows.
+// requirementsForLeak returns the requirements that are broken if an IP or port is refused although no Service holds it. The report files a failure
+// by its first requirement, so one that it lists under "conflicts" comes first. The requirement of the changed field follows.
 func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {
@@ -184,7 +184,7 @@ func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Servic
 	case c.Verb == plan.DeleteCollection:
 		return append(breaks, requirementsForExistence(c)...)
 	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
-		// Blame the finalizer requirement first. If a single change had leaked the value, shrinking would have reduced the case to that change.
+		// Only several changes together leak the value, or shrinking would have left a single change. So blame the removal of the finalizer first.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)
 	case c.Change.Includes(plan.RemoveFinalizer) && after == nil:
 		return append(breaks, spec.AllocFinalizerKeeps, spec.APINodePortOwner)

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// historyStepCount is the length of a random history, which gives each of its Services about ten writes.
+	// historyStepCount is the number of writes in one random sequence, which gives each of its three Services about ten writes.
 	historyStepCount = 30
-	// maxFailedHistories is how many histories may end in a known deviation or a failed SHOULD. Each such history may leak an IP or port.
+	// maxFailedHistories is how many random write sequences may end in a known deviation or a failed SHOULD. Each of them may leak an IP or port.
 	maxFailedHistories = 50
 )
 
-// Exploring returns the arguments of check.It for a check that sends random histories for the duration of --explore.
+// Exploring returns the arguments of check.It for a check that sends random sequences of Service writes for the duration of --explore.
 func Exploring(dualStack bool) []any {
 	return append(claimOptions(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(changeRequirements...), explore)
 }
@@ -56,11 +56,11 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-// triggersByViolation maps the key of each violation to the changes shared by every step that caused the violation. Later histories avoid
-// those changes, so that one bug neither ends every history nor leaks a whole range.
+// triggersByViolation maps the key of each violation to the Service changes shared by every write that caused the violation. Later random write
+// sequences avoid those changes, so that one bug neither ends every sequence nor leaks a whole range.
 type triggersByViolation map[string][]*plan.Change
 
-// add records the violations of a failed history. For each violation, it narrows the suspected changes to those that the history's last step includes.
+// add records the violations of a failed write sequence. For each, it narrows the suspected changes to those that the sequence's last write includes.
 func (all triggersByViolation) add(failed *trial) {
 	var parts []*plan.Change
 	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {

@@ -63,7 +63,7 @@ func (h *history) simplerVariants() (variants []experiment) {
 	return variants
 }
 
-// historyState tracks the Services of a history, and the values that they have released.
+// historyState tracks the Services of a sequence of writes, and the cluster IPs and node ports that they have released.
 type historyState struct {
 	*trial
 	services       [plan.HistoryServices]*corev1.Service
@@ -149,7 +149,7 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 	return after, true
 }
 
-// chooseRequestedValues chooses the values that an update requests, and reports whether the documentation defines the update's result.
+// chooseRequestedValues chooses the IPs and ports that an update requests, and reports whether the documentation defines the update's result.
 func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Value) bool {
 	c, stored := &s.cases[0], s.env.Stored
 	if c.Change.Invalid || c.Change == plan.Deletion {
@@ -176,8 +176,8 @@ func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Val
 	return valid
 }
 
-// preferValues makes the step request the last of the preferred values, if there are any. That applies to one cluster IP of each family, and to
-// the first new node port. If the step asks for a node port that is in use (plan.Taken), it gets the port of others[taken].
+// preferValues makes the step request the last of the preferred IPs and ports, if any, instead of fresh ones. This applies to one cluster IP of each
+// family, and to the first new node port. If the step asks for a node port that is in use (plan.Taken), it gets the port of others[taken].
 func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
 	s.env.IP = func(purpose string, family corev1.IPFamily) string {

@@ -16,7 +16,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// releaseLag is how long a released value may still be refused.
+// releaseLag is how long the API server may still refuse a cluster IP or node port after its release.
 const releaseLag = 2 * time.Second
 
 func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Service) {
@@ -63,7 +63,7 @@ type competingRequest struct {
 	resemblance plan.Resemblance
 }
 
-// competingRequestsFor returns the requests to send for v: every kind if the case sets EveryRival, or else one create chosen by Case.Turn.
+// competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else one create, in rotation.
 func (t *trial) competingRequestsFor(v writes.Value) (all []competingRequest) {
 	c := t.cases[0]
 	for _, requestCase := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {

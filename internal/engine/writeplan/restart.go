@@ -9,7 +9,7 @@ import (
 )
 
 // AcrossRestart is the body of a check that restarts the API server, which then rebuilds its record of allocations. Every kind of
-// Service must still hold its values, and every range must still allocate from its upper band first.
+// Service must still hold its cluster IPs and node ports, and every range must still allocate from its upper (dynamic) band first.
 func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	r := newRunner(cp)
 	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}

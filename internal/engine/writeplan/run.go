@@ -1,4 +1,4 @@
-// Package writeplan sends the cases and random histories of package plan, and shrinks their failures. Start at the function Of. Package check
+// Package writeplan sends the planned and random Service writes of package plan, and shrinks their failures. Start at the function Of. Package check
 // verifies each response. This package also tests that a cluster IP or node port is refused while a Service holds it, and granted after its release.
 package writeplan
 
@@ -15,14 +15,14 @@ import (
 // Timeout is the time limit of a check that sends hundreds of cases to a slow server.
 const Timeout = 10 * time.Minute
 
-// Of returns the check.It arguments for a check that runs the cases. The check applies if the features of the first case are claimed.
+// Of returns the check.It arguments for a check that sends the given writes. It runs only if the implementation claims the first case's features.
 func Of(cases ...plan.Case) []any {
 	return append(claimOptions(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
 }
 
 // Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the dual-stack or the single-stack cases.
 func Changes(dualStack bool, kinds ...*plan.Kind) []any {
-	// With --slow, each change is persisted alone and with every verb, except on a simulated server.
+	// With --slow, each change is also sent on its own as a real write with every verb, except to a simulated server.
 	cases := func(cp *check.ControlPlane, k *plan.Kind) []plan.Case {
 		slow := check.SlowAsked() && !cp.Simulated()
 		return plan.WithComposed(k, withoutFirstSlice(plan.Cases(k, slow)), slow)
@@ -36,7 +36,7 @@ func InvalidChanges(dualStack bool) []any {
 	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(plan.Validations()...))
 }
 
-// FirstSlice is like Of, for the cases that a run sends first. Changes and InvalidChanges leave them out.
+// FirstSlice is like Of, for a short sample of the cases that has each change once and runs early. Changes and InvalidChanges leave these cases out.
 func FirstSlice(dualStack, invalid bool) []any {
 	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case {
 		return slices.DeleteFunc(slices.Clone(plan.FirstSlice()), func(c plan.Case) bool { return c.Kind != k || c.Change.Invalid != invalid })
@@ -90,8 +90,8 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
 		} else if t := r.runTrial(ctx, b, false); len(t.newViolations)+len(t.repeatedViolations) > 0 {
-			// A bug is reported with the first case that shows it. To keep baselines stable, that case must not depend on how changes were
-			// combined. So the lead change runs alone now, and the composed write runs again after all single writes.
+			// This write combines several changes. A bug is reported with the first case that shows it, and for stable baselines that case must not depend
+			// on the combination. So the write's main change (Lead) runs alone now, and the combined write runs again after all single writes.
 			single, composed := b[0].Unpacked()
 			r.runBatch(ctx, batch{single})
 			failed = append(failed, composed)
@@ -105,7 +105,7 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	check.Record("writes", "%d cases, with %d requests by rivals", len(cases), r.competingRequestCount)
 }
 
-// runner holds what the trials of one check share.
+// runner holds the state that all the writes of one check share.
 type runner struct {
 	cp *check.ControlPlane
 	*spareValueSource

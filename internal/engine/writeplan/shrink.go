@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/recap"
 )
 
-// experiment is a sequence of writes that can be repeated on new Services: a batch of the plan, or a random history.
+// experiment is a sequence of writes that can be repeated on new Services: either a batch of planned cases, or a random sequence.
 type experiment interface {
 	run(ctx context.Context, t *trial)
 	// simplerVariants returns the variants to try if the experiment fails, starting with those that remove the most.
@@ -57,7 +57,7 @@ func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
 	return len(r.reportedKeys) > before
 }
 
-// runSubsets reruns a composed case with each of its changes left out in turn, in case a second bug has the same symptom as the one
+// runSubsets reruns a write that combines several changes with each change left out in turn, in case a second bug has the same symptom as the bug
 // that shrinking found. It runs each subset only once, and skips single changes, which the plan already covers.
 func (r *runner) runSubsets(ctx context.Context, c plan.Case) {
 	for _, subset := range c.Simpler() {
@@ -75,7 +75,7 @@ const (
 	maxShrinkTime     = 90 * time.Second
 )
 
-// shrink reports the new violations of a trial, each with the simplest experiment that shows it. It returns the simplest trial that
+// shrink reports the new violations of run t, each with the simplest sequence of writes that shows it. It returns the simplest run that
 // showed a bug, whether new or not, or nil.
 func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 	left, deadline := maxShrinkVariants, time.Now().Add(maxShrinkTime)
@@ -88,8 +88,8 @@ func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 	})
 }
 
-// shrinkWhile implements shrink, and calls mayTry before each variant. Unlike shrink.Minimize, it backtracks, because one
-// trial can show several bugs.
+// shrinkWhile reruns simpler variants of the failed run t, recursively, for as long as mayTry returns true. Unlike shrink.Minimize, it backtracks,
+// because one run can show several bugs.
 func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) (simplest *trial) {
 	if len(t.newViolations) > 0 {
 		for _, variant := range t.experiment.simplerVariants() {
@@ -119,8 +119,8 @@ func (t *trial) dropReportedViolations() {
 	})
 }
 
-// dropViolationsExplainedBy drops the violations of t that the simpler trial also showed, even under another requirement. A violated SHOULD
-// in the simpler trial never causes a violated MUST to be dropped.
+// dropViolationsExplainedBy drops the violations of t that a run with simpler writes also showed, even under another requirement. A violated SHOULD
+// in the simpler run never causes a violated MUST to be dropped.
 func (t *trial) dropViolationsExplainedBy(simpler *trial) {
 	t.dropReportedViolations()
 	before := len(t.newViolations)
@@ -139,14 +139,14 @@ func highestRequirementLevel(v check.Violation) (highest int) {
 	return highest
 }
 
-// requiredRejections is how often a valid request must be rejected, with fresh values each time, to count as a bug. Another Service may
-// briefly hold a value. If that affects 1% of a thousand cases, the chance of six rejections in a row is below check.FalseAlarm.
+// requiredRejections is how often a valid request must be rejected, with fresh IPs and ports each time, to count as a bug, because another Service
+// may briefly hold one. If that affects 1% of a thousand cases, the chance of six rejections in a row is below check.FalseAlarm.
 const requiredRejections = 6
 
-// confirmAndReport reports the violations of a trial: a rejection only if it repeats, and any other violation at once.
+// confirmAndReport reports the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.
 func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 	runs := requiredRejections
-	if t.cases[0].Static { // rerun less often: lower-band values are scarce, and no other check can be holding them
+	if t.cases[0].Static { // rerun less often: this case uses the scarce IPs and ports of the static band, which no other check can be holding
 		runs = 2
 	}
 	for run, pending := 1, t.newViolations; ; run++ {

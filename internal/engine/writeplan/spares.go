@@ -14,16 +14,16 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper bands, because a server that leaks
-// them would soon exhaust the small part of a lower band that this worker process may use.
+// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper (dynamic) band of each range. This worker
+// process may use only a small part of the lower (static) band, which a server that leaks values would soon exhaust.
 type spareValueSource struct {
 	cp *check.ControlPlane
 	// valuesToAvoid holds the values that were in use at the last listing of Services, and the values drawn since then.
 	valuesToAvoid map[writes.Value]bool
 	// sharedPort is the node port for the cases in which TCP and UDP share one. It is reserved, because kube-apiserver releases such a port twice
-	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go), and would take it from a Service that got it in between.
+	// (releaseAllocatedResources in pkg/registry/core/service/storage/alloc.go). The second release would free it even if another Service had it by then.
 	sharedPort int32
-	// skipRefusedPorts is set once a rejection has to be confirmed. The server may have leaked ports, which no list of Services shows.
+	// skipRefusedPorts makes drawPort test each port first. It is set after a suspicious rejection, because no list of Services shows leaked ports.
 	skipRefusedPorts bool
 }
 
@@ -62,7 +62,7 @@ func (s *spareValueSource) env(ctx context.Context, static bool) *plan.Env {
 	return e
 }
 
-// envRequesting returns an Env in which the cases of plan.WaysToRequest request v.
+// envRequesting returns a plan.Env that supplies v as the cluster IP or node port to request, for the cases of plan.WaysToRequest.
 func (s *spareValueSource) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 	e := s.env(ctx, false)
 	spare := e.Port

@@ -20,35 +20,35 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// trial is one run of an experiment on new Services.
+// trial is one run of a sequence of writes on new Services, with the violations that the run found.
 type trial struct {
 	*runner
 	experiment experiment
 	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test which are still allocated.
 	cases []plan.Case
-	// isThorough makes the trial wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
+	// isThorough makes the run wait for a release, and distinguish a cluster IP that was never released from one that was allocated again.
 	isThorough bool
 	restarted  bool // whether the API server has restarted since the owner was created
 
 	env             *plan.Env
 	manifest        *corev1.Service
-	createdServices []*corev1.Service // the Services to delete after the trial
-	// requestedValues are the values that writes have asked for, but that must be free afterward.
+	createdServices []*corev1.Service // the Services to delete after the run
+	// requestedValues are the IPs and ports that must be free afterward although a write asked for them, for example because the write was rejected.
 	requestedValues []writes.Value
 	// contestedValue is the value of another Service that a case with plan.ValueInUse requests.
 	contestedValue *writes.Value
 	// addressUIDs maps each cluster IP to the UID that its IPAddress object had before the write.
 	addressUIDs map[writes.Value]types.UID
 
-	// These hold the trial's violations, split by whether the check has already reported them.
+	// These hold the run's violations, split by whether the check has already reported them.
 	newViolations, repeatedViolations []check.Violation
 	// keysNeedingRepeat holds the keys of the violations that are reported only if they occur again in a rerun.
 	keysNeedingRepeat map[string]bool
-	// hasExplainedViolation is set if a violation was dropped because a simpler trial had the same symptom.
+	// hasExplainedViolation is set if a violation was dropped because a run with simpler writes had the same symptom.
 	hasExplainedViolation bool
 }
 
-// begin prepares for writes to one Service, with new spare values.
+// begin prepares for writes to one Service, with a new supply of free cluster IPs and node ports for them to request.
 func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
 	t.cases, t.isThorough, t.env = cases, t.isThorough || cases[0].Static, t.spareValueSource.env(ctx, cases[0].Static)
 }
@@ -80,8 +80,8 @@ func (t *trial) runCases(ctx context.Context) {
 	}
 	t.recordAddressUIDs(ctx)
 	for _, c := range t.cases {
-		// A patch or an apply is merged with the stored Service, so it may not express a composed change. A change that has lost
-		// a part during shrinking may even be invalid with every verb.
+		// A patch or an apply is merged with the stored Service, so it may be unable to express several changes at once; fall back to an update.
+		// If shrinking has removed one of the changes, the rest may be invalid with every verb.
 		if c.Change.Composed() && t.validWrite(c) == nil {
 			c.Verb = plan.Update
 			if t.validWrite(c) == nil {
@@ -107,7 +107,7 @@ func (t *trial) recordAddressUIDs(ctx context.Context) {
 	}
 }
 
-// validWrite returns the write that c requests, ignoring its obstacle. It returns nil if a server is allowed to reject that write.
+// validWrite returns the write that c requests, without the obstacle (such as a dry run) that keeps it unstored. It is nil if a server may reject it.
 func (t *trial) validWrite(c plan.Case) *writes.Write {
 	c.Obstacle = plan.None
 	request, err := c.Request(t.manifest, t.env)
@@ -239,7 +239,7 @@ func mayGetInternalError(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
-// recreateOwner replaces an owner that a wrongly accepted write has changed, so that one bug does not hide the rest of a batch.
+// recreateOwner replaces the Service under test after a wrongly accepted write has changed it, so that one bug does not hide the remaining cases.
 func (t *trial) recreateOwner(ctx context.Context) bool {
 	if len(t.cases) == 1 {
 		return false
@@ -263,7 +263,7 @@ func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []w
 	return values
 }
 
-// read returns the owner Service after the writes, or nil after an expected deletion. ok is false if the owner wrongly exists or is missing.
+// read returns the Service under test after the writes, or nil after an expected deletion. ok is false if it wrongly exists or is missing.
 func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
 	if c.Verb == plan.StatusPatch && a.Service != nil { // no document promises that a status patch removes a finalizer, so try a normal patch

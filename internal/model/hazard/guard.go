@@ -101,7 +101,7 @@ const admissionWebhookReason = "admission may change its loadBalancerClass"
 
 var clearsClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
-// inspectWrite returns why a write may be unsafe, or "". If a dry run can settle that, it also returns an empty object for the response.
+// inspectWrite returns why a write may be unsafe, or "". If a dry run can decide, it also returns an empty object to decode that response into.
 func (g *Guard) inspectWrite(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
 	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
 	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {

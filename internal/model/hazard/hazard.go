@@ -27,7 +27,7 @@ const (
 
 const loadBalancerHazard = "a Service that provisions a load balancer"
 
-// LoadBalancer is the reason for which a Guard blocks a write that a load balancer provider would act on.
+// LoadBalancer is the reason that a Guard gives when it blocks a write that a load balancer provider would act on.
 const LoadBalancer = "it stores " + loadBalancerHazard
 
 // reservedRanges are the IP ranges set aside for documentation and benchmarks (RFC 5737, RFC 3849, RFC 2544).

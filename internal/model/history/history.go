@@ -77,7 +77,7 @@ func (o *Operation) effectOn(register string) *Effect {
 	return nil
 }
 
-// Cloud records uncertainty about a register. After a request with an unknown outcome, the register may be allocated at any time after From.
+// Cloud marks a register (an IP or port) that a request with an unknown outcome may have allocated. It may be held at any time after From.
 type Cloud struct {
 	Register string
 	From     time.Duration
@@ -89,11 +89,11 @@ type History struct {
 	Initially  map[string]string
 	Operations []Operation
 	Clouds     []Cloud
-	// Lag is how long after its release a register may still be listed in Operation.Held.
+	// Lag is how long after the release of an IP or port the server may still treat it as in use when it reports a full range (Operation.Held).
 	Lag time.Duration
 }
 
-// Unexplained is the shortest non-linearizable part of a history that the search found.
+// Unexplained is the shortest part of a history that the search found for which no order of the requests explains every response.
 type Unexplained struct {
 	// Register is the affected register, and Last the operation with the impossible response. Operations is sorted by start time.
 	Register   string
@@ -199,7 +199,7 @@ func (h *History) mayBeHeld(holdIntervals []holdInterval, o *Operation) bool {
 	return slices.ContainsFunc(holdIntervals, func(t holdInterval) bool { return t.from <= o.End && t.to >= o.Begin-h.Lag })
 }
 
-// maxUnseenLeaks is how many addresses or ports a server may leak at the same time, and later repair, without any client noticing.
+// maxUnseenLeaks is how many IPs or ports a server may have leaked at once, and repair later, unnoticed. That many may wrongly appear to be free.
 const maxUnseenLeaks = 2
 
 // EarlyFallback returns an operation that was given a lower-band IP or port although the upper band had free ones, and lists those free values.

@@ -63,8 +63,8 @@ func (s *registerSearch) registerModel() porcupine.Model {
 	}
 }
 
-// firstViolation describes the earliest violation in operations. If that is a read that revealed a duplicate allocation before the allocation's
-// response arrived, it reports the allocation instead, so that the kind of failure does not depend on which response was faster.
+// firstViolation describes the earliest impossible response in operations. A read may reveal a duplicate allocation before the allocating request
+// returns. In that case it describes the allocation instead, so that the kind of failure does not depend on which response was faster.
 func (s *registerSearch) firstViolation(operations []Operation) *Unexplained {
 	first := s.shortestViolation(operations)
 	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.effectOn(s.register).changesValue() })
@@ -106,8 +106,8 @@ func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained 
 	}
 }
 
-// smallerHistories returns copies of operations, each without a part whose removal cannot create a violation: either one operation that changes
-// nothing, or all operations of one holder together with the rejections that it may have caused.
+// smallerHistories returns shorter copies of operations, for shrinking. Each lacks a part whose removal cannot create a new violation: either one
+// operation that changes nothing, or all operations of one Service that held the register, together with the rejections that it may have caused.
 func (s *registerSearch) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !sameOperation(&o, last) && leave(&o, o.effectOn(s.register)) })
@@ -144,7 +144,7 @@ func (s *registerSearch) smallerHistories(operations []Operation, last *Operatio
 	return reductions
 }
 
-// transientHolders returns the holders that took the register when it was free, and never passed it directly to another holder.
+// transientHolders returns the Services that took the register (an IP or port) when it was free, and never passed it directly to another Service.
 func (s *registerSearch) transientHolders(operations []Operation) (transientHolders []string) {
 	others := map[string]bool{Free: true, s.initialValue: true}
 	for i := range operations {

@@ -24,10 +24,10 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Slots is the number of scenarios that one Environment can hold at a time.
+// Slots is the number of scenarios that one Environment can hold at a time. Each gets a slot number, from which its names and ports are derived.
 const Slots = 3000
 
-// Placement writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate placements are independent.
+// Placement writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate instances are independent.
 type Placement struct {
 	env      *Environment
 	scenario Scenario
@@ -45,7 +45,7 @@ type Placement struct {
 	firstIngressIPs map[int]string
 }
 
-// Place prepares a scenario without creating anything. Scenarios that exist at the same time need different slots,
+// Place prepares to apply a scenario, without creating anything yet. Scenarios that exist at the same time need different slot numbers,
 // from which names, default ports and external addresses are derived.
 func (e *Environment) Place(slot int, s Scenario) *Placement {
 	return &Placement{
@@ -74,7 +74,7 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 	return rejected, nil
 }
 
-// LostNodePort reports whether Service id requests a node port that is in inUse but belongs to none of this placement's Services.
+// LostNodePort reports whether Service id requests a node port that a Service outside this scenario has taken. inUse holds all allocated node ports.
 func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 	others := maps.Clone(inUse)
 	for _, svc := range p.storedServices {
@@ -126,7 +126,7 @@ func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error)
 	return !slices.EqualFunc(now.Status.LoadBalancer.Ingress, written.Status.LoadBalancer.Ingress, sameIP), nil
 }
 
-// Remove deletes all the objects that the placement has created.
+// Remove deletes all the objects that have been created for the scenario.
 func (p *Placement) Remove(ctx context.Context) error {
 	_, err := p.moveTo(State{}, func(r Write) error { return p.send(ctx, r) })
 	return err
@@ -169,8 +169,8 @@ func shellComments(events []string) (lines []string) {
 	return lines
 }
 
-// Rehearse walks through s with this placement's object names, ports and addresses, but sends nothing. The three callbacks are called for
-// each API request, for each node change or idle period, and after each state.
+// Rehearse walks through the states of s with the object names, ports and addresses that p uses, but sends nothing. The three callbacks are called
+// for each API request, for each node change or idle period, and after each state.
 func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.freeClusterIPs, twin.firstIngressIPs = maps.Clone(p.nodePorts), p.freeClusterIPs, p.firstIngressIPs
@@ -228,7 +228,8 @@ func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierror
 	if err := removeStaleObjects(p.writtenEndpoints, func(id int) bool { return staleServices[id] || !isMirrored(id) }, do); err != nil {
 		return nil, err
 	}
-	// Delete Services before slices by default: for each UDP endpoint that a live Service loses, older kube-proxies run conntrack once per address.
+	// Delete Services before slices by default. The other order is slow: for each UDP endpoint that a live Service loses, older kube-proxies run
+	// conntrack once per address.
 	removals := []func() error{
 		func() error {
 			return removeStaleObjects(p.writtenServices, func(id int) bool { return staleServices[id] || !canUpdateInPlace(p.writtenServices[id], services[id]) }, do)

@@ -14,7 +14,7 @@ import (
 type Environment struct {
 	API       apiclient.Interface
 	Namespace string
-	// ServiceName and SliceName, if set, override the generated object names. They ignore the slot, so only one scenario can be placed at a time.
+	// ServiceName and SliceName, if set, override the generated object names. These are not unique to a scenario, so only one can exist at a time.
 	ServiceName, SliceName func(id int) string
 	// MaxServiceName, if set, returns the maximum safe length of the name of a Service with the given port name. It applies to Service.LongName.
 	MaxServiceName func(namespace, port string) int
@@ -41,7 +41,7 @@ type Environment struct {
 	// LoadBalancerClass and LoadBalancerAnnotations are set on Provisioned Services.
 	LoadBalancerClass       *string
 	LoadBalancerAnnotations map[string]string
-	// SingleAddressPool holds the extra annotations for a Service with Service.SingleAddressPool.
+	// SingleAddressPool holds the annotations that make a load balancer take its IP from a pool with a single address.
 	SingleAddressPool map[string]string
 	// LoadBalancerPort, if set, replaces each port number with one that no other load balancer has.
 	LoadBalancerPort func(number int32) int32
@@ -59,7 +59,7 @@ func (e *Environment) Family(number int) corev1.IPFamily {
 	return corev1.IPv6Protocol
 }
 
-// Capacity returns how many scenarios, placed in consecutive slots, can each have their own addresses from e.Externals.
+// Capacity returns how many scenarios can exist at once, with consecutive slot numbers, before they have to share addresses from e.Externals.
 func (e *Environment) Capacity() int {
 	slots := 1
 	for nthAddress(e.Externals, e.Family(4), (slots+1)*Externals-1).IsValid() {

@@ -1,8 +1,8 @@
 // Package scenario describes Services, their endpoints and how both change, independently of any cluster.
 // Nodes, pods and addresses are numbers, which an Environment resolves. Start at Scenario and Environment.Place.
 //
-// The generated checks and the differential tests both use this package to apply scenarios (Placement) and to minimize failing ones (Shrink). The
-// zero value of an optional field is its simplest case, so Shrink can simplify most fields just by clearing them.
+// The generated checks and the differential tests both use this package to apply scenarios (Environment.Place) and to minimize failing ones (Shrink).
+// The zero value of an optional field is its simplest case, so Shrink can simplify most fields just by clearing them.
 package scenario
 
 import (
@@ -50,7 +50,7 @@ type State struct {
 	Slices    []Slice    `json:"slices,omitempty"`
 	Probes    []Probe    `json:"probes,omitempty"`
 	Questions []Question `json:"questions,omitempty"`
-	// Pods holds the state of each backend pod, indexed by backend number. Only hand-written scenarios that state their expected results may change it.
+	// Pods holds the state of each backend pod, indexed by backend number. Only hand-written scenarios with explicit expected results may set this field.
 	Pods [AllPods]PodState `json:"pods,omitzero"`
 	// Node is the state of the ChangingNode. It needs Environment.ControlNode.
 	Node Node `json:"node,omitzero"`
@@ -199,7 +199,7 @@ func Group(label string, backends ...int) Selector {
 	return Selector(fmt.Sprint(label, "=", backends))
 }
 
-// Unready reports whether the given backend is the permanently unready pod. Selectors from Group have no such pod.
+// Unready reports whether the given backend is the permanently unready pod. A selector built by Group, which contains "=", has no such pod.
 func (s Selector) Unready(backend int) bool {
 	return backend == UnreadyBackend && !strings.Contains(string(s), "=")
 }

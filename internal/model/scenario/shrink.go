@@ -20,7 +20,7 @@ import (
 // keep the probes and questions of the last state.
 func Shrink[F any](s Scenario, failure F, width int, admit func(current, smaller Scenario) bool, try func([]Scenario) []*F) (Scenario, F) {
 	// attempt tries up to width edits: separately or, if cumulative, each on top of the previous one. It returns the edits that it has not tried yet
-	// (rest), and those after which the scenario still failed (harmless).
+	// (rest), and the edits that kept the failure (harmless). ok is false if shrinking must stop.
 	attempt := func(edits []edit, cumulative bool) (rest, harmless []edit, ok bool) {
 		var candidates []Scenario
 		var tried []edit
@@ -208,7 +208,7 @@ func removalEdits(s Scenario) (edits []edit) {
 	}
 	var single []shrink.Path
 	for i, state := range slices.Backward(states) {
-		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // never remove these keys: they identify things, and have no default
+		for _, path := range shrink.Paths(state, "id", "service", "protocol", "epilogue") { // keep these keys: they identify objects, ports and states
 			shared := append(shrink.Path{"states", shrink.Every{}}, path...)
 			if !slices.ContainsFunc(all, func(r shrink.Path) bool { return slices.Equal(r, shared) }) {
 				all = append(all, shared)
@@ -288,8 +288,8 @@ func toJSONTree(s Scenario) (root map[string]any) {
 	return root
 }
 
-// Focus returns the states up to and including index, with every probe and DNS query removed except the given Probe or Question. Earlier
-// states keep that probe too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
+// Focus returns the states up to and including index, with every probe and DNS query removed except test, which is a Probe or a Question. Earlier
+// states keep test too, because the outcome can depend on earlier traffic. For the same reason, they keep the probes that may have used the same
 // source port or started the same affinity session.
 func (s Scenario) Focus(index int, test any) Scenario {
 	s = Clone(Scenario{States: s.States[:index+1]})

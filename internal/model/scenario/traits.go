@@ -43,8 +43,8 @@ func Traits(s Scenario) []string {
 	return slices.Sorted(maps.Keys(traits))
 }
 
-// Trigger returns the traits (see Traits) without which the minimized scenario s would pass, by comparing s with its passing variants. It returns nil
-// if traits cannot express every condition, for example if the failure needs an earlier state or another Service.
+// Trigger returns the settings (see Traits) that the minimized scenario s needs in order to fail, by comparing s with its passing variants. It returns
+// nil if settings alone do not explain the failure, for example if it needs an earlier state or another Service.
 func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	if len(s.States) > 1 || len(s.States[0].Services) > 1 {
 		return nil
@@ -63,8 +63,8 @@ func Trigger(s Scenario, passing []Scenario) (needed []string) {
 	return slices.Compact(needed)
 }
 
-// WithoutTrigger returns, for each trait in trigger, the variant of s that lacks that trait and keeps as many other traits as possible. It returns
-// nil if s does not have every trait in trigger, or if the callback admit rejects every such variant.
+// WithoutTrigger takes the settings that trigger a failure (see Traits). For each, it returns the variant of s that lacks that setting and keeps as many
+// others as possible. It returns nil if s does not have every setting in trigger, or if the callback admit rejects every such variant.
 func WithoutTrigger(s Scenario, trigger []string, admit func(current, smaller Scenario) bool) (variants []Scenario) {
 	traits := Traits(s)
 	if len(subtractTraits(trigger, traits)) > 0 {

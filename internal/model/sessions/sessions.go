@@ -21,7 +21,7 @@ const (
 	Tolerance = time.Second
 	// requiredHoldCount is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
 	requiredHoldCount = 4
-	// minExpiryRounds is the number of expiries within which a round-robin proxy must move a client, unless other clients connect in between.
+	// minExpiryRounds is how many times a session must expire before a round-robin proxy is sure to move its client, if no other client connects meanwhile.
 	minExpiryRounds = 4
 )
 
@@ -49,14 +49,14 @@ type Session struct {
 	// beganAt is a lower bound for the time of the session's first connection, and lastUsedAt is an upper bound for the time of its last.
 	beganAt, lastUsedAt time.Duration
 	dueAt               time.Duration // time of the next connection; 0 once finished
-	// roundsAtPoolAdvance is the value that Rounds had when an Expired session of the same Pool last connected and so advanced the round robin.
+	// roundsAtPoolAdvance is the value that Rounds had when another client last moved the shared round robin on, by connecting after its session expired.
 	roundsAtPoolAdvance int
 	// expectHold means that the next connection is within the timeout, so it must reach the same backend.
 	// If time is too short to test both that the session holds and that it expires, holdOnly or expireOnly selects one of the two.
 	expectHold, holdOnly, expireOnly bool
 }
 
-// holdTestDelay returns when to test that the session still holds. It counts from the first connection, as later connections need not reset the timer.
+// holdTestDelay returns when to test that the client still keeps its backend. It counts from the first connection: later ones need not reset the timer.
 func (s *Session) holdTestDelay() time.Duration {
 	return min(s.Timeout*9/10, s.Timeout-3*time.Second, Budget)
 }

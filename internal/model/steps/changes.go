@@ -136,7 +136,7 @@ func (d *Draft) buildSlice(number int) scenario.Slice {
 	return l
 }
 
-// These change the state of backend Pods, and need steps that state their expected results. Pods start Ready unless the first step changes them.
+// These change the state of backend Pods. Only steps with explicit expected results may use them. Pods start Ready unless the first step changes them.
 var (
 	Ready       = setPods(scenario.Ready)
 	Unready     = setPods(scenario.Unready)
@@ -164,5 +164,5 @@ var (
 	NodeLosesAddress Change = func(b *Builder) { b.State().Node.SecondAddress = false }
 )
 
-// MinutesPass adds 200 idle seconds before the step. This does not lengthen a default run, because another check waits just as long.
+// MinutesPass adds 200 idle seconds before the step. This does not lengthen a default run, because another check that runs in parallel waits as long.
 func MinutesPass(b *Builder) { b.State().IdleSeconds = 200 }

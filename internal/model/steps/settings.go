@@ -69,7 +69,7 @@ func Endpoints(backends ...Backend) Setting {
 
 func setType(t corev1.ServiceType) Setting { return func(d *Draft) { d.Kind, d.Type = "", t } }
 
-// Each of these settings changes one field. TypeLoadBalancer uses a class that no controller implements, so only Ingress sets its status.
+// Each of these settings changes one field. TypeLoadBalancer uses a class that no controller implements, so only the Ingress setting fills in its status.
 var (
 	TypeClusterIP            = setType("")
 	TypeNodePort             = ifSupported(spec.ProxyNodePortReachable, setType(corev1.ServiceTypeNodePort))
@@ -181,7 +181,7 @@ func SourceRanges(sources ...scenario.Source) Setting {
 	return ifSupported(spec.ProxyLoadBalancerSourceRanges, func(d *Draft) { d.Sources = sources })
 }
 
-// The remaining settings can be used only in steps that do not state their expected results.
+// The remaining settings can be used only in steps whose expected results package oracle computes, that is, steps without Traffic.Gets.
 
 // RequestsClusterIP requests a specific cluster IP. Numbers start at 1, and equal numbers request the same IP.
 func RequestsClusterIP(number int) Setting { return func(d *Draft) { d.Address = number } }

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Entries returns known deviations that cover all failed cases and none of the cases that passed. Each entry describes one kind of wrong result.
+// Entries returns expectations-file entries that match all failed cases and none of the cases that passed. Each describes one kind of wrong result.
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
 	for _, root := range mergeGroups(failures, e.passedRequirements, (*group).sharesTrigger) {
 		var entries []Bug
@@ -38,8 +38,8 @@ type attributedCase struct {
 
 func (c attributedCase) matchesBug(b Bug) bool { return b.Matches(c.Facts) }
 
-// withRequirements returns b with the requirements of the cases that it matches. If narrowedByPasses is set, it also adds the requirement that
-// each case breaks directly. A generated check may report that requirement in another run, depending on what else fails.
+// withRequirements returns b with the requirements of the cases that it matches. narrowedByPasses means that b was narrowed to exclude passed cases. It
+// then also adds the requirement that each case breaks directly, which a generated check may report in another run, depending on what else fails.
 func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	add := func(id spec.ID) {
 		b.Requirement = cmp.Or(b.Requirement, id)
@@ -66,7 +66,7 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 	return b
 }
 
-// patternsFor returns patterns that match the failed cases in left. The cases belong to part, which is one of the groups merged into root.
+// patternsFor returns patterns that match the failed cases in left. root is a merged group of failures, and part is the subgroup that these cases are in.
 func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Pattern {
 	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
@@ -113,8 +113,8 @@ func sortBySimplicity(cases []attributedCase) {
 	})
 }
 
-// patternSearch finds patterns that match the failed cases but no passed case, by sequential covering. It repeatedly takes the simplest
-// uncovered failed case, and narrows the base pattern by the properties of that case that best separate failures from passes.
+// patternSearch finds patterns that match the failed cases but no passed case, by sequential covering. It repeatedly takes the simplest uncovered failed
+// case, and narrows the base pattern by the properties of that case that best separate the failed cases from the passed ones.
 type patternSearch struct {
 	basePattern                   Pattern
 	cases                         []attributedCase
@@ -176,7 +176,7 @@ func conditionsOf(f Facts) (all []condition) {
 	return all
 }
 
-// chooseConditions greedily picks the conditions with the highest information gain until they exclude all passes, while excluding few failures.
+// chooseConditions greedily picks the conditions with the highest information gain until they exclude all passed cases, but few failed ones.
 func chooseConditions(candidates []condition, failures, passes []caseBitSet) (chosen []condition) {
 	precision := func(failures, passes int) float64 { return math.Log(float64(failures) / float64(failures+passes)) }
 	for left := passes; len(left) > 0; {
@@ -208,8 +208,8 @@ func bitsExcludedBy(conditions []condition) (t caseBitSet) {
 	return t
 }
 
-// patternOf returns the base pattern narrowed by the conditions. It also adds any setting that all failures share, if that excludes most of
-// the cases that may have passed by chance.
+// patternOf returns the base pattern narrowed by the conditions. It also adds any setting that all failed cases share, if that excludes at least half of
+// the cases that may have passed only by chance.
 func (s *patternSearch) patternOf(conditions []condition, failures []caseBitSet) Pattern {
 	p, excluded := s.basePattern, bitsExcludedBy(conditions)
 	for _, c := range conditions {

@@ -1,5 +1,5 @@
 // Package bug identifies a bug by what triggers it and what goes wrong, whichever check saw it. Known deviations, baselines, the summary
-// and the comparison of reports share this identity. Start with Facts, which describe a case, and Pattern, which matches them.
+// and the comparison of reports share this identity. Start with Facts, which describe one probe or request (a case), and Pattern, which matches them.
 package bug
 
 import (
@@ -123,8 +123,8 @@ func Level(id spec.ID) int {
 	return -1
 }
 
-// Same reports whether a check should report a later failure as part of its first failure. That is so if both violate the same requirement,
-// or if the check saw that they are linked and the first requirement's level is at least as high as the later requirement's.
+// Same reports whether a check should report a later failure as part of its first failure. That is so if both violate the same requirement, or if the
+// check found a common cause (linked) and the first requirement's level is at least as high as the later requirement's.
 func Same(first, later spec.ID, linked bool) bool {
 	return first == later || linked && Level(first) >= Level(later)
 }

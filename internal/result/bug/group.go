@@ -37,13 +37,13 @@ type group struct {
 	parts []*group
 }
 
-// Group groups failures into bugs, for display. Their patterns are too wide for a baseline: see Entries. The parameter passed is the set of
-// requirements that passed in some check.
+// Group groups failures into bugs, for display. Their patterns may also match passed cases, so a baseline must use Entries instead. The parameter passed
+// is the set of requirements that passed in some check.
 func Group(failures []Failure, passed map[spec.ID]bool) []Bug {
 	return bugsOf(mergeGroups(failures, passed, (*group).sharesTrigger))
 }
 
-// GroupLoosely is like Group, but also merges bugs without a common trigger. Entries in earlier formats depend on this rule.
+// GroupLoosely is like Group, but also merges bugs that no common setting triggers. Expectations entries in earlier file formats depend on this rule.
 func GroupLoosely(failures []Failure, passed map[spec.ID]bool) []Bug {
 	return bugsOf(mergeGroups(failures, passed, func(_, _ *group) bool { return true }))
 }
@@ -112,8 +112,8 @@ func groupCases(failures []Failure) (groups []*group) {
 	return groups
 }
 
-// derivePattern sets g.Pattern to what all failed cases share. If the requirement never passed, the pattern omits the kinds of client and destination and
-// the incidental settings, because nothing suggests that the bug depends on them.
+// derivePattern sets g.Pattern to what all failed cases share. If the requirement never passed, nothing suggests that the bug depends on the kinds of
+// client and destination, or on settings that checks use for unrelated reasons (isIncidental), so the pattern omits those.
 func (g *group) derivePattern() {
 	g.Pattern = g.failedCases[0].Pattern()
 	for _, f := range g.failedCases {
@@ -183,8 +183,8 @@ func (g *group) explains(other *group) bool {
 	return together || slices.ContainsFunc(spec.Default().Foundations(other.Requirement), g.Names) || a.Field != "" || a.From != "" && g.When != ""
 }
 
-// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. It guards against g's pattern
-// matching every group, which happens if g's cases have no trigger in common. In any other situation it returns true.
+// sharesTrigger reports whether each case of the other group has the triggering settings of some case of g. This matters if g's traffic cases have no
+// such setting in common, because g's pattern would then match every group. In any other situation it returns true.
 func (g *group) sharesTrigger(other *group) bool {
 	if !g.isTraffic() || !g.requirementPassed || g.When.triggeringSettings() != "" {
 		return true

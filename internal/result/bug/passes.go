@@ -18,7 +18,7 @@ type Pass struct {
 	RulesOut Set
 	// Sampled is set if the case saw too few endpoint choices to rule out a wrong one.
 	Sampled bool
-	// Unconfirmed marks a pass seen while minimizing a failure. It is weak evidence: those attempts have no control cases, and only passes are kept.
+	// Unconfirmed marks a case that passed while a failure was being minimized. It is weak evidence: those runs have no controls, and record no failures.
 	Unconfirmed bool
 }
 
@@ -30,7 +30,7 @@ type Passes struct {
 	Masks string `json:"masks"`
 }
 
-// Size limits for reading Passes from a report.
+// Size limits for reading the passed cases from a report.
 const (
 	maxTerms      = 256
 	maxTermLength = 64
@@ -74,10 +74,10 @@ func PassesOf(passes ...Pass) Passes {
 	return Passes{strings.Join(terms, " "), strings.Join(slices.Compact(masks), " ")}
 }
 
-// Len returns the number of passes.
+// Len returns the number of kinds of passed case.
 func (s Passes) Len() int { return strings.Count(s.Masks, " ") + min(1, len(s.Masks)) }
 
-// List returns the passes.
+// List decodes the bit masks into the kinds of case that passed.
 func (s Passes) List() (all []Pass) {
 	terms := strings.Fields(s.Terms)
 	var mask big.Int

@@ -71,8 +71,8 @@ func (b Bug) Reaches(id spec.ID) bool {
 	return Level(b.Requirement) >= Level(id) || slices.ContainsFunc(b.Also.List(), func(also string) bool { return Level(spec.ID(also)) >= Level(id) })
 }
 
-// NamesFeatureOf reports whether p is about the optional feature whose reachability requirement is id. This matters because a check reports
-// unanswered traffic either under id (if a plain Service with the feature fails too) or under the requirement that the check tests.
+// NamesFeatureOf reports whether p is about the optional feature, such as external IPs, whose reachability requirement is id. A check reports unanswered
+// traffic under id if a plain Service with the feature fails too, and otherwise under its own requirement, so one bug can appear under either.
 func (p Pattern) NamesFeatureOf(id spec.ID) bool {
 	return id == spec.ProxyDualStackAddresses && p.When.Get("dualStack") == "true" ||
 		id == spec.ProxyExternalIPReachable && p.To.Has("externalIP") || id == spec.ProxyLoadBalancerReachable && p.To.Has("loadBalancerIP")

@@ -167,17 +167,17 @@ func (s Settings) filter(keep func(name, value string) bool) (kept Settings) {
 	return kept
 }
 
-// Essential returns the settings that are not incidental.
+// Essential returns s without the incidental settings, which many checks use for unrelated reasons and which therefore say little about a bug.
 func (s Settings) Essential() Settings {
 	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isIncidental })
 }
 
-// WithoutDetails returns the settings without the fine-grained ones, which reports of revision 5 lack.
+// WithoutDetails returns s without the fine-grained traffic settings, such as afterFirstPort. Reports in format revision 5 do not have those.
 func (s Settings) WithoutDetails() Settings {
 	return s.filter(func(name, _ string) bool { return !settingDefinitions[name].isDetail })
 }
 
-// triggeringSettings returns the settings that can trigger a bug. It omits fine-grained settings, and those that only add Service addresses.
+// triggeringSettings returns the settings that can trigger a bug. It omits fine-grained ones, and ports, type and externalIPs, which only add addresses.
 func (s Settings) triggeringSettings() Settings {
 	return s.filter(func(name, _ string) bool {
 		return !settingDefinitions[name].isDetail && name != "ports" && name != "type" && name != "externalIPs"

@@ -21,7 +21,7 @@ import (
 )
 
 // Cluster tracks the Services and endpoints of a check, so that Route can find the ones that a probe targets. It is updated
-// while the check runs, whereas a Log is built only after a failure.
+// while the check runs, whereas a Log, which describes the objects for the report, is built only after a failure.
 type Cluster struct {
 	services              map[types.NamespacedName]*trackedService
 	owners                map[serviceAddress]addressOwner

@@ -58,7 +58,7 @@ func (s *trackedService) settings() bug.Settings {
 	return when
 }
 
-// Shared returns the settings that all the check's Services have in common. It is for assertions that are not about a particular Service.
+// Shared returns the essential settings that all the check's Services have in common. It is for assertions that are not about a particular Service.
 func (c *Cluster) Shared() bug.Settings {
 	var all []bug.Settings
 	for _, s := range c.services {
@@ -215,7 +215,7 @@ func (r *Request) Facts(field string) bug.Facts {
 	return f
 }
 
-// unusualNumbers lists the numeric fields of a Service spec, except port 80 and node ports. If the faulty field is unknown, they identify the bug.
+// unusualNumbers lists the numeric fields of a Service spec, except port 80 and node ports. They identify a bug if the field at fault is unknown.
 func unusualNumbers(name string, value any) (all []string) {
 	switch v := value.(type) {
 	case map[string]any:

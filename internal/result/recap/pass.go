@@ -37,7 +37,7 @@ func (r *Route) Pass(want Expectation, outcomes []candidate.Outcome) bug.Pass {
 		add(true, bug.NoAnswer, bug.BrokenConnection, bug.WrongPort)
 		add(want.AboutSource, bug.WrongSource)
 		add(affinity && many && allowed > 1, bug.AffinityLost)
-		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // a case that timed the session also shows that affinity expires
+		add(r.When.Get("timedSession") == "true", bug.AffinityKept) // this case measured when the session expires, so it rules out affinity that lasts too long
 		add(!want.Sticky(first), bug.Unbalanced)
 		p.Sampled = affinity || !many || r.When.Get("connection") == "reused"
 	case first.HTTP != nil:

@@ -1,5 +1,5 @@
 // Package recap turns what a failed check did into the context of its failure: the Services, their backends and the last steps, in the
-// terms of the Kubernetes API. Start with Log for traffic checks and Steps for API checks. Cluster derives the facts of each case.
+// terms of the Kubernetes API. Start with Log for traffic checks and Steps for API checks. Cluster derives the bug.Facts of each probe.
 package recap
 
 import (
@@ -367,7 +367,7 @@ func (l *Log) describeService(o *loggedObject) verdict.Service {
 	return s
 }
 
-// Lacking returns the Service and backend settings that only the first context has, or nil if the two contexts differ in any other way.
+// Lacking returns the Service and backend settings that the context whole has and variant lacks, or nil if the two differ in any other way.
 func Lacking(whole, variant *verdict.Context) []string {
 	parts := func(c *verdict.Context) (settings, backends []string) {
 		for _, s := range c.Services {
@@ -405,7 +405,7 @@ func Lacking(whole, variant *verdict.Context) []string {
 	return distinct
 }
 
-// Needs formats each set of settings as "a and b". Each set is one way to make a failing scenario pass, by removing those settings. Supersets
+// Needs formats the settings that a failure depends on, each set as "a and b". Removing any one of the sets makes the failing scenario pass. Supersets
 // of other sets are left out, because the smaller set is more precise.
 func Needs(sets [][]string) (needs []string) {
 	contains := func(set, part []string) bool {

@@ -43,7 +43,7 @@ type recordedLane struct {
 	requests   []request
 }
 
-// NewRecorder returns a Recorder for a candidate with a real or a virtual clock.
+// NewRecorder returns a Recorder. hasVirtualClock is true if the implementation under test runs in simulated time.
 func NewRecorder(hasVirtualClock bool) *Recorder {
 	return &Recorder{hasVirtualClock: hasVirtualClock, ignoredAddresses: map[netip.AddrPort]bool{}}
 }
@@ -105,7 +105,8 @@ func (r *Recorder) Passed(d time.Duration, mark bool) {
 	}
 }
 
-// labelMark sets the text of the last mark if it has none. Otherwise it adds a mark, or extends the last mark's text if no request followed.
+// labelMark describes the last mark (a change or wait in the timeline) if it has no text yet. Otherwise it adds a mark, or extends the last mark's
+// text if no request followed that mark.
 func (r *Recorder) labelMark(description string) {
 	n := len(r.marks)
 	switch {
@@ -147,8 +148,8 @@ func (r *Recorder) Sending() func(probes []candidate.Probe, outcomes [][]candida
 	}
 }
 
-// add records the outcomes of probe p. issuedAt is when it was issued, and mark is the index of the last mark at that time. On a real
-// clock, each outcome is instead assigned to a mark by its own start time.
+// add records the outcomes of probe p. issuedAt is when p was issued, and mark is the index of the latest change in the timeline at that time. On a real
+// clock, each outcome is instead assigned to a change by its own start time.
 func (r *Recorder) add(p *candidate.Probe, outcomes []candidate.Outcome, issuedAt time.Time, mark int) {
 	if len(r.marks) == 0 {
 		r.marks = []recordedMark{{at: issuedAt, description: "the first requests are sent"}}
@@ -234,7 +235,7 @@ func responseOf(o *candidate.Outcome) response {
 	return response{text: string(o.Result)}
 }
 
-// Timeline returns the recorded timeline, cut to the limits, or nil if it is empty. The request count includes omitted lanes.
+// Timeline returns the recorded timeline, cut to the size limits, or nil if it is empty. The request count includes the requests that were cut.
 func (r *Recorder) Timeline(describe func(candidate.Client) string) (t *Timeline, requests int) {
 	if r == nil {
 		return nil, 0
@@ -283,7 +284,7 @@ func (r *Recorder) lanesByClient() []*recordedLane {
 	return lanes
 }
 
-// limitLanes drops lanes to stay within the limits, and keeps their order. It prefers the lanes whose results change most often.
+// limitLanes drops lanes (client-destination pairs) to fit the size limits, and keeps their order. It prefers those whose results change most often.
 func limitLanes(lanes []Lane) (kept []Lane, left int) {
 	order := make([]int, len(lanes))
 	for i := range order {

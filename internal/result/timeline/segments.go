@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// request is one recorded request, with its response and the index of the preceding timeline mark. start and end are on the
-// candidate's clock, relative to the start of the timeline.
+// request is one recorded request, with its response and the index of the preceding change or wait in the timeline. start and end are on the clock of
+// the implementation under test, relative to the start of the timeline.
 type request struct {
 	start, end    time.Duration
 	startUnixNano int64 // the start in Unix nanoseconds; Recorder.Lost uses it to find this request
@@ -23,12 +23,12 @@ type response struct {
 	answered bool
 }
 
-// maxSegmentsPerMark limits the segments between two marks. To stay within this limit, answered and unanswered requests may share a segment.
+// maxSegmentsPerMark limits the segments between two changes in the timeline. To stay within it, answered and unanswered requests may share a segment.
 const maxSegmentsPerMark = 12
 
-// segmentsOf groups the requests of a lane into segments. A segment ends at each mark, where a backend starts or stops
-// answering, and where requests start or stop being answered at all. So a client that stays on one backend has one segment,
-// and so does a client whose backends alternate.
+// segmentsOf groups the requests of one client to one destination into segments. A segment ends at each mark (a change or wait), where a backend starts
+// or stops answering, and where requests start or stop being answered at all. So a client that stays on one backend has one segment, and so does a
+// client whose backends alternate.
 func segmentsOf(requests []request) (all []Segment) {
 	requests = slices.Clone(requests)
 	slices.SortStableFunc(requests, func(a, b request) int {

@@ -9,7 +9,7 @@ import (
 )
 
 // Timeline shows which backends answered which clients during a check, and what the check changed meanwhile. Times are in
-// seconds since the first mark or request, on the candidate's clock, which may be virtual.
+// seconds since the first change or request, on the clock of the implementation under test, which may be virtual.
 type Timeline struct {
 	// Marks are the check's changes and waits, in order.
 	Marks []Mark `json:"marks"`
@@ -57,7 +57,7 @@ func (s *Segment) Shots() (n int) {
 	return n
 }
 
-// Summary describes the size of the timeline. The given request count includes omitted lanes.
+// Summary describes the size of the timeline. The given request count includes the client-destination pairs that were left out.
 func (t *Timeline) Summary(requests int) string {
 	return fmt.Sprintf("%d requests across %d client-destination pairs, %d changes or waits", requests, len(t.Lanes)+t.LanesLeftOut, len(t.Marks)+t.MarksLeftOut)
 }

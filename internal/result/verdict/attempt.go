@@ -4,7 +4,7 @@ import "slices"
 
 // Attempt is an earlier run of a check, which a later one replaced.
 type Attempt struct {
-	// State is usually Inconclusive. It can be Violated in a merged report, or Held if a passed check was repeated after an API server outage.
+	// State is usually Inconclusive. It can be Violated (failed) in a merged report, or Held (passed) if the check was repeated after an API server outage.
 	State    State   `json:"state"`
 	Reason   Reason  `json:"reason,omitempty"`
 	Evidence string  `json:"evidence,omitempty"`

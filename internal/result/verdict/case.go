@@ -100,7 +100,7 @@ type Context struct {
 	NodePorts    string   `json:"nodePorts,omitempty"`
 	// Services lists the Services that the traffic went to, and any others that the check had just changed.
 	Services []Service `json:"services,omitempty"`
-	// Steps are the last things that the check did, oldest first, and Earlier counts those before them.
+	// Steps describes the check's most recent actions, oldest first. Earlier is the number of older actions that were left out.
 	Steps   []string `json:"steps,omitempty"`
 	Earlier int      `json:"earlier,omitempty"`
 	// Needs lists the settings or steps that a generated scenario needs in order to fail.
@@ -110,7 +110,7 @@ type Context struct {
 	Commands []string `json:"commands,omitempty"`
 }
 
-// Trigger describes what a minimized scenario needs in order to fail. Checks share triggers during a run; reports do not store them.
+// Trigger lists the Service settings that make a randomly generated, then minimized, scenario fail. Checks share triggers during a run; reports omit them.
 type Trigger struct {
 	Requirement spec.ID `json:"requirement"`
 	// Traits lists the settings that the failure needs: the scenario passes if any one of them is removed.
@@ -137,5 +137,6 @@ type Backend struct {
 	In string `json:"in,omitempty"`
 }
 
-// OverlappingBands is the name of an evidence item. A check records it if the upper band was used first, apart from concurrent requests.
+// OverlappingBands names a note in a check's report. It says that the upper part (band) of a Service CIDR was allocated first,
+// except that some concurrent requests got a lower address before the upper band was full.
 const OverlappingBands = "overlap between the bands"

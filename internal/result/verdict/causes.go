@@ -9,7 +9,7 @@ import (
 )
 
 // markBlockedOutcomes marks outcomes as Blocked if another failure explains them, so that one bug does not look like dozens.
-// This only structures the report: a Blocked failure keeps its Effect, and fails its profile. A cause always stays Failed.
+// This only groups the report: a Blocked failure still fails the run and its profile. A failure that explains others is never marked Blocked itself.
 func markBlockedOutcomes(records []Record, decisions [][]Decision, policy Policy, catalogue *spec.Catalogue) {
 	f := failureIndex{catalogue, policy, map[requirementOnCIDR]bool{}, map[spec.ID]*requirementStats{}}
 	for i, r := range records {
@@ -91,8 +91,8 @@ func (o *Outcome) failsWithout(setting string) bool {
 	})
 }
 
-// explains reports whether the failure of the prerequisite requirement base can explain outcome o. If the prerequisite's failures have
-// settings in common, o must have them too. Otherwise the prerequisite must have failed at least as often as it passed.
+// explains reports whether the failure of base, a requirement that o's requirement depends on, can explain outcome o. If all failures of base
+// share some Service settings, o must have those settings too. Otherwise base must have failed at least as often as it passed.
 func (f *failureIndex) explains(base spec.ID, o *Outcome) bool {
 	e := f.stats[base]
 	switch {
@@ -113,8 +113,9 @@ func (f *failureIndex) hasSameWrongResult(base spec.ID, o *Outcome) bool {
 	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].wrongResults[c.Observed] })
 }
 
-// canSpreadTo reports whether the failure of the prerequisite base can have caused outcome o of requirement id. It can if both have the same
-// wrong result, or if the requirements between them failed too. Within one spec.Area, it is enough that those did not pass.
+// canSpreadTo reports whether the failure of the prerequisite base can have caused outcome o of requirement id. It can if both show
+// the same wrong result, or if a chain of failed dependencies leads from id to base. If both are in one suite (spec.Area), the chain
+// may also include requirements that neither passed nor failed.
 func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
 	if f.policy.IgnoreDistance || o.State != Violated || f.hasSameWrongResult(base, o) {
 		return true
@@ -140,7 +141,7 @@ func (f *failureIndex) causesOf(r *Record, decisions []Decision, o *Outcome) []s
 			if len(deeper) == 0 {
 				causes = append(causes, other.Requirement)
 			}
-		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // a prerequisite of any requirement can break the setup
+		case o.State == Violated && o.SetUp && o.Incidental && other.State == NotReached: // setup failed: blame prerequisites of unreached requirements too
 			causes = append(causes, f.failedPrerequisites(other.Requirement, r.ServiceCIDR, o)...)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // Includes reports whether the implementation claims requirement q, directly or through a wider profile.
 func (c *Claim) Includes(q *spec.Requirement) bool { return c.listsRequirement(q) || c.Implies(q) }
 
-// listsRequirement reports whether the profile and the feature of a requirement are themselves claimed.
+// listsRequirement reports whether the implementation claims q's own profile and feature, as opposed to a wider profile that also covers q.
 func (c *Claim) listsRequirement(q *spec.Requirement) bool {
 	return !c.excludesFeature(q.Feature) && c.listsProfile(q.Profile)
 }
@@ -27,8 +27,8 @@ func (c *Claim) Implies(q *spec.Requirement) bool {
 	return slices.Contains(c.Profiles, q.AlsoIn) && !c.listsProfile(q.Profile) && !c.excludesFeature(q.Feature) && (q.Area != spec.Proxy || !slices.Contains(c.Unserved, q.Feature))
 }
 
-// Waives reports whether requirement q may stay untested. Its feature must be optional and claimed only through a wider profile, and q must
-// not count toward a spec.Behavior.
+// Waives reports whether requirement q may stay untested. Its feature must be optional and claimed only through a wider profile (see
+// Implies), and q must not belong to any of the requirement groups that a run's summary lists (spec.Behavior).
 func (c *Claim) Waives(q *spec.Requirement) bool {
 	return c.Implies(q) && spec.IsOptional(q.Feature) && spec.BehaviorOf(q.ID) == ""
 }

@@ -33,7 +33,7 @@ var verdictByState = map[State]Verdict{
 // Verdict is what a state means before claims, known deviations and other checks are considered. It is empty for an invalid state.
 func (s State) Verdict() Verdict { return verdictByState[s] }
 
-// decideRecord applies the claim and the known deviations to the outcomes of one check.
+// decideRecord returns a decision for each outcome of one check. It excuses known deviations, and marks unclaimed requirements as not applicable.
 func decideRecord(r *Record, claim *Claim, catalogue *spec.Catalogue) []Decision {
 	decisions := make([]Decision, len(r.Outcomes))
 	seen := map[Verdict]bool{}
@@ -137,7 +137,7 @@ func (g *Group) withdrawPass() {
 	}
 }
 
-// decideBehaviors computes the verdict of each spec.Behavior. It reports whether every defining requirement got a conclusive result.
+// decideBehaviors computes the verdict of each spec.Behavior, a group of requirements. It reports whether all their DefinedBy requirements passed or failed.
 func (v *Verdicts) decideBehaviors(claim *Claim) (all bool) {
 	all = true
 	for _, b := range spec.Behaviors() {

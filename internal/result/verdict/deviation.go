@@ -29,9 +29,9 @@ func (o *Outcome) Facts(met bool) (all []bug.Facts) {
 	return all
 }
 
-// Covers reports whether the known deviation covers case f of outcome o. An entry in the user's expectations file covers its bug under any
-// requirement. A built-in entry is stricter, because certificates accept it: it covers only the requirements that it lists, and setup failures
-// that have its triggering settings.
+// Covers reports whether the known deviation covers case f of outcome o. An entry in the user's expectations file covers its bug
+// under any requirement. A built-in entry is matched more strictly, because a failure that it excuses still allows certification. It
+// covers only the requirements that it lists, and failures during a check's setup with the Service settings that trigger its bug.
 func (d *Deviation) Covers(o *Outcome, f bug.Facts) bool {
 	switch b := (bug.Bug{Requirement: d.Requirement, Pattern: d.Pattern}); {
 	case d.Legacy != nil:

@@ -26,7 +26,7 @@ type Outcome struct {
 	Requirement spec.ID `json:"requirement"`
 	State       State   `json:"state"`
 	Reason      Reason  `json:"reason,omitempty"`
-	// Evidence is the human-readable message, for any state but Held. It affects a verdict only through the symptom field of a user's expectations entry.
+	// Evidence is the human-readable message, for any state but Held. It affects a verdict only if the symptom of an expected failure is matched against it.
 	Evidence string `json:"evidence,omitempty"`
 	// Observations are the cases of the assertions that failed.
 	Observations []Case `json:"observations,omitempty"`
@@ -66,7 +66,7 @@ type Claim struct {
 	Unserved []string
 	// Untestable lists the profiles that the cluster cannot support, such as DualStack on a single-stack cluster.
 	Untestable []spec.Profile
-	// CoversDistribution is set if the claimed suites and features include the whole distribution profile.
+	// CoversDistribution is set if the claimed suites and features include all of spec.ProfileDistribution, the profile for Kubernetes distributions.
 	CoversDistribution bool
 	// Missing lists requirements with a check that has no record, because the check was not selected, is in another shard, or never started.
 	Missing []spec.ID
@@ -80,7 +80,7 @@ type Claim struct {
 type Policy struct {
 	// RequireComplete keeps a run from passing if a selected MUST was not tested.
 	RequireComplete bool
-	// IgnoreSettings lets a failure block other failures that do not share its settings. IgnoreDistance lets it block every requirement that
-	// depends on it, even indirectly. Both are set only for old reports.
+	// These loosen the rules for reporting one failure as the cause of another (verdict Blocked), and are set only for old reports. With
+	// IgnoreSettings, the two need not share Service settings. With IgnoreDistance, any indirect dependency between their requirements is enough.
 	IgnoreSettings, IgnoreDistance bool
 }

@@ -37,7 +37,7 @@ const (
 	Unsupported   Reason = "unsupported"    // the cluster's configuration or a declaration rules out the requirement
 )
 
-// Incomplete is the reason of the Objection that Policy.RequireComplete raises.
+// Incomplete is the Objection.Reason for a run that left a selected MUST requirement untested although Policy.RequireComplete is set.
 const Incomplete Reason = "incomplete"
 
 // Objection explains why a run does not pass although no MUST requirement failed or was inconclusive.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Signature is the text of a failed case, as listed in the `cases` field of old baselines. Its wording must not change.
+// Signature is the text of a failed case, as listed in the `cases` field of old expected-failure files (baselines). Its wording must not change.
 type Signature struct {
 	Settings    string `json:"settings,omitempty"`
 	Step        string `json:"step,omitempty"`

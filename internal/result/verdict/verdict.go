@@ -61,7 +61,7 @@ type Decision struct {
 	// entry that is reported, preferring an entry from the user's expectations file.
 	Deviations []int
 	Deviation  int
-	// Causes are the failed requirements under which a Blocked outcome is listed.
+	// Causes are the failed requirements that explain a Blocked outcome. The report lists the outcome under them.
 	Causes []spec.ID
 	// Effect is Failed or Unknown if the outcome keeps the run from passing, and otherwise empty.
 	Effect Verdict

@@ -35,7 +35,7 @@ func runClusters[T any](ctx context.Context, units []schedule.Unit, m schedule.M
 	all.Wait()
 }
 
-// serialPhase detects when a cluster has at most one parallel check left, and then calls onBegin. From then on, the cluster needs only one core.
+// serialPhase calls onBegin once a cluster has at most one parallel check left. Its checks then run one at a time, so other clusters can have its extra cores.
 type serialPhase struct {
 	pendingParallelChecks map[string]bool // keys of the unfinished checks that run in parallel
 	onBegin               func()

@@ -14,8 +14,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/schedule"
 )
 
-// Kind prepares a run that creates a kind cluster for each unit. Pass true for matrix if all shards together have several Service CIDRs. Each
-// result is then labeled with its Service CIDR. An error is a usage error or a *BrokenError.
+// Kind prepares a run that creates a kind cluster for each unit (a cluster's options and checks). Set matrix if the whole run, including other
+// shards, uses several Service CIDRs. Each result is then labeled with its Service CIDR. An error is a usage error or a *BrokenError.
 func Kind(ctx context.Context, o Options, units []schedule.Unit, m schedule.Machine, matrix bool) (*Run, error) {
 	if err := kindcluster.Available(); err != nil {
 		return nil, err

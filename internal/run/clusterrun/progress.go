@@ -80,7 +80,6 @@ func (p *progress) show() (hide func()) {
 	}
 }
 
-// begin records that the tests of the i-th cluster have begun.
 func (p *progress) begin(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -144,7 +144,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 	for _, u := range r.units {
 		items = append(items, u.Items)
 	}
-	if !r.discoverCIDR { // milestones need the list of checks, which is unknown until the Service CIDR is known
+	if !r.discoverCIDR { // the per-behavior status lines need the list of checks, which depends on the Service CIDR
 		r.progress.milestones = milestones.New(items...)
 	}
 	fmt.Fprintf(r.Out, "suite %s, seed %d\n", run.SuiteVersion, run.Seed)

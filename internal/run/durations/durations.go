@@ -57,7 +57,7 @@ type Item struct {
 	Time time.Duration
 	// Alone is the expected time from the item's start to its end.
 	Alone time.Duration
-	// First is true if the check should run early, because it tests a key requirement of a spec.Behavior and needs no large extra API server.
+	// First marks a check to run early: it tests a defining requirement of a spec.Behavior, and needs no extra API server with a large range to fill.
 	First bool
 	// Serial means that no other check runs at the same time.
 	Serial bool
@@ -65,7 +65,7 @@ type Item struct {
 	Server string
 }
 
-// smallestBandedCIDR is the smallest Service CIDR that has both a static and a dynamic band, so it is the quickest to fill.
+// smallestBandedCIDR is the smallest Service CIDR that is split into bands for static and dynamic cluster IPs, and so the quickest one to fill.
 const smallestBandedCIDR = "10.96.0.0/27"
 
 // Key identifies the item on its cluster.

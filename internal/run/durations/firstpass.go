@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// firstPassBudget limits the total Cost of the first pass, and maxFirstPassCheckDuration limits the duration of each check in it.
+	// firstPassBudget limits the total Item.Cost of the checks that a run starts with (FirstPass). maxFirstPassCheckDuration limits each one's duration.
 	firstPassBudget           = 720 * time.Second
 	maxFirstPassCheckDuration = time.Minute
-	// baseScoreBonus is added to the number of faults that a check catches, so that every check gets some credit for real bugs that no fault imitates.
+	// A check's score is the number of injected bugs (faults) that it catches, plus baseScoreBonus, because it may also catch real bugs that no fault imitates.
 	baseScoreBonus = 0.25
 	// firstGeneratedCheckBonus replaces baseScoreBonus for the first check of a generated series, which has hundreds of cases.
 	firstGeneratedCheckBonus = 10
 )
 
-// FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks that catch the most
-// faults per second, best first, plus the first check of each generated series unless it takes too long.
+// FirstPass returns the names of the checks that a run starts with, and that --smoke is limited to. They are the --quick checks that catch the
+// most injected bugs (faults) per second, best first, plus the first of each series of randomly generated checks unless it takes too long.
 var FirstPass = sync.OnceValue(func() (names []string) {
 	ofQuick := quick.Checks()
 	items := slices.DeleteFunc(Items(runner.Selection{ServiceCIDRs: []string{quick.ServiceCIDR()}}), func(i Item) bool {
@@ -57,8 +57,8 @@ var FirstPass = sync.OnceValue(func() (names []string) {
 	return names
 })
 
-// scoreChecks maps each check's name to a score: the more faults it is the cheapest check to catch, on kind or an existing cluster, the higher. The scores
-// within each spec.Behavior add up to 1, so that a behavior gains no weight from having more faults.
+// scoreChecks maps each check's name to a score, which grows with the number of injected bugs (faults) for which catches.tsv lists that check.
+// Scores add up to 1 within each spec.Behavior (a group of requirements), so that a behavior gains no weight from having more faults.
 func scoreChecks(items []Item) map[string]float64 {
 	caught := map[[2]string]float64{}
 	for key, entry := range catches.Stored() {

@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Order computes the order in which one cluster's workers start their checks. The order matters because a worker is idle while it waits for a spare
-// node or an API server, and an extra API server that stays unused for long has to be started again.
+// Order computes the order in which one cluster's workers start their checks. The order matters because a worker is idle while it waits for an API
+// server or a spare node (one that a check reserves for itself), and because an extra API server that stays unused for long has to be started again.
 type Order struct {
 	Workers, SpareNodes int
 	// Seed breaks ties: checks of equal priority are grouped by source file, and Seed shuffles the order of the files.
@@ -26,7 +26,7 @@ type Order struct {
 // longCheckDuration is the duration above which a check is always scheduled early.
 const longCheckDuration = 150 * time.Second
 
-// queue holds the checks that share one extra API server, or that share the spare nodes. Any other check has a queue to itself.
+// queue holds the checks that compete for one extra API server, or for the nodes that checks can reserve. Any other check has a queue to itself.
 type queue struct {
 	items      []Item
 	freeAt     []time.Duration // when each server or node becomes free, in ascending order
@@ -59,7 +59,8 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		}
 	}
 	for len(queues) > 0 {
-		// Prefer queues that are long enough to finish last. The factor 3 allows for fast machines, which shorten CPU work but not waits.
+		// Start long queues early, or they would finish last. A queue is long if it exceeds a third of each worker's remaining work: a fast
+		// machine shortens that work, but not the waits in the queue.
 		now, longQueueTime := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
 		q := slices.MinFunc(queues, func(a, b *queue) int {
 			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.hasStarted)-boolToInt(a.hasStarted),

@@ -79,8 +79,8 @@ func (r *Running) updateTimePerCheck(now time.Time) {
 // TimeLeft estimates the time left in a run. The parameters remaining and done are the predicted times of the unfinished and finished checks.
 // The parameter spent is the actual time so far. The estimate is remaining * pace, where the pace is roughly spent / done.
 //
-// A check that reports steady progress is projected from its rate instead, and is left out of the pace. Otherwise a slow check would inflate the
-// estimate for all others. The result is never less than any running check's projected time or announced wait.
+// For a check that reports steady progress, the time left is projected from its own rate instead. It does not count toward the pace, or one
+// slow check would inflate the estimate for all others. The result is never less than any running check's projected time or announced wait.
 func TimeLeft(remaining, done, spent time.Duration, now time.Time, clusters ...*Running) time.Duration {
 	const prior = 5 * time.Minute // damps the pace early in the run, when checks are slow because they also start pods
 	var counted, longest time.Duration

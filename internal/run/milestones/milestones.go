@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// Result is the part of a check's verdict that milestones need. A child process sends it to its parent.
+// Result is the part of a check's verdict that Log needs. A child process sends it to its parent.
 type Result struct {
 	Key          string    `json:"key"`
 	Failed       []spec.ID `json:"failed,omitempty"`
@@ -48,7 +48,8 @@ type behaviorProgress struct {
 	failed, inconclusive bool
 }
 
-// New returns a Log for the given checks of each cluster. Only the first cluster's first pass is announced, as the others start much later.
+// New returns a Log for the given checks of each cluster. It announces the end of the initial checks (durations.FirstPass) only for
+// the first cluster, because the other clusters start much later.
 func New(clusters ...[]durations.Item) (l Log) {
 	items := slices.Concat(clusters...)
 	l.pendingFirstPass = map[string]bool{}

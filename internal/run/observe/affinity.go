@@ -37,7 +37,8 @@ func observeAffinityScope(ctx context.Context, s *fixture) {
 		ports[i] = check.Port(fmt.Sprint("port-", i), corev1.ProtocolTCP, int32(servicePort+i), check.BackendPort)
 	}
 	pods, svc := s.createAffinityService(ctx, check.WithPorts(ports...))
-	// A second client first advances the round robin of alternate ports. Otherwise s.client would reach one pod on all ports even without affinity.
+	// First, a second client connects to every other port. A round-robin proxy would otherwise start all ports at the same pod, which
+	// would look like affinity that spans the whole Service.
 	other := s.ClientPod(ctx, s.Node(0))
 	var before, own []check.Case
 	for i, p := range ports {
@@ -58,7 +59,7 @@ func observeAffinityTimeout(ctx context.Context, s *fixture) {
 		timeout  = 3 * time.Second
 		expired  = timeout + time.Second // an extra second, because some proxies count whole seconds
 		step     = timeout / 6
-		services = 6 // Services tested in parallel, to get more trials out of each wait for the timeout
+		services = 6 // Services tested in parallel, so that each wait for the timeout yields several samples
 	)
 	pods, _ := s.createAffinityService(ctx)
 	var cases []check.Case

@@ -23,7 +23,8 @@ const fileHeader = `# Written by "conformance init" from what it observed. Revie
 
 `
 
-// File returns the findings as a commented implementation file. featureOf maps a declaration to the feature, if any, that must be claimed to use it.
+// File returns the findings as a commented implementation file. featureOf maps a declaration (a choice that the specification leaves
+// to the implementation) to the feature, if any, that the file must claim in order to set it.
 func (f *Findings) File(featureOf map[spec.Declarable]string) []byte {
 	var b strings.Builder
 	b.WriteString(fileHeader)

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Findings are the observations from a run of the checks that Focus selects.
+// Findings is what `conformance init` observed about an implementation: which profiles work, and how it behaves where the specification leaves a choice.
 type Findings struct {
 	// Declarations maps each declaration to its observed value. Unobserved maps each other declaration to the reason why it was not observed.
 	Declarations, Unobserved map[spec.Declarable]string

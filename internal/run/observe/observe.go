@@ -1,5 +1,5 @@
-// Package observe implements `conformance init`, which finds the value of each declaration and the features that work. An observer is a check that
-// records a value, so it gets the isolation, safeguards and cleanup of a normal run. Start at observers, then Read.
+// Package observe implements `conformance init`, which finds out which features work, and how the implementation behaves where the specification leaves
+// a choice (a declaration). Each observer runs as a check, to get the isolation, safeguards and cleanup of a normal run. Start at observers, then Read.
 package observe
 
 import (
@@ -21,7 +21,7 @@ const enableEnvVar = "CONFORMANCE_OBSERVE"
 // is listed.
 func Enable() error { return os.Setenv(enableEnvVar, "1") }
 
-// An observer is a check that determines the values of some declarations. Its body passes each value to recordDeclaration.
+// An observer is a check that finds out how the implementation behaves where the specification leaves a choice. Its body calls recordDeclaration.
 type observer struct {
 	declarations []spec.Declarable
 	body         func(ctx context.Context, s *fixture)
@@ -65,11 +65,11 @@ var _ = ginkgo.Describe("the behavior of an implementation", func() {
 	}
 })
 
-// recordDeclaration records the value of a declaration. A later call for the same declaration replaces the value.
+// recordDeclaration adds to the report which of the allowed behaviors was observed for d. A later call for the same d replaces the value.
 func recordDeclaration(d spec.Declarable, value string) { check.Record(string(d), "%s", value) }
 
-// basicRequirements maps each profile to a few of its requirements. A profile works if each of those passes in at least one check. A failure in
-// another check then shows a bug in a supported feature, and leaving the feature unclaimed would hide that bug.
+// basicRequirements maps each profile to a few of its requirements. A profile counts as working if each of them passes in at least one check. One pass
+// is enough because it proves that the feature is supported. Other failures are then bugs, which leaving the feature unclaimed would hide.
 var basicRequirements = map[spec.Profile][]spec.ID{
 	spec.ProfileCore:                {spec.APIClusterIPAssigned, spec.ProxyTCPForwarded},
 	spec.ProfileAPI:                 {spec.APIWatchFromVersion},
@@ -101,7 +101,7 @@ var fallbackRequirements = map[spec.ID]spec.ID{
 	spec.ProxyTrafficDistributionSameNode: spec.ProxyTrafficDistributionSameZone,
 }
 
-// declarationByProfile maps a profile to a declaration whose observation shows that the profile works. Observing it needs no external client.
+// declarationByProfile lists the profiles that count as working if the given behavior (declaration) could be observed. That needs no external client.
 var declarationByProfile = map[spec.Profile]spec.Declarable{spec.FeatureSessionAffinity: spec.AffinityScope}
 
 // Skip is a --skip pattern that removes the generated checks from the selection of Focus, because they take minutes if they fail.

@@ -70,7 +70,7 @@ func (s *fixture) nodeAddr(node int, port int32) netip.AddrPort {
 	return netip.AddrPortFrom(check.AddressOf(s.Nodes()[node].Addresses, s.PrimaryFamily()), uint16(port))
 }
 
-// connect makes one TCP connection and returns its outcome. Unlike Expect, it ignores the implementation's declarations.
+// connect makes one TCP connection and returns its outcome. Unlike Expect, it does not depend on how the implementation says it behaves.
 func (s *fixture) connect(ctx context.Context, from candidate.Client, to netip.AddrPort) candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	return s.Send(ctx, candidate.Probe{From: from, To: to, Protocol: corev1.ProtocolTCP, Timeout: connectTimeout})[0][0]

@@ -30,7 +30,8 @@ func (p *Plan) readExpectations() (err error) {
 	return nil
 }
 
-// baselineRun returns the run that produced the expectations file, and the selected checks that it left out. It returns nil if the file records no run.
+// baselineRun describes the earlier run that produced the expectations file, including which of the checks selected now it did not
+// run. It returns nil if the file records no such run.
 func (p *Plan) baselineRun() *report.BaselineRun {
 	run := p.expectations.Run
 	if run == nil {

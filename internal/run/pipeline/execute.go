@@ -76,13 +76,13 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	o.KnownDeviations, o.KnownSymptoms = run.Expectations.Known(&run.Candidate, run.Started), run.Expectations.Symptoms(&run.Candidate)
 	o.KnownBugs = run.Expectations.KnownBugs(&run.Candidate, run.Started)
 	o.ReportSteps = true
-	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // divide the exploration time among the checks that one worker runs in turn
+	if turns := (runnable.Runs() + o.Parallel - 1) / o.Parallel; turns > 1 { // split the --explore time budget among the checks that each worker runs
 		o.Explore /= time.Duration(turns)
 	}
 	if p.Earlier != nil {
 		o.Attempts = p.Earlier.UnknownAttempts()
 	}
-	if !run.Candidate.Simulated() { // skipped on the reference implementation, where failures cost no waiting and results must not depend on check order
+	if !run.Candidate.Simulated() { // only on real clusters: the reference fails without waiting, and its results must not depend on check order
 		o.Failed = e.failedMustsSoFar
 	}
 	if t.Scheduled {
@@ -91,7 +91,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 			o.First = e.schedule.keysToFinishFirst()
 		}
 		o.Priorities = e.schedule.priorities(&o, t.SpareNodes)
-		if !p.Part && p.Earlier == nil { // milestones need all results, which a child process or a resumed run does not see
+		if !p.Part && p.Earlier == nil { // the per-behavior status lines need all results, which a child process or a resumed run does not see
 			e.milestones = milestones.New(e.schedule.items)
 		}
 		e.startEstimating(running)

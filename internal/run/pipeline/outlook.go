@@ -79,7 +79,6 @@ func (s *runSchedule) trackEvent(e check.Event) {
 	}
 }
 
-// markFinished subtracts a finished check's expected time from remainingTime and, unless the check was skipped, adds it to completedTime.
 func (s *runSchedule) markFinished(last *check.Result) {
 	key := check.DisplayName(last.Check, last.ServiceCIDR)
 	item := s.pendingItems[key]

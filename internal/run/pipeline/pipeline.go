@@ -1,5 +1,5 @@
 // Package pipeline takes a run through its stages: plan, provision, probe, execute and report. The command, runs on several
-// clusters, certification and the go test API all use it. It is independent of the tiers. Start at NewPlan and Plan.Run.
+// clusters, certification and the go test API all use it. It is independent of the tier (the kind of environment under test). Start at NewPlan and Plan.Run.
 package pipeline
 
 import (
@@ -38,7 +38,7 @@ type Config struct {
 	// Certificate narrows the built-in known deviations to those of Kubernetes in its default configuration.
 	Certificate bool
 
-	// Submitter comes from the implementation file. Declare applies that file's declarations to a candidate. Both may be nil.
+	// Submitter comes from the implementation file. Declare applies that file's declared behaviors to the implementation under test. Both may be nil.
 	Submitter *report.Submitter
 	Declare   func(candidate.Candidate) candidate.Candidate
 	// Earlier is the report of a run that this one continues, or nil.

@@ -24,7 +24,7 @@ type Plan struct {
 	Checks int
 	// Traffic is true if a check in any shard, not only this one, sends traffic, because all shards must set up the same environment.
 	Traffic bool
-	// ShardPlan is the digest for report.Shard.Plan. It is set only if the tier divides the checks among the shards itself.
+	// ShardPlan is a digest of how the checks are divided among shards (report.Shard.Plan). It is set only if the tier, such as kind, divides them itself.
 	ShardPlan string
 	// Dropped holds an error for each --focus or --suite value of a rerun that selects no check. Outside a rerun, NewPlan fails instead.
 	Dropped []error

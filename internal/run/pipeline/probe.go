@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// describedCandidate overrides the description of a candidate, so that it can include what the probes found.
+// describedCandidate wraps the implementation under test, and replaces its description with one that includes what Plan.probe found.
 type describedCandidate struct {
 	candidate.Candidate
 	description candidate.Description

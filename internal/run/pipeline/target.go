@@ -32,7 +32,7 @@ type Target struct {
 	// ProbeAdmission and ProbeNetwork enable the probes of admission control and of the network, which run before the first check.
 	ProbeAdmission, ProbeNetwork bool
 
-	// Scheduled is true if checks take about their recorded durations. The run then orders them by priority, and shows the time left.
+	// Scheduled is true if checks take about as long as they do on kind (package durations). The run then orders them by priority, and shows the time left.
 	Scheduled bool
 	// SpareNodes is the number of extra nodes that a check can reserve for its exclusive use.
 	SpareNodes int

@@ -86,7 +86,7 @@ func (c Capacity) Shortage(m schedule.Machine, units []schedule.Unit) string {
 			if item.Traffic && u.CarriesTraffic {
 				traffic++
 			} else {
-				servers[item.Server] = true // the key "" stands for an API server with other IP families
+				servers[item.Server] = true // the key "" counts as one more server, for checks that need other IP families
 			}
 		}
 		pool := min(len(servers), schedule.Servers(m.Share(units, i)))

@@ -23,8 +23,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Cluster checks the permissions of a run on a cluster, and the admission of its objects. If the run sends traffic, it also starts an agent on each node and
-// calls it, which tests admission, the image and the firewall. Closing the cluster deletes the pods.
+// Cluster checks that a run has the permissions it needs on c, and that admission control accepts its objects. If the run sends traffic,
+// Cluster also starts a test pod on each node and calls it, which tests pod admission, the image and the firewall. Closing c deletes the pods.
 func Cluster(ctx context.Context, c *cluster.Cluster, traffic bool) []Finding {
 	role, file := fixtures.RBAC, "fixtures/rbac.yaml"
 	if c.Describe().Disposable {

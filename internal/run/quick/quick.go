@@ -21,8 +21,9 @@ func Checks() (names []string) {
 	return names
 }
 
-// isQuickCheck reports whether --quick runs d. It runs the fast apischema checks, and the checks of a spec.Behavior that need no spare node. A check
-// that adds cases to already tested requirements must also be mainly about a behavior, and need no extra API server.
+// isQuickCheck reports whether --quick runs d. It runs the fast apischema checks, and the checks of a spec.Behavior (a requirement
+// group in the summary) that need no node of their own. A check that only adds cases to requirements that other checks test
+// (Deepened) is included only if its main requirement belongs to a behavior, and it needs no extra node or API server.
 func isQuickCheck(d *check.Declaration) bool {
 	if len(d.Deepened()) > 0 {
 		fixedCIDR, nodePorts := d.Ranges()

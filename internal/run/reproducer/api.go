@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/transcript"
 )
 
-// These are numbers of replays on the reference implementation. learningRunCount find the responses that a correct server always gives,
-// verificationRunCount test the finished script, and otherCIDRRunCount test it with each alternative set of Service CIDRs.
+// How often the requests are replayed on the reference implementation: learningRunCount times to learn what a correct server always responds,
+// verificationRunCount times to test the finished script, and otherCIDRRunCount times with each alternative set of Service CIDRs.
 const (
 	learningRunCount     = 8
 	verificationRunCount = 24

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/check"
 )
 
-// This file handles bugs in the band from which addresses and node ports are allocated. Any allocation may be the one
-// that shows the bug, so the script checks every allocation.
+// This file handles bugs where an address or node port is allocated from the wrong part (band) of its range. Any allocation may be
+// the one that shows the bug, so the script checks every allocation.
 
 // band is the lower or upper part of a Service CIDR or node port range. path is the JSONPath of the response field that must be within it.
 type band struct {
@@ -62,8 +62,8 @@ func (p *plan) allBands() []band {
 	return bands
 }
 
-// expectBands makes each of the first n steps expect its allocations in the band that all correct runs used. It does so only if the failure message
-// mentions a recorded value outside that band, and reports whether it did.
+// expectBands makes each of the first n steps expect its addresses and node ports in the same part of the range (band) as in all replays on a
+// correct server. It does so only if the failure message mentions a recorded value outside that band, and reports whether it did.
 func (p *plan) expectBands(correct []*runResponses, n int, message string) bool {
 	all, expected, violated := p.allBands(), map[*step][]band{}, map[valueKind]bool{}
 	steps := p.steps[:n]

@@ -15,8 +15,8 @@ import (
 
 // This file derives an expectation from how a recorded response differs from those of the reference.
 
-// maxDifferences limits how many differences a script tests. It reports the bug only if all of them occur again, so each additional one makes a
-// false positive less likely.
+// maxDifferences limits how many differences from a correct response a script tests. The script reports the bug only if all of them
+// occur again, so each additional difference makes a false positive less likely.
 const maxDifferences = 5
 
 // difference is a condition that the recorded response meets, and that a correct server's response never does.

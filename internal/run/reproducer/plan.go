@@ -44,7 +44,7 @@ type step struct {
 	referenceNote        string
 	// bands lists the ranges in which a correct server allocates the response's addresses and node ports.
 	bands []band
-	// mayDiverge is true if a correct server may respond differently from the recording. The script then passes without further steps.
+	// mayDiverge is true if a correct server may accept a request that was rejected in the recording, or the reverse. If it does, the script passes at once.
 	mayDiverge bool
 
 	// probe is the connection attempt that the script makes. The fields host and port are its destination.

@@ -200,8 +200,8 @@ func (w *scriptWriter) variablesToCapture(s *step) []*variable {
 	return slices.DeleteFunc(slices.Clone(w.variables), func(v *variable) bool { return v.step != s || !w.usedVariables[v] })
 }
 
-// valuesThatMustBeFree returns the literal addresses and node ports of the last request that step s is the first to use. The script verifies they are
-// unused, because a correct server would appear to fail if another Service were using one of the values.
+// valuesThatMustBeFree returns the hard-coded addresses and node ports that the script's final request uses, and that first appear in step s.
+// The script verifies that they are unused, because a correct server would appear to fail if another Service held one of them.
 func (p *plan) valuesThatMustBeFree(s *step) []string {
 	named := func(s *step) []string {
 		addresses, ports := p.literalAddressesAndPorts(s)

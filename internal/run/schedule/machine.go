@@ -22,8 +22,8 @@ func (m Machine) Needs(u *Unit) int {
 	return 1
 }
 
-// Share returns the number of cores that the i-th unit may assume when it sizes its workers and extra API servers. Units without traffic split the
-// cores that traffic units do not reserve.
+// Share returns the number of cores from which the i-th cluster (unit) derives its numbers of workers and extra API servers.
+// Clusters without traffic checks split the cores that the other clusters do not reserve.
 func (m Machine) Share(units []Unit, i int) int {
 	if m.Clusters == 1 || len(units) == 1 {
 		return m.Cores

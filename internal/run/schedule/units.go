@@ -18,7 +18,7 @@ import (
 
 // Unit is a cluster and the checks that run on it.
 type Unit struct {
-	// Cluster holds the cluster's options without spare nodes. Unit.Options adds the spare nodes.
+	// Cluster holds the cluster's options, without the spare nodes that checks reserve for themselves. Unit.Options adds those nodes.
 	Cluster kindcluster.Options
 	// CarriesTraffic is true if checks may send traffic on this cluster.
 	CarriesTraffic bool
@@ -41,8 +41,8 @@ func (u *Unit) Options() kindcluster.Options {
 	return c
 }
 
-// spareNodeCounts returns two numbers of spare nodes for the checks that reconfigure kube-proxy: how many let them finish well before the other
-// checks, and how many they can use at most. A single-node cluster gets no spare nodes, because kind would then leave its control plane tainted.
+// spareNodeCounts sizes the pool of extra nodes for the checks that reconfigure kube-proxy. With enough nodes, they finish well before the other checks;
+// most is how many they can use. A single-node cluster gets none, because kind leaves the control plane tainted once there are other nodes.
 func (u *Unit) spareNodeCounts() (enough, most int) {
 	const maxSpares = 3
 	if u.Cluster.Workers == 0 || u.Cluster.ProxyMode == kindcluster.NoProxy {
@@ -95,7 +95,7 @@ func Units(s runner.Selection, clusters []kindcluster.Options) []Unit {
 				first = append(first, item)
 			}
 		}
-		if u.SendsTraffic() { // this cluster is tested first, so it should give an early result for every behavior
+		if u.SendsTraffic() { // traffic clusters run first, so repeat the high-priority API checks here to get early results
 			u.Items = append(u.Items, first...)
 		}
 		// Sort so that any contiguous part, such as a shard, needs few API servers and gets a fair share of the long checks.

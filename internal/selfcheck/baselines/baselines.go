@@ -31,7 +31,7 @@ type Trial struct {
 	Pairs int
 	// Quick adds --quick to every run.
 	Quick bool
-	// Unreached is the set of traffic faults that cannot affect any check of the trial's runs. They are skipped.
+	// Unreached is the set of injected traffic bugs (faults) that cannot affect any selected check. They are skipped.
 	Unreached map[*fault.Fault]bool
 	Out       io.Writer
 
@@ -156,8 +156,8 @@ func (t *Trial) Checks(suite string) []check.Declaration {
 	return slices.DeleteFunc(slices.Clone(check.All()), func(d check.Declaration) bool { return d.Suite != suite || t.Quick && !slices.Contains(names, d.Name) })
 }
 
-// runUntilFailure runs with the given expectations file and --fail-fast. To save time, it first runs only the checks of the MUSTs that f breaks,
-// except those that also diagnose other requirements. If they pass, it runs the full selection.
+// runUntilFailure runs with the given expectations file and --fail-fast. To save time, it first runs only the checks of the MUSTs that fault f
+// breaks, leaving out checks that can also fail requirements other than their own. If they pass, it runs the full selection.
 func (t *Trial) runUntilFailure(ctx context.Context, s faultyReference, name string, f *fault.Fault, file string) (int, error) {
 	flags := []string{"--expectations", file, "--fail-fast"}
 	var likely []string
@@ -243,7 +243,7 @@ func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 	})
 }
 
-// trySecondFault runs f and a second fault with f's baseline, and counts a success in the given tally if the run fails, as it should.
+// trySecondFault injects f and a second fault, and runs with only f's failures listed as expected. It counts a success if the run fails, as it should.
 func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *tally) error {
 	s := referenceWithFault(f)
 	for _, g := range t.secondFaultsFor(f, kind) {

@@ -26,7 +26,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 		if len(faults) <= faultsPerJobSet+1 {
 			return false, errNoFailure
 		}
-		faults = faults[draw%2:] // the list alternates traffic and other faults, so this gives sets one or two traffic faults in turn
+		faults = faults[draw%2:] // the list alternates traffic and other faults, so successive sets get two traffic faults, then one
 		var names []string
 		for _, f := range faults[:faultsPerJobSet] {
 			names = append(names, f.Name)
@@ -48,7 +48,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 	return t.rerunPassRate.reachesPercent(100) && unfixed.reachesPercent(100) && caught.reachesPercent(100), nil
 }
 
-// runJobs runs the three CI jobs with the baseline. It passes no seed, so each job uses the baseline's.
+// runJobs does a --smoke, a --quick and a full run with the baseline, as CI would. It passes no seed, so each run uses the seed that the baseline records.
 func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *tally) error {
 	first, err := t.openReport(s, "0")
 	if err != nil {

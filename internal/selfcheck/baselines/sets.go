@@ -17,7 +17,7 @@ import (
 
 const (
 	faultsPerSet = 5
-	// maxSixthFaults is how many faults are added to a set, one at a time, in search of one that fails a case that had passed.
+	// maxSixthFaults is how many candidates are tried as the sixth fault of a set, to find one that breaks a case that passed with the first five.
 	maxSixthFaults = 16
 )
 
@@ -102,8 +102,8 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 	return nil
 }
 
-// detectNewFailures compares three reports: the baseline's run, and runs on one seed without and with an added fault. The result broke is true if a
-// check or kind of case newly fails a MUST. reported is true if the baseline does not hide every such failure.
+// detectNewFailures compares the run that produced the baseline (before) with two runs on one seed, without and with an added fault. broke is
+// true if a check or kind of case that used to pass now fails a MUST. reported is true if the baseline does not excuse every such failure.
 func detectNewFailures(before, without, with *report.Report) (broke, reported bool) {
 	kinds, checks := map[bug.Facts]bool{}, map[string]bool{}
 	kindOf := func(f bug.Facts) bug.Facts { return bug.Facts{When: f.When, From: f.From, To: f.To} }

@@ -161,7 +161,6 @@ func formatYAMLError(err error) string {
 	return ":" + found[1] + ": " + unknownFieldPattern.ReplaceAllString(found[2], `unknown field "$1"`)
 }
 
-// validate returns an error if the case is incomplete or inconsistent.
 func (c *Case) validate() error {
 	for _, field := range []struct{ name, value string }{
 		{"operation", c.Operation}, {"kubernetes", c.Kubernetes}, {"why", c.Why},

@@ -17,7 +17,8 @@ type Story struct {
 
 // Request is one step of a generated sequence. Its strings may contain placeholders. {namespace} is the sequence's
 // namespace. {address N}, {port N} and {range N} are a static address, a node port and a subrange of the Service CIDR that
-// no concurrent sequence uses. {version NAME} and {uid NAME} come from the server's latest response for the named object.
+// no concurrent sequence uses. {version NAME} and {uid NAME} come from the server's latest response for the named object. {since
+// NAME} is like {version NAME}, for starting a watch.
 type Request struct {
 	// Request is a method and a path with its query.
 	Request string `json:"request"`

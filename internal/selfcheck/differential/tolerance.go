@@ -162,7 +162,6 @@ func allCausesAreNodePorts(causes string) bool {
 
 var nodePortCausePattern = regexp.MustCompile(`"spec\.ports\[\d+\]\.nodePort"`)
 
-// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(d *Told) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].appliesTo(d) {

@@ -26,7 +26,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/variant"
 )
 
-// Plan specifies the reference's variants and the disturbances of one run. OutageAt and DeletionAt are request numbers; 0 means never.
+// Plan specifies how one run departs from the plain reference: conforming variations in its behavior (Variants), and interference
+// such as outages. OutageAt and DeletionAt are request numbers; 0 means never.
 type Plan struct {
 	Variants        variant.Set
 	Annotate, Admit bool

@@ -99,8 +99,8 @@ func (t *Test) compareWithControl(ctx context.Context, seed uint64, plain *runRe
 	return varied, len(wrong) == 0, nil
 }
 
-// wrongVerdicts lists the differences between the two reports that are not allowed. Disturbances must not change any verdict. Variants may violate a
-// SHOULD, change which requirements apply, and change which requirements a fault fails.
+// wrongVerdicts lists the differences between the two reports that are not allowed. Outages and other interference must not change any
+// verdict. Conforming variants of the reference may violate a SHOULD, and may change which requirements apply or fail under an injected fault.
 func wrongVerdicts(plain, varied *report.Report, variants, faulty bool) (wrong []string) {
 	want := report.ExitConformant
 	if faulty {

@@ -21,9 +21,9 @@ type Ablation struct {
 	// NotApplicable and NotJudged count the checks that did not apply, or were not tested, in that run.
 	NotApplicable int `json:"notApplicable"`
 	NotJudged     int `json:"notJudged"`
-	// The next fields describe a second run, which claims the missing feature. Environment features cannot be claimed, so they have no second run. Own
-	// counts the feature's checks that failed, were inconclusive or were blocked, and must be positive. UsedBy and Others list the unblocked checks
-	// of other features that failed or were inconclusive. Those in UsedBy use the feature. Others must be empty.
+	// The next fields describe a second run, which claims to support the missing feature if absent.Claimable allows that. Own counts the feature's
+	// own checks that failed, were inconclusive or were blocked, and must be positive. Checks of other features that failed or were inconclusive,
+	// with no other failure to blame, go in UsedBy if they use the missing feature, and otherwise in Others, which must be empty.
 	Own     int      `json:"own"`
 	Others  []string `json:"others,omitempty"`
 	UsedBy  []string `json:"usedBy,omitempty"`

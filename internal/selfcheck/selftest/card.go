@@ -33,7 +33,7 @@ func (c *Card) finish(o *Options) {
 	slices.Sort(c.NeverFailed)
 }
 
-// reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from an earlier card, and returns the checks without an entry.
+// reuseCanFailResults copies the named checks' FailsWith and NeverFailed entries from an earlier scorecard, and returns the checks without an entry.
 func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string) {
 	for _, name := range names {
 		switch {
@@ -48,7 +48,8 @@ func (c *Card) reuseCanFailResults(earlier *Card, names []string) (open []string
 	return open
 }
 
-// minExactBehaviorPercent is the percentage of faults that must fail only the behaviors they break (law 4). It is below 100 because some bugs affect two.
+// minExactBehaviorPercent is the percentage of injected faults for which the summary must show exactly the expected requirement
+// groups (spec.Behavior) as failed. It is below 100 because some bugs affect two groups.
 const minExactBehaviorPercent = 95
 
 // Summary returns a line for each part of the self-test, and reports whether all passed.

@@ -14,7 +14,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// DeclaredValue records which faults the checks still catch when a declaration is set to a value other than the reference's default.
+// DeclaredValue records which injected faults the checks still catch when the reference declares a non-default choice for an unspecified behavior.
 type DeclaredValue struct {
 	Declaration spec.Declarable `json:"declaration"`
 	// Value is empty for a declaration that is left out.
@@ -56,7 +56,7 @@ func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
 		if bad := describeNotPassed(s.run(base).report(), false); len(bad) > 0 {
 			v.Problem = "the reference fails without a fault: " + joinFirstFew(bad)
 		}
-		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // prefer the reference's default behavior if it passes with this value, because more faults affect it
+		if len(describeNotPassed(s.run(own).report(), false)) == 0 { // if the default behavior also passes under this declared value, use it: more faults affect it
 			base = own
 		}
 		forEachConcurrently(faults, func(f *fault.Fault) {

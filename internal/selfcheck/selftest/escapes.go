@@ -21,8 +21,8 @@ func FindEscapes(ctx context.Context, o Options) (*Card, error) {
 	return &s.card, stop()
 }
 
-// testSetup runs each fault that the setup should catch. A fault that is known to escape is retried only with Search or Recheck, and then only with
-// the checks of its requirements unless Complete is set.
+// testSetup imitates one way of running the suite (a Setup), and injects each fault that such a run should catch. A fault that catches.tsv
+// lists as missed is retried only with Search or Recheck, and then only with the checks of its requirements unless Complete is set.
 func (s *session) testSetup(ctx context.Context, setup *Setup) {
 	checks := checksByCost(setup.selection())
 	if setup.Quick {

@@ -56,7 +56,7 @@ type jobOutcome struct {
 	Results []check.Result
 	// Caught is true if the last result meets the job's Until condition.
 	Caught bool
-	// Readers maps each declaration to the checks that read it.
+	// Readers maps each implementation-declared behavior to the checks that looked up its value.
 	Readers map[spec.Declarable][]string
 	// Reach maps each fault to the checks that it could affect. The entry fault.Outside means that it could affect any check.
 	Reach map[string][]string

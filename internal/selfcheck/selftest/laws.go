@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Trial is the result of testing law 2, 3 or 4 (see the package comment) with one fault or a pair of faults.
+// Trial is the result of testing one rule of the self-test (law 2, 3 or 4 in the package comment) with one injected fault or a pair of faults.
 type Trial struct {
 	Law    int      `json:"law"`
 	Faults []string `json:"faults"`
@@ -89,7 +89,7 @@ var faultsThatBlockSetup = map[string]string{
 	"target-port-same-headless":   "the headless Services of the DNS checks are rejected",
 }
 
-// testNonMustFault tests law 2: a run with f, which breaks no MUST, must exit 0. It runs every check that f can affect.
+// testNonMustFault verifies that a run exits 0 with fault f, which breaks no MUST (law 2). It runs every check that f can affect.
 func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
 	j, t := s.jobForFault(f), Trial{Law: 2, Faults: []string{f.Name}}
 	j.Only = itemKeys(s.affectedChecks(f, s.checks))
@@ -101,10 +101,11 @@ func (s *session) testNonMustFault(ctx context.Context, f *fault.Fault) {
 	s.recordTrial(ctx, t)
 }
 
-// secondFaultsPerFault is how many other faults each fault is paired with, to test that its baseline does not hide them (law 3).
+// secondFaultsPerFault is how many other faults each fault is paired with, to test that listing its failures as expected does not hide theirs.
 const secondFaultsPerFault = 2
 
-// testMustFault runs --quick with f. Only the behaviors that f breaks may fail (law 4), and the baseline must hide no second fault (law 3).
+// testMustFault runs --quick with fault f. Only the requirement groups (spec.Behavior) that f breaks may fail (law 4). The
+// expected-failures file (baseline) generated from that run must not hide a second fault (law 3).
 func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	j, checks := s.jobForFault(f), filterQuickChecks(s.checks)
 	j.Only = itemKeys(s.affectedChecks(f, checks))
@@ -134,8 +135,8 @@ func (s *session) testMustFault(ctx context.Context, f *fault.Fault) {
 	})
 }
 
-// describeWrongBehaviorVerdicts describes the behaviors that f breaks but r does not fail, and the reverse. A failure that r lists under a behavior
-// other than its requirement's is not wrong, because r does so only if the failure occurs just when that other behavior is used.
+// describeWrongBehaviorVerdicts lists the requirement groups (spec.Behavior) that fault f breaks but report r does not show as failed, and the reverse. It
+// accepts a group that fails only through another group's requirement, because a report does that only if the failure needs the first group's feature.
 func describeWrongBehaviorVerdicts(f *fault.Fault, r *report.Report) string {
 	var wrong []string
 	for _, b := range r.Behaviors() {

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/catches"
 )
 
-// Score records whether a check catches a fault on the reference (law 1).
+// Score records whether any check catches a fault that is injected into the reference implementation.
 type Score struct {
 	*fault.Fault
 	// CaughtBy names the first check that failed a requirement that the fault breaks. Red lists all requirements that this check failed.

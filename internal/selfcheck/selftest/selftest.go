@@ -32,7 +32,7 @@ type Options struct {
 	// Faults are injected one at a time, into the reference and into each of Setups.
 	Faults []*fault.Fault
 	Setups []Setup
-	// Search ignores catches.tsv, and looks again for the cheapest check that catches each fault. Complete tries all checks even on known escapes.
+	// Search ignores catches.tsv, and looks again for the cheapest check that catches each fault. Complete tries all checks even on faults known to be missed.
 	Search, Complete bool
 	// CanFail names the checks that must fail with at least one fault. Hints maps such a name to the fault to try first.
 	CanFail []string
@@ -41,7 +41,8 @@ type Options struct {
 	Audited []*fault.Fault
 	// Recheck retries the faults that catches.tsv lists as escaping. Search implies it.
 	Recheck bool
-	// Lenient faults break no MUST and test law 2 of the package comment. Strict faults break a MUST and test laws 3 and 4. Seed picks law 3's pairs.
+	// Lenient faults break no MUST, so their runs must exit 0. Strict faults break a MUST, and test the summary and baselines (laws 3
+	// and 4 in the package comment). Seed picks the second faults that each Strict fault is paired with.
 	Lenient, Strict []*fault.Fault
 	Seed            uint64
 	// Without lists the features to disable in the reference, one at a time.
@@ -52,7 +53,7 @@ type Options struct {
 	Declarations []spec.Declarable
 	// Sharded is true if Faults and Declarations are one shard's part. The Declarations are then tried with all faults, not only Faults.
 	Sharded bool
-	// Earlier is the card of an earlier self-test by the same binary. Faults that it lists as caught on the reference, and CanFail checks that it has a
+	// Earlier holds the results of an earlier self-test by the same binary. Faults that it lists as caught on the reference, and CanFail checks that it has a
 	// result for, are not tried again.
 	Earlier Card
 	// Out gets a line for each result.
@@ -86,7 +87,7 @@ func startSession(ctx context.Context, o Options) (_ context.Context, _ *session
 	return ctx, s, stop
 }
 
-// Run performs a self-test with the suites that the program imports. After an error, the card has the results so far.
+// Run performs a self-test with the suites that the program imports. After an error, the Card has the results so far.
 func Run(ctx context.Context, o Options) (*Card, error) {
 	ctx, s, stop := startSession(ctx, o)
 	s.CanFail = s.card.reuseCanFailResults(&o.Earlier, o.CanFail)

@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/run/quick"
 )
 
-// Setup is a way in which users run the checks. The reference imitates it with the same claim, capabilities and known deviations.
+// Setup is a way in which users run the checks, such as --quick on kind. The reference imitates its profiles, capabilities and known deviations.
 type Setup struct {
 	Name, Title string
 	// ServiceCIDR is the Service CIDR of the setup's only cluster, or empty for the default set of kind clusters.

@@ -9,7 +9,7 @@
 //   - POST PathKill: closes the backends. Their ports then refuse connections, and established connections are reset.
 //   - POST PathListen, a list of candidate.PodPort: closes the backends likewise, and listens on these ports instead.
 //   - POST PathProbe?lease=ID, a list of candidate.Probe: sends them from this pod, concurrently, and returns a list of outcomes for each probe.
-//     A connection that a probe keeps open by name belongs to the lease.
+//     A connection that a probe keeps open by name belongs to the lease, which identifies one check's use of the agent.
 //   - POST PathResolve {"domain":"cluster.local","questions":[…]}: asks the first name server of the pod, and returns a list of
 //     candidate.Resolution. The default domain comes from the pod's search list. A question with "from" is resolved through the search list.
 //   - POST PathEnviron: returns the environment of the agent, a list of "NAME=value", sorted.
@@ -182,7 +182,7 @@ func (a *agent) prober(lease string) *traffic.Prober {
 	return p
 }
 
-// endLease closes the connections and backends of a lease.
+// endLease closes the connections and backends that were opened under the given lease ID, which identifies one check's use of the agent.
 func (a *agent) endLease(lease string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -19,13 +19,13 @@ type startBackendRequest struct {
 
 // Hosted holds the addresses and ports of a backend outside the cluster.
 type Hosted struct {
-	// Addresses holds one IP per family. Each is the gateway's client address (Config.Outside) with the index candidate.OutsideBackend.
+	// Addresses holds one IP per family: among the addresses that Config.Outside lists for the gateway node, the one at index candidate.OutsideBackend.
 	Addresses []netip.Addr `json:"addresses"`
 	// Ports are the requested ports, with any number 0 replaced by the assigned number.
 	Ports []candidate.PodPort `json:"ports"`
 }
 
-// startHostedBackend starts an extra backend for a lease, in addition to the pod's own backend.
+// startHostedBackend starts a backend outside the cluster, in this agent's process. It runs until it is killed or the check's lease ends.
 func (a *agent) startHostedBackend(lease string, request startBackendRequest) (Hosted, error) {
 	var hosted Hosted
 	countV4, countV6 := 0, 0

@@ -64,7 +64,7 @@ func (c *Client) Resolve(ctx context.Context, domain string, questions []candida
 	return results, nil
 }
 
-// End closes the connections and backends of a lease.
+// End closes the connections and backends that were opened under the given lease ID.
 func (c *Client) End(ctx context.Context, lease string) error {
 	return c.sendCommand(ctx, PathEnd, url.Values{leaseParameter: {lease}}, nil, nil)
 }

@@ -141,7 +141,7 @@ var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.V
 	},
 }
 
-// decodeLeaseRequest decodes the body of a request that must name a lease, and returns the lease.
+// decodeLeaseRequest decodes a request's body, and returns its mandatory lease ID, which groups the connections and backends of one check.
 func decodeLeaseRequest(query url.Values, body []byte, into any) (lease string, err error) {
 	lease = query.Get(leaseParameter)
 	if lease == "" {

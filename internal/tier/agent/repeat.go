@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// A tunnel between the API server and the pods can lose a request or its response. Running a command twice could change a
-// result: a probe creates affinity, and its first outcomes would be discarded. So each command has an ID, the agent runs it at
-// most once, and a repeated request gets the response to the first request.
+// A tunnel between the API server and the pods can lose a request or its response. Running a command twice could change a result:
+// the first run of a probe may set up session affinity, and its outcomes would be lost. So each command has an ID, the agent runs it
+// at most once, and a repeated request gets the response to the first request.
 
 // PathAgain is the prefix of the path of a repeated request. An agent that is too old to recognize repeats returns 404.
 const PathAgain = "/again"

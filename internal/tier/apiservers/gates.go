@@ -17,9 +17,8 @@ var lastMinorWithUnlockedGate = map[string]int{"StrictIPCIDRValidation": 37}
 // maxEmulatedMinorsBack is how many minor releases back kube-apiserver can emulate (k8s.io/apiserver, pkg/util/compatibility).
 const maxEmulatedMinorsBack = 3
 
-// bitmapAllocatorGate is the feature gate that selects the old bitmap allocator for cluster IPs when it is off. It is left out of
-// lastMinorWithUnlockedGate on purpose: after the gate is locked, a server that emulates the old allocator could run beside a server with
-// the new one, which is unsafe.
+// bitmapAllocatorGate is the feature gate that selects the old bitmap allocator for cluster IPs when it is off. It is left out of lastMinorWithUnlockedGate on
+// purpose, so that it is never unlocked with --emulated-version. That would run the old allocator beside a server that has only the new one, which is unsafe.
 const bitmapAllocatorGate = "MultiCIDRServiceAllocator"
 
 // GateFlags returns the flags that set the given feature gates on kube-apiserver 1.<minor>. otherFlags are the server's remaining flags.
@@ -38,9 +37,9 @@ func GateFlags(minor int, gates map[string]bool, otherFlags []string) (flags []s
 	return flags
 }
 
-// GatesRejected returns the error for a kube-apiserver that refused to start with the given feature gates. The error marks the check as not
-// tested. The check still applies, because objects that were stored under a gate's old setting remain after the gate is locked. Only a check
-// that needs the bitmap allocator is marked as not applicable.
+// GatesRejected returns the error for a kube-apiserver that refused to start with the given feature gates. The error marks the check
+// as not tested rather than not applicable, because a cluster may still hold objects that were stored before the gate was locked.
+// Only a check that needs the old bitmap allocator is marked as not applicable.
 func GatesRejected(version string, gates map[string]bool) error {
 	const text = "kube-apiserver %s does not start with the feature gates %v"
 	if _, ok := gates[bitmapAllocatorGate]; ok {

@@ -36,8 +36,8 @@ func (c *Client) Usable(ctx context.Context, serviceCIDRAPI bool) error {
 }
 
 // Allocates returns nil if the server can give a new Service a cluster IP of each IP family. Allocation starts to work some time after the
-// server reports ready (MetaAllocator.run in kube-apiserver). After a restart, this is the only condition to wait for, because the other
-// conditions of the method Usable depend on objects that are already stored.
+// server reports ready (MetaAllocator.run in kube-apiserver). After a restart, callers need only wait for this, because the objects
+// that Usable also waits for are already in etcd.
 func (c *Client) Allocates(ctx context.Context) error {
 	return c.Call(ctx, http.MethodPost, DefaultServicesPath+"?dryRun=All", "application/json", []byte(dryRunServiceJSON), nil)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/dataplane"
 )
 
-// DataPlane implements candidate.Candidate. All data planes share the nodes of one cluster, which the first call starts.
+// DataPlane implements candidate.Candidate. Every caller gets the nodes of the same cluster, which the first call starts.
 func (l *Lab) DataPlane(ctx context.Context, q candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if l.noDataPlaneReason != nil {
 		return nil, candidate.Unavailable("%v", l.noDataPlaneReason)

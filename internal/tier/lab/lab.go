@@ -39,7 +39,7 @@ type Options struct {
 	DataPlane bool
 	// Proxy configures the service proxy on the nodes.
 	Proxy dataplane.ProxyOptions
-	// Controllers is kube-controller-manager's --controllers flag for exclusive control planes. It does not affect the data plane.
+	// Controllers is the --controllers flag of the kube-controller-manager for API servers that one check has to itself. Traffic checks are not affected.
 	Controllers string
 	// Servers replaces or reconfigures etcd and kube-apiserver.
 	Servers programs.ServerOptions
@@ -59,8 +59,8 @@ func (o *Options) Components() []programs.Component {
 	c := slices.DeleteFunc(slices.Clone(programs.ControlPlaneComponents), func(c programs.Component) bool {
 		return c == programs.Etcd && o.Servers.EtcdCommand != "" || c == programs.APIServer && o.Servers.APIServerCommand != ""
 	})
-	// Even a lab without nodes needs kube-controller-manager, for the ServiceCIDR controller. If it were optional, the results would depend
-	// on whether the cache happens to hold it.
+	// Even a lab without nodes needs kube-controller-manager, for the ServiceCIDR controller. If that binary were optional, the results
+	// would depend on whether it happens to be cached.
 	if o.DataPlane || o.Controllers != "" || o.BinDir == "" && o.Servers.APIServerCommand == "" {
 		c = append(c, programs.ControllerManager)
 	}
@@ -75,7 +75,7 @@ func (o *Options) Components() []programs.Component {
 	return c
 }
 
-// Lab is a candidate that runs real control planes. All methods are safe for concurrent use.
+// Lab is an implementation under test that consists of real Kubernetes components, run as local processes. All methods are safe for concurrent use.
 type Lab struct {
 	// Version, Binaries and Proxy are resolved from the options.
 	Version         programs.Version

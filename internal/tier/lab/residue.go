@@ -49,7 +49,6 @@ func (l *Lab) CloseAndAccount(ctx context.Context, _ string) (candidate.Residue,
 // exitTimeout limits the wait for the lab's processes to exit. If their parent was killed, they exit by themselves shortly afterward.
 const exitTimeout = 30 * time.Second
 
-// waitForExit waits until no process of the run directory is alive, for at most exitTimeout.
 func waitForExit(ctx context.Context, dir *process.RunDir) {
 	ctx, cancel := context.WithTimeout(ctx, exitTimeout)
 	defer cancel()

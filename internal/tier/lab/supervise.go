@@ -17,7 +17,7 @@ func (l *Lab) Crashed() error {
 	return l.World.Crashed()
 }
 
-// Latency implements runner.Supervisor. It returns the time until a crash is noticed. The lab sees exits at once, so that is about one proxy sync.
+// Latency implements runner.Supervisor. It is the time from storing an object that crashes a component to noticing the exit: about one proxy sync.
 func (*Lab) Latency() time.Duration { return time.Second }
 
 // Recover implements runner.Supervisor.

@@ -6,8 +6,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// Script returns a shell script, to be run as root on a node, that applies the given interference to the node's rules. It
-// returns "" for changes to the node's network, which each tier implements itself.
+// Script returns a shell script, to be run as root on a node, that tampers with the node's packet filter or IPVS rules in the given way. It returns "" for
+// changes to the node's network, which each test environment implements itself.
 func Script(what candidate.Interference) string {
 	return map[candidate.Interference]string{
 		candidate.AddNeighbours: addUnrelatedRulesScript, candidate.FlushRules: flushRulesScript, candidate.DropRules: dropRulesScript, candidate.BlockRules: blockRuleWritesScript,
@@ -18,9 +18,9 @@ func Script(what candidate.Interference) string {
 // HasVirtualServers is a shell command that succeeds if the node has IPVS virtual servers.
 const HasVirtualServers = `grep -qsE '^(TCP|UDP|SCTP|FWM) ' /proc/net/ip_vs`
 
-// flushRulesScript deletes kube-proxy's tables in every mode, with whichever tools are installed. It flushes each table
-// atomically, because otherwise a partial sync could run in between and assume that the emptied chains are intact. The masquerade rules
-// of kind's pod network stay, because kindnetd takes up to a minute to restore them.
+// flushRulesScript deletes kube-proxy's rules in every proxy mode, with whichever tools are installed. It flushes each table atomically, because otherwise
+// kube-proxy could run a partial sync midway, and assume that the emptied chains are intact. The masquerade rules of kind's pod network stay, because kindnetd
+// takes up to a minute to restore them.
 const flushRulesScript = `
 for program in iptables ip6tables; do
 	command -v $program-restore >/dev/null || continue
@@ -53,8 +53,8 @@ const blockRuleWritesScript = `for family in ip ip6; do
 		"add chain $family kube-proxy nat-prerouting { type filter hook prerouting priority 0; }" | nft -f - || exit
 done`
 
-// addUnrelatedRulesScript adds the rules of an unrelated program to every installed packet filter. Features that a filter
-// lacks are omitted, but each filter rejects both candidate.NeighbourPorts.
+// addUnrelatedRulesScript adds rules to nftables, iptables and ipset, as an unrelated program on the node would. It skips tools and kernel features that are
+// missing. Both its nftables and its iptables rules reject TCP connections to the two ports in candidate.NeighbourPorts.
 var addUnrelatedRulesScript = fmt.Sprintf(`done=
 if command -v nft >/dev/null; then
 	for flowtable in 'flowtable fast { hook ingress priority filter; devices = { lo }; }' ''; do printf '%%s\n' 'table inet neighbour {' \

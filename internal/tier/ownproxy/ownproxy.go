@@ -1,5 +1,5 @@
-// Package ownproxy lets a check manipulate the kube-proxy on a node that the check added, on any tier. Configure
-// changes its configuration, and Script tampers with its rules as another program might.
+// Package ownproxy lets a check manipulate the kube-proxy on a node that the check added, in any test environment. Configure changes kube-proxy's
+// configuration, and Script tampers with its rules as another program might.
 package ownproxy
 
 import "github.com/service-conformance/conformance/framework/candidate"

@@ -7,7 +7,8 @@ import (
 
 //go:generate go run ./generate ../../../framework/reference
 
-// undeclaredFaults holds the generated variables of package fault for which Fault has not been called yet, keyed by fault name.
+// undeclaredFaults maps the name of each fault (deliberate bug) to its generated variable in package fault. The function Fault removes an entry when it
+// declares that fault.
 var undeclaredFaults = func() map[string]*fault.Fault {
 	all := fault.All()
 	byName := make(map[string]*fault.Fault, len(all))
@@ -17,7 +18,7 @@ var undeclaredFaults = func() map[string]*fault.Fault {
 	return byName
 }()
 
-// Fault declares a fault and the requirements that it breaks. Call it next to the code that injects the fault, in the initializer of
+// Fault declares a fault (a deliberate bug) and the requirements that it breaks. Call it next to the code that injects the fault, in the initializer of
 // a package variable in a faults*.go file, with literals and spec constants. It panics if the name is declared twice.
 //
 // The variables of package fault are generated from these calls, so that the package is complete when imported alone.

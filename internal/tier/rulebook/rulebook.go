@@ -19,8 +19,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Book is one copy of the rules of a Registry. It is read-only once faults have been applied.
-// Each Registry has its own type defined from Book, so using a handle with the wrong book does not compile.
+// Book is one reference implementation's copy of the rules in a Registry. Faults (deliberate bugs) edit the copy, and it is read-only afterwards. Each Registry
+// has its own type defined from Book, so using a handle with the wrong book does not compile.
 type Book = struct{ entries rule.Declared }
 
 // Registry holds the rule declarations that each Book of type B copies. Declare rules only in the initializers of package variables.
@@ -78,20 +78,20 @@ func (h ListHandle[B, F]) Find(book *B, member rule.Rule[F]) *rule.Rule[F] {
 	return rule.Find(h.In(book), member.Name)
 }
 
-// InsertBefore inserts a function before the given rule of the book's list. Faults use it to inject a bug.
+// InsertBefore inserts the function do before member, in the copy of the list that book holds. Use it to inject a deliberate bug.
 func (h ListHandle[B, F]) InsertBefore(book *B, member rule.Rule[F], do F) {
 	*h.list(book) = rule.Before(h.In(book), member.Name, newFaultyRule(do))
 }
 
-// InsertAfter inserts a function after the given rule of the book's list. Faults use it to inject a bug.
+// InsertAfter inserts the function do after member, in the copy of the list that book holds. Use it to inject a deliberate bug.
 func (h ListHandle[B, F]) InsertAfter(book *B, member rule.Rule[F], do F) {
 	*h.list(book) = rule.After(h.In(book), member.Name, newFaultyRule(do))
 }
 
-// Append adds a function at the end of the book's list. Faults use it to inject a bug.
+// Append adds the function do at the end of the copy of the list that book holds. Use it to inject a deliberate bug.
 func (h ListHandle[B, F]) Append(book *B, do F) {
 	*h.list(book) = append(h.In(book), newFaultyRule(do))
 }
 
-// newFaultyRule wraps a function in a rule for a fault to insert. The rule implements no requirement.
+// newFaultyRule wraps a function that injects a deliberate bug in a rule. The rule implements no requirement.
 func newFaultyRule[F any](do F) rule.Rule[F] { return rule.New("a bug", do) }

@@ -4,8 +4,8 @@ package traffic
 
 import "time"
 
-// At most maxActiveProbes probes run at a time, because hundreds would overload the machine, time out, and delay other checks. A probe whose
-// request has waited for a tenth of its timeout is probably idle, so it frees its slot. The durations below bound that wait.
+// At most maxActiveProbes probes run at a time, because hundreds would overload the machine, time out, and delay other checks. A probe that has waited for a
+// tenth of its timeout is probably idle, so it lets another probe start. That wait is clamped between minSlotDuration and maxSlotDuration.
 const (
 	maxActiveProbes = 32
 	minSlotDuration = 100 * time.Millisecond

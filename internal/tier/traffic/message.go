@@ -35,7 +35,7 @@ type backendResponse struct {
 	Source    netip.AddrPort `json:"source"`
 	// Payload is the size of the request's payload, if it arrived intact. A payload of the same size follows this line.
 	Payload int `json:"payload,omitempty"`
-	// Error is the reason why the server could not perform an action that this connection requested.
+	// Error says why the server could not perform a special action that the client requested on this connection, such as sending an out-of-window segment.
 	Error string `json:"error,omitempty"`
 }
 

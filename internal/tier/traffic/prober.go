@@ -334,7 +334,7 @@ func (c *connection) exchangeRequest(probe *candidate.Probe, o *candidate.Outcom
 	return c.exchangeLine(probe, o)
 }
 
-// markBroken records that a response stopped partway. It ignores a reset, because later attempts on that connection fail anyway.
+// markBroken marks the connection as unusable, because a response stopped partway. It does nothing after a reset, as later attempts then fail anyway.
 func (c *connection) markBroken(err error) {
 	if classifyError(err) != candidate.Reset {
 		c.unusableErr = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken

@@ -338,8 +338,8 @@ func (s *socket) waitUntilConnected(ctx context.Context) error {
 	return netErr
 }
 
-// takePendingError returns and clears the socket's pending error (SO_ERROR). Such an error does not always wake the poller. After an ICMP
-// error that arrives during the connect call, the kernel aborts the connection only a second later, when it would resend the SYN.
+// takePendingError returns and clears the socket's pending error (SO_ERROR). Callers must ask for it, because it does not always wake Go's poller: after an
+// ICMP error that arrives during the connect call, the kernel aborts the connection only a second later, when it would resend the SYN.
 func takePendingError(fd int) error {
 	n, err := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ERROR)
 	if err != nil {

@@ -20,7 +20,7 @@
 //   - Broken is everything else: a feature that the prober's machine lacks, a source port that is taken, a canceled context, a response
 //     that never ends.
 //
-// If a probe sets Wire, an Answered attempt then runs that packet-level exchange. The result stays Answered, and a failure goes in Outcome.Mishap.
+// Probe.Wire selects a packet-level test, such as a half-close, to run after an Answered attempt. Its failure sets Outcome.Mishap, not the result.
 //
 // Ask sends a query to a DNS server.
 //

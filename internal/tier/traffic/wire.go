@@ -17,25 +17,27 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// This file implements the client side of the packet-level exchanges that candidate.Wire selects. Each step tolerates random packet loss, whatever
-// the probe's timeout, so a failure need not be confirmed by a retry. The constants assume that at most one round trip in six is lost.
+// This file implements the client side of the packet-level tests, such as fragmentation and half-close, that a probe's Wire field selects. Each step tolerates
+// random packet loss, whatever the probe's timeout, so a failure needs no retry to confirm it. The constants assume that at most one round trip in six is lost.
 const (
 	// exchangeStepTimeout is how long a step waits for a response. It leaves TCP time to retransmit.
 	exchangeStepTimeout = 8 * time.Second
-	// datagramTries is how often a datagram is sent before it counts as dropped. Random loss affects all tries with probability 6^-16 per
-	// size, or below 1e-9 in total.
+	// datagramTries is how many times a datagram is sent before it counts as dropped. Random loss defeats all tries of one datagram with probability 6^-16.
+	// Summed over all payload sizes that a test sends, that is below 1e-9.
 	datagramTries = 16
-	// maxReconnects limits the tries to reconnect without a SYN retransmission. Random loss affects all tries with probability 6^-12 < 1e-9.
+	// maxReconnects limits the tries to get a handshake without a SYN retransmission. Random loss defeats all tries with probability 6^-12 < 1e-9.
 	maxReconnects = 12
 )
 
-// With jumbo frames, the prober also tests the sizes from MTU-maxOverlayOverhead upward. It ignores an MTU above maxJumboMTU, which means loopback.
+// With jumbo frames, the prober also sends packets of each size from MTU-maxOverlayOverhead upward, where an overlay network's headers may make a packet exceed
+// the MTU. An MTU above maxJumboMTU belongs to a loopback interface, and is ignored.
 const maxOverlayOverhead, maxJumboMTU = 128, 9216
 
 // errSYNRetransmitted means that every reconnect was answered, but only after a SYN retransmission.
 var errSYNRetransmitted = errors.New("SYN retransmitted")
 
-// runPacketExchange runs the exchange that probe.Wire selects, on a connection on which a backend has responded. An error means that the prober failed.
+// runPacketExchange runs the packet-level test that probe.Wire selects, on a connection on which a backend has already responded. It records a failed test in
+// o.Mishap, and returns an error only if the prober itself failed.
 func (c *connection) runPacketExchange(ctx context.Context, in Namespace, probe candidate.Probe, o *candidate.Outcome) error {
 	probe.Timeout, probe.Repeats, c.socket.timeout = exchangeStepTimeout, datagramTries-1, exchangeStepTimeout
 	probe.Reversed = probe.Wire == candidate.ReversedFragments

@@ -83,7 +83,7 @@ func (s Set) membersOfGroup(v *Variant) Set {
 // Has reports whether a variant is enabled.
 func (s Set) Has(v *Variant) bool { return slices.Contains(s, v) }
 
-// Subsumes reports whether the named fault has no effect when these variants are enabled.
+// Subsumes reports whether the named fault (a deliberate bug) changes nothing, because one of these variants already includes its behavior.
 func (s Set) Subsumes(fault string) bool {
 	return slices.ContainsFunc(s, func(v *Variant) bool { return slices.Contains(v.Subsumes, fault) })
 }

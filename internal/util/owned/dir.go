@@ -65,7 +65,7 @@ func (d *Dir) Files(prefix string) []string {
 	names := slices.Collect(maps.Keys(d.checksums))
 	for pattern := range d.layout {
 		if len(d.checksums) > 0 && strings.Contains(pattern, "*") {
-			continue // with a RecordFile, an unrecorded file that matches a wildcard is a copy that the user made
+			continue // the directory has recorded checksums, so a wildcard match without a checksum is a copy that the user made
 		}
 		matches, _ := fs.Glob(os.DirFS(d.root), pattern) // cannot fail: the patterns are valid constants
 		names = append(names, matches...)

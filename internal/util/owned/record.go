@@ -48,7 +48,8 @@ func writeRecord(dir string, sums map[string]string) error {
 	return wholefile.Write(filepath.Join(dir, RecordFile), append(data, '\n'), outputMode)
 }
 
-// Forget removes the RecordFile from a directory that must not contain it, such as a bundle. The files are then recognized by their content.
+// Forget removes the checksum file (RecordFile) from a directory that must not contain it, such as a report bundle. This program then recognizes its own files
+// there by their content.
 func Forget(dir string) error {
 	path := filepath.Join(dir, RecordFile)
 	if _, err := readRecord(dir); err != nil || !exists(path) {

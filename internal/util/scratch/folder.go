@@ -23,13 +23,13 @@ type Folder struct {
 	ownerLock *Lock
 }
 
-var sweepHooks sync.Map // maps a directory kind to the func(path string) error that OnSweep registered
+var sweepHooks sync.Map // maps a directory kind (the label passed to New) to the cleanup function that OnSweep registered
 
 // OnSweep registers hook to be called before an orphaned directory of the given kind is removed, so that it can delete the resources that are listed
 // there. If hook fails, the directory stays, and the next process tries again.
 func OnSweep(kind string, hook func(path string) error) { sweepHooks.Store(kind, hook) }
 
-// sweepHookFor returns the OnSweep hook for the kind of the directory at path, or nil.
+// sweepHookFor returns the cleanup function that OnSweep registered for directories named like path, or nil.
 func sweepHookFor(path string) (hook func(string) error) {
 	sweepHooks.Range(func(kind, f any) bool {
 		if strings.HasPrefix(filepath.Base(path), dirPrefix+kind.(string)+"-") {

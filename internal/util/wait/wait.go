@@ -1,7 +1,7 @@
 // Package wait polls an eventually consistent system until it reaches the expected state. Checks use it for traffic, DNS and API objects.
 //
-// Until the deadline, a system may alternate between its old and its new state any number of times. Only a wrong sample that
-// is taken at or after the deadline is a failure. A pass takes enough correct samples in a row to rule out a wrong replica.
+// Until the deadline, a system may alternate between its old and its new state any number of times. Only a wrong sample that is taken at or after the deadline
+// is a failure. A wait succeeds after enough correct samples in a row to make it unlikely that any replica still gives the wrong result.
 package wait
 
 import (
@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// ErrorRate bounds the probability that a whole wait overlooks a wrong replica.
+// ErrorRate is the highest probability with which a wait may succeed although one replica of the system still gives the wrong result.
 const ErrorRate = 1e-9
 
 // Clock is the time of the system under test, which may be virtual.
@@ -32,7 +32,7 @@ type Wait struct {
 	Confirm  func(samples int) bool
 	Replicas int
 
-	// Known reports whether the last sample shows only a failure that is already known. If so, the wait fails early, once a quarter of Limit has
+	// Known reports whether the last sample is wrong only because of a bug that is already known. If so, the wait fails early, once a quarter of Limit has
 	// passed.
 	Known func() bool
 	// Extend is called with the expired limit just before the wait fails. It returns how much longer to wait, or 0 to give up.
@@ -91,8 +91,8 @@ func (w *Wait) Until(clock Clock, takeSample func(decisive bool) bool) (r Result
 	}
 }
 
-// confirmationSize returns the number of samples for the k-th call of Confirm. With that many samples, the call overlooks a wrong replica with
-// a probability of at most ErrorRate/(k(k+1)). These probabilities add up to at most ErrorRate, however long the wait lasts.
+// confirmationSize returns the number of samples for the k-th call of Confirm. The chance that all of them miss one replica that gives the wrong result is at
+// most ErrorRate/(k(k+1)). Summed over all k, these chances are at most ErrorRate, however long the wait lasts.
 func (w *Wait) confirmationSize(k int) int {
 	if w.Replicas < 2 {
 		return 1

@@ -16,7 +16,7 @@ const (
 	MaxSize = 1 << 20
 	// maxKeys limits the keys of one mapping, because the decoder takes quadratic time to look for duplicates.
 	maxKeys = 1000
-	// maxItems limits the length of one list. It is high enough that a list of known deviations reaches MaxSize first.
+	// maxItems limits the length of one list. It is high enough that a user's list of expected failures reaches MaxSize first.
 	maxItems = 30_000
 	maxDepth = 100
 )

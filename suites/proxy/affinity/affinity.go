@@ -18,8 +18,8 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// clientsWithDistinctIPs returns clients of the first node's node ports, each with a different source IP. If the test environment has external
-// clients with many source IPs, it returns those clients. Otherwise it returns three pods, plus the external client, if any.
+// clientsWithDistinctIPs returns clients with distinct source IPs, for connecting to node ports on node 0. They are all external if the test
+// environment has an external client with many source IPs. Otherwise they are three client pods, plus the single-IP external client, if any.
 func clientsWithDistinctIPs(ctx context.Context, net *check.Network) []candidate.Client {
 	ginkgo.GinkgoHelper()
 	switch {
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				a := kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP)
 				b := kit.FromEach(clients, kit.OnNodePort(net, 0, svc, 1), corev1.ProtocolTCP)
 				atA := kit.Settle(ctx, net, "the Service is created", a, pods...)
-				// Reverse the order: a round-robin proxy would otherwise give every client the same pod again.
+				// Connect to the second port in reverse client order. A round-robin proxy would otherwise give each client the same pod on both ports.
 				slices.Reverse(b)
 				atB := kit.Settle(ctx, net, "every client has used the first port", b, pods...)
 				slices.Reverse(atB)
@@ -223,8 +223,8 @@ var _ = ginkgo.Describe("session affinity", func() {
 	check.It(spec.ProxyAffinityFirstPacket, "answers the first SYN or datagram of each new client with sessionAffinity ClientIP", func(ctx context.Context, net *check.Network) {
 		pods, clients := kit.BackendsAndClients(ctx, net, "app", net.Node(0), net.Node(1))
 		for k, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-			// The check fails if no client's first packet gets a response. Use enough new clients that this is less likely than check.FalseAlarm
-			// even if the network drops one packet in six.
+			// The check fails only if the first packet of every client is lost. Add Services, each new to the clients, until that is less likely
+			// than 1e-9 (check.FalseAlarm) with a correct proxy, even on a network that drops one packet in six.
 			var cases []check.Case
 			for len(cases) < check.TrialsUntil(5./6) && (k == 0 || net.Claims(spec.FeatureUDP)) {
 				svc := kit.ExposeSelectorless(ctx, net, net.Name("app"), kit.Sticky())
@@ -263,7 +263,8 @@ func expectOnlyAffectedClientsMove(ctx context.Context, net *check.Network, svc 
 	ginkgo.GinkgoHelper()
 	clients := clientsWithDistinctIPs(ctx, net)
 	chosen := kit.Settle(ctx, net, "the Service is created", kit.FromEach(clients, kit.OnNode(net, 0, svc), corev1.ProtocolTCP), pods...)
-	// Pick a pod that has clients. Avoid pods[0] if possible, because kit.Settle also uses it to detect that the nodes have synced.
+	// Pick a pod that clients are pinned to. Avoid pods[0] if possible: kit.Settle waits for the nodes to sync by probing a temporary
+	// Service that is backed by pods[0].
 	lost := chosen[max(slices.IndexFunc(chosen, func(pod candidate.PodName) bool { return pod != pods[0].PodName }), 0)]
 	k := slices.IndexFunc(pods, func(pod candidate.Pod) bool { return pod.PodName == lost })
 	left := slices.Delete(slices.Clone(pods), k, k+1)

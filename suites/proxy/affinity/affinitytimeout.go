@@ -22,7 +22,7 @@ const (
 	affinityBackendCount = 3
 	// clockSkewTolerance is how much the check's clock and the implementation's clock may differ.
 	clockSkewTolerance = 100 * time.Millisecond
-	// expiryMargin is the grace period after the affinity timeout. A client that is idle for both must have lost its session.
+	// expiryMargin is a grace period. A client that is idle for longer than the affinity timeout plus this margin must have lost its session.
 	expiryMargin = 500 * time.Millisecond
 	// warmUpClientCount is the number of clients that are used only to wait until the Service is served. The remaining clients
 	// do not connect before the measurement begins, so waiting does not start or refresh their affinity timeouts.
@@ -35,18 +35,19 @@ type affinityClients struct {
 	// paths are pairs of a client and a destination. Each pair has its own affinity session.
 	paths        []check.Case
 	serviceNames []string
-	lastOutcomes []candidate.Outcome // the outcome of the last connection on each path
+	lastOutcomes []candidate.Outcome // the outcome of the last connection of each pair
 }
 
-// servicesPerClientPod applies if the environment has no external clients with many source IPs. Three client pods then each connect to
-// this many Services, to get the same number of affinity sessions.
+// servicesPerClientPod is how many Services each of three client pods connects to. Each pair of a pod and a Service has its own affinity
+// session, so three pods yield as many sessions as the measured source IPs of an external client do.
 const servicesPerClientPod = (candidate.ClientAddresses - warmUpClientCount) / 3
 
 // affinityTimeoutFixture holds the pods that all affinityClients of a check share.
 type affinityTimeoutFixture struct {
 	net  *check.Network
 	pods []candidate.Pod
-	// These client pods stand in for external clients if the environment has none with many source IPs. See warmUpClientCount for their roles.
+	// These client pods are used if the environment has no external client with many source IPs. warmUpClients only wait until a
+	// Service is reachable, so that measuredClients have no affinity session before the measurement begins.
 	warmUpClients, measuredClients []candidate.Client
 }
 
@@ -84,7 +85,7 @@ func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name stri
 			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.measuredClients, to, corev1.ProtocolTCP)...)
 		}
 	}
-	// With a timeout of 1s, a session may expire between two requests. So wait for a response from any pod, not always from the same pod.
+	// With a timeout of 1s, a session may expire between two requests. So accept a response from any pod; kit.Settle would require the same pod.
 	if c := kit.Exposed(name, options...).Spec.SessionAffinityConfig; c != nil && *c.ClientIP.TimeoutSeconds == 1 {
 		for i := range first {
 			first[i].Want = check.AnsweredBy(pods...)
@@ -123,7 +124,7 @@ func (clients *affinityClients) connectAll(ctx context.Context) (before, now []c
 	return before, clients.lastOutcomes
 }
 
-// maxTimeBetween is the longest time that a proxy may have measured between two connections.
+// maxTimeBetween is the longest time that a proxy may have measured between two connections, allowing for clock skew and whole-second timers.
 func maxTimeBetween(before, after candidate.Outcome) time.Duration {
 	return after.Start.Add(after.Duration).Sub(before.Start) + clockSkewTolerance + sessions.Tolerance
 }
@@ -217,7 +218,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "keeps an idle client's session affinity until timeoutSeconds and expires it afterwards", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			// Test expiry only in the first attempt. A slow machine cannot spoil that test, so it need not be repeated with the longer timeout.
+			// Test expiry only with the first, short timeout. A slow machine only makes the clients idle for longer, so that test needs no retry.
 			expiryTested := false
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			tryShortThenLongTimeout(func(timeout time.Duration) bool {
@@ -283,7 +284,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeout, "expires session affinity with a timeoutSeconds of 1 and keeps it with one of 86400", check.KeepsTimeline(), check.Long(),
 		func(ctx context.Context, net *check.Network) {
 			const day = 24 * time.Hour
-			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // the proxy ignores timeoutSeconds, but must still keep affinity briefly
+			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // such a proxy ignores timeoutSeconds, but must still keep affinity for 1s
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			long := fixture.newClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {

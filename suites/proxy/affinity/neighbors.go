@@ -20,8 +20,8 @@ const (
 	// neighborAffinityTimeout is the session affinity timeout, and busyClientInterval is the time between two connections of a busy client.
 	neighborAffinityTimeout = 4 * time.Second
 	busyClientInterval      = neighborAffinityTimeout / 4
-	// maxIdleRounds is how many times the idle clients reconnect, each time after a longer pause, before the check fails. One round
-	// is not enough: with round robin, the busy clients' connections can happen to send every idle client back to its old pod.
+	// maxIdleRounds is how many times the idle clients reconnect, each time after a longer pause, before the check fails. One round is not
+	// enough: a round-robin proxy can, by chance, send every idle client back to its old pod although the sessions have expired.
 	maxIdleRounds = 3
 )
 

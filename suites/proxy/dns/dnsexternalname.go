@@ -23,7 +23,7 @@ func cnameLookups(svc *corev1.Service, target string) []check.Lookup {
 	return lookups
 }
 
-// wantCNAMEInClusterDomain returns the expectation of a CNAME record for the given name, suffixed with the cluster's domain or cluster.local.
+// wantCNAMEInClusterDomain returns the expectation of a CNAME record whose target is name followed by the cluster domain or cluster.local.
 func wantCNAMEInClusterDomain(name string) check.RecordsWant {
 	short, full := check.AliasFor(name), check.AliasFor(name+".cluster.local.")
 	return check.RecordsWant{Text: full.Text, Met: func(q candidate.Question, answer candidate.Resolution) bool {

@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("the DNS name of an address", func() {
 	check.It(spec.ProxyDNSHeadlessReverse, "answers PTR queries for the endpoints of a headless Service, with or without a hostname",
 		func(ctx context.Context, net *check.Network) {
 			pods := []candidate.Pod{startPodWithHostname(ctx, net, 0, "app", "web-0"), startPodWithHostname(ctx, net, 1, "app", "web-1")}
-			pods = append(pods, kit.OwnBackends(ctx, net, pods[0].Labels, net.Node(0))...) // start a new pod, because PTR records of a shared pod may be cached
+			pods = append(pods, kit.OwnBackends(ctx, net, pods[0].Labels, net.Node(0))...) // a new pod, as a reused pod's PTR record may be cached
 			svc := net.Expose(ctx, headlessService("app"))
 			ports := net.ExpectRecords(ctx, "the Service is created", podIPsLookup(net, svc, pods...),
 				check.Ask(candidate.SRV, srvName(svc, "tcp", "tcp"), check.SomeRecords(len(pods))))[1]

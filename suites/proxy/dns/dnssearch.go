@@ -12,7 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectShortNamesResolve starts the client pod, and asserts which short names it resolves through its search list.
+// expectShortNamesResolve starts the client pod and tests its DNS search list. A bare Service name must resolve only in the pod's own
+// namespace, and <name>.<namespace> must resolve for any namespace.
 func expectShortNamesResolve(ctx context.Context, net *check.Network, client candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	other := net.NewNamespace(ctx)

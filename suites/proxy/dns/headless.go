@@ -29,7 +29,7 @@ var _ = ginkgo.Describe("a headless Service", func() {
 			for _, c := range callers {
 				cases = append(cases, check.Case{From: c, To: netip.AddrPortFrom(external, 81), Want: check.AnsweredBy(pods...)})
 			}
-			for _, c := range clients { // also probe that Service's cluster IP, which works even without support for external IPs
+			for _, c := range clients { // also probe the ordinary Service's cluster IP, which works even without support for external IPs
 				cases = append(cases, check.Case{From: c, To: check.ServiceAddress(other, 81), Want: check.AnsweredBy(pods...)})
 			}
 			for _, pod := range pods {

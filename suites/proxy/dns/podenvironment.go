@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// containerEnv holds the environment variables that a container started with. Variables that admission control added to the Pod are kept
-// separately, in injectedValues, because they override any Service variable of the same name.
+// containerEnv holds the environment variables that a container started with. Those that an admission controller injected into the Pod
+// are in injectedValues, not in variables, because they override any Service variable of the same name.
 type containerEnv struct {
 	variables, injectedValues map[string]string
 	injectedEntries           []corev1.EnvVar // the env entries that admission added to the Pod

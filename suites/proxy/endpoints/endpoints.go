@@ -87,7 +87,7 @@ var _ = ginkgo.Describe("endpoints", func() {
 			pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))
 			svc, addresses := kit.ExposeOutside(ctx, net, "app", kit.WithoutSelector())
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			var served []netip.Addr // only addresses that work initially can show the effect of an endpoint change
+			var served []netip.Addr // the addresses that were probed successfully; only they can show the effect of an endpoint change
 			for i, kind := range []spec.ID{spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable}[:len(addresses)] {
 				outcomes := net.Expect(ctx, "the Service is created", check.About(kind, kit.ToOutside(addresses[i:i+1], check.AnsweredBy(pods[0]), kit.Outsiders(net)...)...)...)
 				if !slices.ContainsFunc(outcomes, func(os []candidate.Outcome) bool { return len(os) == 0 }) {
@@ -119,7 +119,8 @@ var _ = ginkgo.Describe("endpoints", func() {
 				}
 				return cases
 			}
-			// Wait for the Service on random source ports first. With a fixed port, retries would reuse the conntrack entry of a failed attempt.
+			// First wait until the Service responds, using random source ports. From a fixed source port, an attempt that came too early would
+			// leave a conntrack entry that makes the retries fail too.
 			net.Expect(ctx, "the Service is created", kit.ToClusterIP(svc, check.AnsweredByEach(pods...), clients[:2]...)...)
 			net.Expect(ctx, "clients connect from fixed source ports", again(check.AnsweredBy(pods...))...)
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints

@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 			}, clients[0], check.Host(net.Node(2)))
 		})
 
-	var copies, deletions []Change // eight more slices list A0, so a proxy that counts duplicates would send A0 90% of the traffic, not 50%
+	var copies, deletions []Change // eight extra slices list pod A0, so a proxy that counts duplicates would send it 90% of the traffic, not 50%
 	for n := 1; n <= 8; n++ {
 		copies, deletions = append(copies, Slice("app", n, Endpoints(A0))), append(deletions, DeleteSlice("app", n))
 	}
@@ -133,8 +133,8 @@ var _ = ginkgo.Describe("several EndpointSlices", func() {
 				From(Pods(), Hosts(1)).To(ClusterIP).Gets(EachOf(A0, A1).OnTargetPort())),
 		}})
 
-	// An empty port name must not act as a wildcard. The slices whose port name matches no Service port are created first, so a proxy
-	// that serves the matching slices has already seen the others.
+	// The next check tests that a slice port is used only if its name equals a Service port's name; an empty name is not a wildcard. It creates
+	// the non-matching slices first, so a proxy that serves the matching ones has already seen them all.
 	offer := func(port string, pod Backend) Setting { return All(Ports(TCP(port, 80, 8080)), Endpoints(pod)) }
 	traffic = From(Pods(), Hosts(0)).To(ClusterIP)
 	engine.Declare(engine.Row{ID: "proxy-endpoint-port-name-matched-1", Requirement: spec.ProxyEndpointPortNameMatched, Options: engine.Options{check.Backends(3)},

@@ -48,7 +48,7 @@ var _ = ginkgo.Describe("a Service with a thousand endpoints", func() {
 						Addresses: []string{unusedTestAddress(net.PrimaryFamily(), k*endpointsPerSlice+i).String()}, NodeName: new(net.Node(1)),
 					})
 				}
-				if k == kit.Thousand/endpointsPerSlice-1 { // put the only real endpoint last, to catch a proxy that stops early
+				if k == kit.Thousand/endpointsPerSlice-1 { // put the only real endpoint last, to catch a proxy that truncates the list
 					slice.Endpoints[endpointsPerSlice-1] = check.Endpoint(pods[0], net.PrimaryFamily())
 				}
 				net.CreateSlice(ctx, slice)

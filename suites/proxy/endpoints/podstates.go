@@ -43,6 +43,7 @@ func terminalPhaseSetter(phase corev1.PodPhase) func(*corev1.PodStatus) {
 }
 
 // expectTerminatedPodsRemoved asserts that pods in phase Failed or Succeeded are not endpoints of any Service, even of one created later.
+// If staysReady is true, those pods keep their Ready condition.
 func expectTerminatedPodsRemoved(ctx context.Context, net *check.Network, staysReady bool) {
 	ginkgo.GinkgoHelper()
 	pods := kit.OwnBackends(ctx, net, map[string]string{"app": "app"}, net.Node(0), net.Node(1), net.Node(2))
@@ -145,7 +146,8 @@ var _ = ginkgo.Describe("a pod that cannot serve", func() {
 							g.Expect(readyConditions(found, kit.AddressesOf(net.PrimaryFamily(), p)[0])).To(ContainElement("true"), "conditions.ready of pod %s in the EndpointSlices of Service %s", p.Name, svc.Name)
 						}
 					})
-					// Send no traffic if the unusable pod may be listed as ready, or if it shares an IP. Another check covers duplicate endpoints.
+					// Send no traffic if the unusable pod may be listed as ready, because nothing answers at its IP. Also send none if it shares
+					// an IP with a working pod, because another check covers duplicate endpoints.
 					if !unusablePodStates[i].sharesIP && !unusablePodStates[i].mayBeListedReady {
 						cases = append(cases, kit.ClusterIPCalls(svc, kit.ExactlyBy(len(pods), pods...), client)...)
 					}

@@ -19,12 +19,12 @@ var _ = ginkgo.Describe("an endpoint that was terminating", func() {
 	engine.Declare(engine.Row{ID: "proxy-endpoint-comes-back-1", Requirement: spec.ProxyEndpointComesBack, Options: engine.Options{check.Long()},
 		Title: "resumes sending traffic to a terminating endpoint that becomes ready again", Steps: Steps{
 			When("the Service is created", Service("app", Exposed, Endpoints(A0, A1))).Then(traffic.Gets(EachOf(A0, A1))),
-			leaves, returns, leaves, returns, // twice, because a proxy may treat an endpoint that it has seen before differently
+			leaves, returns, leaves, returns, // repeat the cycle, because a proxy may handle an endpoint's second return differently
 		}})
 })
 
-// duplicateEndpointServiceCount is the number of Services that list one endpoint in two slices. It is large enough that, on three nodes, a
-// proxy that picks one of the two entries at random passes with a probability below check.FalseAlarm.
+// duplicateEndpointServiceCount is the number of Services that list one endpoint as ready in one slice and as unready in another. With this
+// many Services on three nodes, a proxy that picks one of the two entries at random passes with a probability below 1e-9 (check.FalseAlarm).
 const duplicateEndpointServiceCount = 10
 
 var _ = ginkgo.Describe("an endpoint in two slices", func() {

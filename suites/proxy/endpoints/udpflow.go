@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// toUDPFlows returns the UDP cases, changed so that each reuses one socket for the whole check. The sockets are unconnected unless
-// the implementation declares that UDP flows follow endpoint changes. The reason is that a socket-level proxy picks an endpoint
-// only once for a connected socket, but anew for every datagram of an unconnected socket.
+// toUDPFlows keeps only the UDP cases, and makes each a long-lived flow that reuses one socket for the whole check. The sockets are
+// connected only if the implementation declares that connected sockets follow endpoint changes too. A proxy that hooks into socket calls picks
+// an endpoint only once for a connected socket, but anew for every datagram of an unconnected one.
 func toUDPFlows(net *check.Network, cases []check.Case) []check.Case {
 	follow := net.Declared(spec.UDPFlows) == "follow"
 	var steady []check.Case
@@ -48,8 +48,8 @@ func withContinuousTraffic(flows []check.Case) []check.Case {
 	return busy
 }
 
-// startFlowsOnceServed waits until new sockets get responses, and only then starts the long-lived flows. The order matters because a proxy
-// that hooks into connect() picks a socket's endpoint only once.
+// startFlowsOnceServed waits until new sockets get responses, and only then starts the long-lived flows in steady. A proxy that hooks
+// into connect() picks a socket's endpoint only once, so a socket that connects before the proxy knows the Service would never work.
 func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, steady []check.Case) {
 	ginkgo.GinkgoHelper()
 	fresh := slices.Clone(steady)
@@ -60,7 +60,8 @@ func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, 
 	net.Expect(ctx, "UDP flows start", steady...)
 }
 
-// awaitSyncWithFlows waits until the clients' nodes have applied a change. It keeps the flows sending, because idle flows expire.
+// awaitSyncWithFlows waits until the clients' nodes have applied all earlier changes. Meanwhile it keeps sending on the UDP flows,
+// because an idle flow would expire by itself, and hide a proxy that fails to remove it.
 func awaitSyncWithFlows(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
@@ -188,7 +189,8 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			busy := func(want check.Want) []check.Case {
 				return withContinuousTraffic(toUDPFlows(net, append(kit.ToClusterIP(svc, want, callers...), kit.ToOutside(addresses, want, kit.Outsiders(net)[:1]...)...)))
 			}
-			// atNodePort adds a flow to the node port. The step that removes the last endpoint omits that flow, because another check covers it.
+			// atNodePort returns the flows of busy, plus one to the node port. The step that removes the only endpoint uses busy instead,
+			// because another check tests that removal on a node port.
 			atNodePort := func(want check.Want) []check.Case {
 				return append(busy(want), withContinuousTraffic(toUDPFlows(net, []check.Case{{From: kit.Arriving(net, 0), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want}}))...)
 			}

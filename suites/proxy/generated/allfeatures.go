@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The generated checks combine two Service fields only if both fields affect the same traffic. But a buggy proxy may ignore one field
+// The generated test scenarios combine two Service fields only if both fields affect the same traffic. But a buggy proxy may ignore one field
 // whenever an unrelated field is set, so the checks in this file set all fields at once.
 
 // allFeaturesService is a Service that uses every feature that the implementation supports and the environment can test.
@@ -62,7 +62,7 @@ func createAllFeaturesService(ctx context.Context, net *check.Network, name stri
 	add(kit.StickyTime(3600), spec.ProxyAffinityClientIP)
 	add(sources, spec.ProxyLoadBalancerSourceRanges, spec.ProxyLoadBalancerReachable)
 	dualStack := check.WithPolicy(corev1.IPFamilyPolicyPreferDualStack)
-	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // net.Claims also records in the report that this check uses the feature
+	if net.CanTest(spec.ProxyDualStackAddresses) && net.Claims(spec.FeatureDualStack) && // Claims also records the use of dual-stack in the report
 		featureWorksAlone(ctx, net, client, backends[0], spec.ProxyDualStackAddresses, dualStack) {
 		features = append(features, dualStack)
 	}

@@ -38,7 +38,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 	engine.Declare(engine.Row{ID: "proxy-loadbalancer-reachable-2", Requirement: spec.ProxyLoadBalancerReachable, Options: engine.Options{check.Needs(spec.RoutedClient)},
 		Title: "routes a load balancer IP to the Service whose status currently lists it", Steps: Steps{
 			When("both are created", Service("a", Ingress(0), Endpoints(A0, A1)), Service("b", Ingress(1), Endpoints(A2))),
-			When("they lose their addresses", Service("a", Ingress()), Service("b", Ingress())), // clear both first, because sharing one IP is undefined behavior
+			When("they lose their addresses", Service("a", Ingress()), Service("b", Ingress())), // so that the swap never gives both the same IP and port
 			When("each gets that of the other", Service("a", Ingress(1)), Service("b", Ingress(0))),
 		}})
 
@@ -70,7 +70,7 @@ var _ = ginkgo.Describe("Services that share or pass on addresses", func() {
 			When("it leaves", NodeLeaves, Service("a", Endpoints(A0))),
 		}})
 
-	// The third step ends by changing the port of Service "holder". Once that port is served, the provider has also seen Service "waiting".
+	// The third step creates Service "waiting", then changes the port of "holder". Once the new port is served, the load balancer controller has seen both.
 	engine.Declare(engine.Row{ID: "proxy-loadbalancer-created-7", Requirement: spec.ProxyLoadBalancerCreated, Services: []string{"waiting", "holder", "first"}, Options: engine.Options{check.LoadBalancers(2)},
 		Title: "generated: provisions a Service that waits for its loadBalancerIP once the holder is deleted", Steps: Steps{
 			When("a Service gets an address", Service("first", Provisioned, Endpoints(A0))),

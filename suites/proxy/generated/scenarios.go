@@ -30,7 +30,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			name = "generated: routes traffic correctly for triples of field values, group " + group.Subject
 			options = append(options, check.Slow(), check.Deepens())
 		}
-		if group.Dimension() == nil { // these groups also vary the affinity timeout (coverage.WithTimeout), so they can fail that requirement too
+		if group.Dimension() == nil { // groups that are not about one field also vary the affinity timeout (coverage.WithTimeout), so may fail on that too
 			options = append(options, check.MayFail(spec.ProxyAffinityTimeout))
 		}
 		check.It(id, name, slices.Concat(options, dualStackOptionFor(id), []any{check.Backends(3), func(ctx context.Context, net *check.Network) {
@@ -98,7 +98,7 @@ var _ = ginkgo.Describe("generated scenarios", func() {
 			life := st.Lifecycle()
 			st.RunClasses(ctx, coverage.Recreations, func(s scenario.Scenario, i int) scenario.Scenario {
 				s = life.Extend(s, i, coverage.Replace, coverage.ReplaceInPlace, coverage.Replace, coverage.Delete)
-				for k := range s.States { // Extend marks the states that it adds as an epilogue, but here they are the main subject
+				for k := range s.States { // Extend marks the steps that it appends as incidental (Epilogue), but this check exists to test those steps
 					s.States[k].Epilogue = false
 				}
 				return s

@@ -132,7 +132,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 		check.Claiming(spec.FeatureHealthCheckNodePort), check.Also(spec.ProxyLoadBalancerCreated), kit.Provisions(1),
 		func(ctx context.Context, net *check.Network) {
 			kit.NeedBalancers(net)
-			startPod := func(node int) candidate.Pod { // a pod with an explicit name is not shared, so the check may terminate it
+			startPod := func(node int) candidate.Pod { // naming the pod keeps other checks from sharing it, so this check may terminate it
 				return net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("app")}, Node: net.Node(node), Labels: map[string]string{"app": "app"}})
 			}
 			leaves := startPod(0)
@@ -143,7 +143,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				ginkgo.GinkgoHelper()
 				expectBalancerTraffic(ctx, net, svc, &addresses, what, func() check.Want {
 					want := wantResponsesViaBalancer(net, requests, pods...)
-					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has its own IP, so one IP need not reach every pod
+					if len(pods) > 1 && len(addresses) == perNode*len(pods) { // each node has its own load balancer IP, which may reach only its local pod
 						want = kit.AnsweredOften(requests, pods...)
 					}
 					return check.AllOf(want, check.NotSeenFrom(kit.NodeAddresses(net)...))
@@ -151,7 +151,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			}
 			check.Deciding(func() {
 				expect("its load balancer is provisioned", leaves)
-				for _, node := range []int{1, 0} { // move the endpoint both ways, because a single-node load balancer may prefer either node
+				for _, node := range []int{1, 0} { // move the endpoint to node 1 and back, because a load balancer that uses one node at a time may prefer either
 					stays := startPod(node)
 					expect("an endpoint is added on a second node", leaves, stays)
 					net.Terminate(ctx, leaves)
@@ -198,7 +198,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				skipUnlessDefaultBalancer(net)
 			}
 			classed := net.Expose(ctx, loadBalancerService(net, "classed", kit.Balanced()))
-			if provisions { // provision a later Service, to be sure that the implementation has seen the earlier one
+			if provisions { // once a newer Service has its load balancer, the implementation must also have seen the Service with the class
 				kit.BalancerOf(ctx, net, net.Expose(ctx, loadBalancerService(net, "plain")), nil)
 			} else {
 				kit.Settled(ctx, net, net.Backends(ctx, "app", net.Node(0))[0], net.ClientPod(ctx, net.Node(0)))
@@ -300,7 +300,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				excludeNodeUntilCleanup(ctx, net, targetNode)
 				expectStillDeleted("a node is excluded from load balancers", kit.ExactlyBy(len(pods), pods[:len(nodes)]...))
 				check.Must(net.ExcludeNode(ctx, targetNode, false))
-				// Waiting for the live Service to use the node again also gives the controller its chance to wrongly restore the deleted one.
+				// Wait until Service "stays" uses the node again. By then, a buggy controller would have recreated the load balancer of Service "held".
 				expectStillDeleted("the node is no longer excluded", check.AnsweredByEach(pods...))
 				net.LetGo(ctx, held.Name)
 			}, spec.ProxyLoadBalancerCleanupDeletion)
@@ -316,7 +316,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, loadBalancerService(net, "app", kit.ExternalCluster)) // the source IP then shows which node forwarded a connection
 			addresses := kit.BalancerOf(ctx, net, svc, nil)
-			// With an overlay network, pods see a different source IP for the node. Find it with a direct probe, and add it to the node's addresses.
+			// With an overlay network, pods see the node's traffic come from an IP that the Node does not list. Learn that IP by probing a pod from the node.
 			direct := netip.AddrPortFrom(check.AddressOf(pods[0].Addresses, net.PrimaryFamily()), check.BackendPort)
 			o := net.Send(ctx, candidate.Probe{From: check.Host(targetNode.Name), To: direct, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout})[0][0]
 			if o.Source.IsValid() && !slices.Contains(targetNode.Addresses, o.Source.Addr()) {
@@ -328,7 +328,7 @@ var _ = ginkgo.Describe("the load balancer that is made for a Service", func() {
 				if seen := slices.Concat(outcomes...); !slices.ContainsFunc(seen, func(o candidate.Outcome) bool { return slices.Contains(kit.NodeAddresses(net), o.Source.Addr()) }) {
 					check.DoesNotBind("none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified", len(seen))
 				}
-				// The load balancer does not use the node. Only Kubernetes' service controller must use every node, so skip other implementations.
+				// If no connection came through targetNode, skip the check, unless Kubernetes' service controller is in use: only it must use every node.
 				if !wantForwardedByNode(targetNode, probes).Met(slices.Concat(outcomes...)) {
 					kit.AsDeclared(net, spec.LoadBalancers, kit.ServiceController)
 				}

@@ -46,7 +46,7 @@ var _ = ginkgo.Describe("a load-balancer address", func() {
 				{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: check.BackendPort},
 				{Name: "udp", Protocol: corev1.ProtocolUDP, Number: check.BackendPort + 1}}})
 			same := net.Expose(ctx, kit.Exposed("app", kit.Balanced()))
-			// Here TCP and UDP on the same port number have different target ports.
+			// Unlike Service "app", Service "apart" sends TCP and UDP on the same port number to different target ports.
 			different := net.Expose(ctx, check.Service("apart", kit.Balanced(), check.WithPorts(
 				check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, check.BackendPort), check.Port("udp", corev1.ProtocolUDP, kit.ExposedPort, check.BackendPort+1))))
 			a, b := net.ExternalAddress(), net.ExternalAddress()

@@ -45,8 +45,8 @@ func keepProxyRunning(ctx context.Context, net *check.Network, node string, body
 	})
 }
 
-// expectServedAfterEarlyStart deletes all or part of the Node object with the first callback, starts the proxy, and expects cluster IPs to work.
-// It then restores the Node with the second callback, and expects node ports to work too. removedPart is used in failure messages.
+// expectServedAfterEarlyStart calls remove to delete all or part of a new Node object, starts that node's proxy, and expects cluster IPs to work.
+// It then calls restore to repair the Node, and expects node ports to work too. removedPart names what was deleted, for failure messages.
 func expectServedAfterEarlyStart(ctx context.Context, net *check.Network, removedPart string, remove, restore func(object *corev1.Node)) {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1))

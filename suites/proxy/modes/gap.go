@@ -28,7 +28,7 @@ func expectProxyCatchesUp(ctx context.Context, net *check.Network, node candidat
 	manySlices := createSlicePerPod(ctx, net, many, append(pods, net.Backends(ctx, "more", net.Node(0), net.Node(1), net.Node(2))...))
 	shrinks, deleted, unchanged := kit.ExposeSelectorless(ctx, net, "shrinks", kit.OnNodePorts()), kit.ExposeSelectorless(ctx, net, "ends"), kit.ExposeSelectorless(ctx, net, "stays")
 	slice := net.CreateSlice(ctx, net.Slice(shrinks, pods...))
-	net.CreateSlice(ctx, net.Slice(deleted, pods...)) // this slice outlives the Service
+	net.CreateSlice(ctx, net.Slice(deleted, pods...)) // this slice is left in place when its Service is deleted below
 	net.CreateSlice(ctx, net.Slice(unchanged, pods...))
 	nodePorts := func(want check.Want) []check.Case {
 		return kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, shrinks, want)

@@ -17,7 +17,7 @@ import (
 )
 
 // wantRandomPodOrder returns the expectation that the pods respond equally often, in no fixed order. To rule out round robin, the same pod must
-// respond twice in a row about as often as it would by chance. The allowed margin follows from check.FalseAlarm.
+// respond twice in a row about as often as it would by chance. A correct proxy fails this with a probability of at most check.FalseAlarm.
 func wantRandomPodOrder(pods ...candidate.Pod) check.Want {
 	unordered := check.Want{Text: "in no fixed order", Met: func(os []candidate.Outcome) bool {
 		inARow := 0
@@ -26,7 +26,7 @@ func wantRandomPodOrder(pods ...candidate.Pod) check.Want {
 				inARow++
 			}
 		}
-		// By Hoeffding's inequality, the share of repeats among m pairs deviates from 1/n by more than t with probability <= 2 exp(-2 m t²).
+		// With n pods, about 1/n of the m pairs of consecutive responses repeat a pod. By Hoeffding's inequality, P(deviation > t) <= 2 exp(-2 m t²).
 		n, m := float64(len(pods)), float64(len(os)-1)
 		t := math.Sqrt(-math.Log(check.FalseAlarm/2) / (2 * m))
 		return math.Abs(float64(inARow)/m-1/n) <= t

@@ -21,8 +21,8 @@ const (
 	timedChangeCount = 3
 )
 
-// measureProgrammingLatency makes a change, and returns how long new connections kept having outcomes that satisfy isStale, measured on the
-// clock of the implementation under test. The bool is false if such outcomes did not stop within check.ConvergenceBound.
+// measureProgrammingLatency calls change, and returns for how long afterwards probes were still routed the old way, as isStale decides. It uses
+// the clock of the implementation under test. The bool is false if the stale routing did not stop within check.ConvergenceBound.
 func measureProgrammingLatency(ctx context.Context, net *check.Network, probe candidate.Probe, change func(), isStale func(candidate.Outcome) bool) (time.Duration, bool) {
 	ginkgo.GinkgoHelper()
 	change()

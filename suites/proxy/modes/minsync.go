@@ -102,8 +102,8 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			}
 			unset, zero := start("unnamed", "default", 3, 2*second), start("zero", "0s", 2, noticeableDelay)
 			net.Expect(ctx, "two Services are created", unset.currentEndpointCase(unset.node), zero.currentEndpointCase(zero.node))
-			// The two series can run concurrently. Each proxy also sees the other series' changes, but they do not alter the measured intervals:
-			// the proxy applies them in the same sync, or after the same delay.
+			// Both nodes are measured at once, each with its own Service. Changes to the other node's Service do not alter a node's measured sync intervals:
+			// its proxy applies them in the same sync as the measured changes, or after the same delay.
 			unsetBefore, zeroBefore := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			runAllSeries(ctx, net, unset, zero)
 			unsetAfter, zeroAfter := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)

@@ -23,7 +23,7 @@ type switchableService struct {
 	pods  []candidate.Pod
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
-	// minOverhead is the shortest time that making a change (one probe plus one API request) has taken so far.
+	// minOverhead is the least time that the check itself has needed to switch the endpoint (one probe plus one API request).
 	minOverhead time.Duration
 }
 
@@ -110,7 +110,7 @@ func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChan
 				Expected("the new endpoint answers within %s", w.timeout).Observed("it does not after %s", late).Fail(fmt.Sprintf(
 				"the endpoint of Service %s was replaced, but %s later connections from node %s still do not reach the new endpoint (%s)", w.svc.Name, late, w.node, now.Result))
 		}
-		if now.Result == candidate.Answered { // a lost probe does not prove that the change was still pending
+		if now.Result == candidate.Answered { // only an answer from the old pod proves that the change was still pending; a lost probe does not
 			w.lastStaleOutcome = now
 		}
 	}
@@ -130,7 +130,7 @@ func (s *switchableService) changeAndWait(ctx context.Context, node string, time
 type endpointChangeSeries struct {
 	*switchableService
 	node        string
-	changeCount int // how many changes follow the initial one
+	changeCount int // how many intervals to measure; the series makes one more change than this
 	timeout     time.Duration
 	// stopEarly, if set, is called with each new entry of syncIntervals. The series ends if it returns true.
 	stopEarly     func(gap time.Duration) bool
@@ -180,8 +180,8 @@ func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointCh
 	}
 }
 
-// abortIfMachineTooSlow ends the check as inconclusive if a slow machine could explain the gaps between syncs. That is the case if the
-// shortest gap, minus the mean sync time and the check's own overhead, is less than minDelay.
+// abortIfMachineTooSlow ends the check as inconclusive if a slow machine, rather than a proxy that waits, could explain the measured gaps between syncs.
+// That is so if the shortest gap, minus the check's own overhead and the mean sync time between the two metrics snapshots, is less than minDelay.
 func (s *switchableService) abortIfMachineTooSlow(before, after *metricsSnapshot, gaps []time.Duration, minDelay time.Duration) {
 	ginkgo.GinkgoHelper()
 	syncs := after.sumSamples(syncDurationMetric+"_count") - before.sumSamples(syncDurationMetric+"_count")

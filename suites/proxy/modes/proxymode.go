@@ -99,7 +99,7 @@ var _ = ginkgo.Describe("the configuration of kube-proxy", func() {
 			rewritten.Rewrite = true
 			check.Must(net.OwnNodes().StartProxy(ctx, node.Name, rewritten))
 			second := net.Expose(ctx, kit.Exposed("second", kit.Selecting("app"), kit.OnNodePorts()))
-			// The proxy may keep running and serve the next Service like the first, or it may exit and leave its rules in place.
+			// When its configuration file changes, the proxy may keep running with the old configuration, or it may exit and leave its rules in place.
 			ended := false
 			check.Converge(ctx, "the proxy exits or serves another Service", check.ConvergenceBound, func(g Gomega) {
 				net.Pass(ctx, pollInterval)

@@ -16,8 +16,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// createStableServices creates Services of several kinds that the check never changes. It returns cases that probe each Service through the
-// first node, and one more case that every single connection must satisfy, which is suitable for probing continuously.
+// createStableServices creates Services of several kinds that the check never changes. The cases in all probe each Service through the first node.
+// The case steady accepts a response from any backend of one Service, so it holds for each single connection and can be probed continuously.
 func createStableServices(ctx context.Context, net *check.Network) (all []check.Case, steady check.Case) {
 	ginkgo.GinkgoHelper()
 	pods, clients := kit.BackendsAndClients(ctx, net, "quiet", net.Node(0), net.Node(1))

@@ -22,7 +22,7 @@ var _ = ginkgo.Describe("many Services", func() {
 			services, lists := make([]*corev1.Service, many), make([]*discoveryv1.EndpointSlice, many)
 			all := func(change func(i int)) {
 				kit.ByWriters(many, change)
-				if lists[many-1] == nil { // the goroutine that should have created it has failed
+				if lists[many-1] == nil { // the goroutine that should have created the last EndpointSlice has failed
 					check.Abort("a Service could not be created")
 				}
 			}

@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				syncs = after.sumForFamily(family, syncDurationMetric+"_count", nil) - before.sumForFamily(family, syncDurationMetric+"_count", nil)
 				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
-			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // use the longer of two clocks, as the implementation's clock may be simulated
+			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // the implementation's clock may be simulated, so allow for real time too
 			sum := after.sumForFamily(family, syncDurationMetric+"_sum", nil) - before.sumForFamily(family, syncDurationMetric+"_sum", nil)
 			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
@@ -113,7 +113,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			family := net.PrimaryFamily()
 			begun, begunHere := scrapeMetrics(ctx, net, net.Node(0)), time.Now()
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
-			net.Pass(ctx, timestampPrecision) // wait, because the metric ignores changes whose rounded timestamp precedes the proxy's start
+			net.Pass(ctx, timestampPrecision) // the metric ignores changes from before the proxy started, and their timestamps are rounded down to seconds
 			pods := net.Backends(ctx, "app", net.Node(0))
 			svc := net.Expose(ctx, kit.Exposed("app"))
 			call := func() check.Case {
@@ -121,7 +121,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			}
 			net.Expect(ctx, "the Service is created", call())
 			before := scrapeMetrics(ctx, net, node.Name)
-			// Name the pod, so that a new one is started. A reused pod may have become ready before this proxy started, and kube-proxy
+			// Name the pod, or net.Start may reuse a running one. A reused pod may have become ready before this proxy started, and kube-proxy
 			// leaves such changes out of the metric (EndpointSliceUpdate in pkg/proxy/endpointschangetracker.go).
 			pods = append(pods, net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: "added"}, Node: net.Node(1), Labels: map[string]string{"app": "app"}}))
 			net.Expect(ctx, "an endpoint is added", call())

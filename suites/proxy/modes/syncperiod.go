@@ -15,8 +15,8 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// shortSyncPeriod is the syncPeriod for checks that tamper with a node's rules. The proxy must restore the rules within ruleRepairTimeout, half of
-// the default syncPeriod. pauseAfterRepair lets the proxy recreate its canary chain, an iptables chain whose loss tells it that rules were flushed.
+// shortSyncPeriod is the syncPeriod for checks that tamper with a node's rules. ruleRepairTimeout, half the default syncPeriod, is how long the proxy has
+// to restore them. pauseAfterRepair is how long to wait before tampering again, so that the proxy recreates the iptables chain by which it detects a flush.
 const shortSyncPeriod, ruleRepairTimeout, pauseAfterRepair = 2 * time.Second, 15 * time.Second, 12 * time.Second
 
 // idleNode is a node whose proxy receives no changes, so that only its periodic sync can restore rules that were removed.

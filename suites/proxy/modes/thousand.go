@@ -19,7 +19,7 @@ import (
 // thousandServicesTimeout is how long a proxy may take to serve 1,000 new Services. No limit is documented, so this is a generous choice.
 const thousandServicesTimeout = 5 * check.ConvergenceBound
 
-// scaleTestService is one of the thousand Services, with its ten endpoints.
+// scaleTestService is one of the 1,000 Services that the scale checks create, with its EndpointSlice and the ten pods that the slice lists.
 type scaleTestService struct {
 	svc   *corev1.Service
 	slice *discoveryv1.EndpointSlice
@@ -110,8 +110,8 @@ func createThousandServices(ctx context.Context, net *check.Network, pods []cand
 	return all
 }
 
-// tryChangeWithOneService picks the index of the Service that expectChangesAtScale will update, and returns it. It first tests the same
-// update with only that Service, so that a bug that is unrelated to scale fails quickly and under the right requirement.
+// tryChangeWithOneService picks at random which of the 1,000 Services to update later, and returns its index. It tries that endpoint update now,
+// on a temporary copy of that Service alone, so that a bug that is unrelated to scale fails quickly and is not reported as a scale failure.
 func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
 	ginkgo.GinkgoHelper()
 	const what = "the endpoints of a single Service are replaced"

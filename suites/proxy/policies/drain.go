@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// proxyHealthzCases returns a case that expects the given status code from the node's /healthz, or nil if the proxy does not declare port 10256.
+// proxyHealthzCases returns a case that expects the given status code from the node's /healthz, or nil if the proxy declares no /healthz on port 10256.
 func proxyHealthzCases(net *check.Network, node candidate.Node, code int) []check.Case {
 	if net.Declared(spec.ProxyHealth) != "port-10256" {
 		return nil

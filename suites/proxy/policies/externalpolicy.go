@@ -177,7 +177,7 @@ func expectSourceIPKeptOnSecondaryIP(ctx context.Context, net *check.Network, sv
 	}
 }
 
-// addNoResponseCases returns the cases, plus a stricter copy of each that expects no response at all and counts toward the given requirement.
+// addNoResponseCases returns the cases, plus a stricter copy of each that expects no response at all. A failing copy fails the given requirement.
 // Use it for a node without a usable endpoint under a Local policy, where the original cases only expect that no local pod responds.
 func addNoResponseCases(requirement spec.ID, cases ...check.Case) []check.Case {
 	silent := check.About(requirement, cases...)

@@ -67,7 +67,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := kit.Lopsided(ctx, net, "app")
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))
-			// Let the proxies sync first. They may still have the port open for a deleted Service, and would drop our connections on closing it.
+			// Let the proxies sync first. One may still listen on this port for an earlier, deleted Service, and closing that listener drops our connections.
 			kit.Settled(ctx, net, pods[0], check.Host(net.Node(0)), check.Host(net.Node(1)))
 			net.Expect(ctx, "the Service is created", healthCheckCases(net, svc, true, 2, 1)...)
 			asked := func(i int, want check.Want) check.Case {
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 	check.It(spec.ProxyHealthCheckLocalEndpoints, "opens healthCheckNodePort after a host process releases the port and an endpoint changes", check.Disruptive("it occupies a port that the proxy needs"), check.Long(), check.Aside(spec.ProxyHealthCheckPortCloses),
 		func(ctx context.Context, net *check.Network) {
 			pods, _, _ := kit.Lopsided(ctx, net, "app")
-			// Use a port of the static band. A dynamic port could be allocated to another Service while the host process occupies it.
+			// Use the low, static band of the node port range (KEP-3668). A higher port could go to another Service while the host process occupies it.
 			port, node := net.FreeNodePorts(ctx, 1)[0], net.Nodes()[1]
 			onPort := check.With(func(s *corev1.Service) { s.Spec.HealthCheckNodePort = port })
 			first := net.Expose(ctx, kit.Exposed("first", kit.Selecting("app"), kit.Balanced(), kit.ExternalLocal, onPort))
@@ -119,7 +119,7 @@ var _ = ginkgo.Describe("the port of the health check", func() {
 	check.It(spec.ProxyNodeDrainHealthCheckPort, "answers on healthCheckNodePort according to local endpoints on a node marked for deletion",
 		func(ctx context.Context, net *check.Network) {
 			kit.AsDeclared(net, spec.ProxyHealth, "port-10256") // the check needs /healthz to tell when the proxy has seen the taint
-			net.Backends(ctx, "app", net.Node(0))               // the probes that verify the clients' connectivity need a backend on another node
+			net.Backends(ctx, "app", net.Node(0))               // a backend on another node, which the framework probes to verify client connectivity
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 			pods := net.Backends(ctx, "app", node.Name)
 			svc := net.Expose(ctx, kit.Exposed("app", kit.Balanced(), kit.ExternalLocal))

@@ -56,7 +56,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 })
 
 // expectSlicesFollowZone changes the zone label of a pod's node, and asserts that the pod's endpoint gets the new zone and hints. If
-// forceResync is set, it updates the Service on every poll, because the controller may see the change to the Node late.
+// forceResync is set, it annotates the Service to trigger a resync. It does so on every poll, as the controller may see the Node's change late.
 func expectSlicesFollowZone(ctx context.Context, net *check.Network, forceResync bool) {
 	z := newTwoZoneFixture(ctx, net)
 	node := net.AddNode(ctx, candidate.ProxyConfiguration{})

@@ -49,8 +49,8 @@ func (r *rollingUpdate) newConnectionCases(want check.Want) []check.Case {
 }
 
 // replacePod replaces the pod on the i-th node as a rolling update does: the new pod becomes ready, and then the old pod starts
-// terminating, keeps serving for a while, and exits. Meanwhile every connection must reach one of the pods. A single lost
-// connection fails only proxy-backend-change-lossless, not the given requirement.
+// terminating, keeps serving for a while, and exits. The given requirement fails if traffic does not move to the new pod.
+// Connections that are lost during the replacement fail only the stricter requirement proxy-backend-change-lossless.
 func (r *rollingUpdate) replacePod(ctx context.Context, net *check.Network, i int, requirement spec.ID) {
 	ginkgo.GinkgoHelper()
 	old := r.pods[i]
@@ -70,7 +70,7 @@ func (r *rollingUpdate) replacePod(ctx context.Context, net *check.Network, i in
 	r.openConnections = slices.DeleteFunc(r.openConnections, func(c check.Case) bool {
 		return c.Want.Met([]candidate.Outcome{{Result: candidate.Answered, Pod: old.PodName}})
 	})
-	// The connections to the old pod are no longer tested (see above), so the pod can now be removed.
+	// r.openConnections no longer includes the connections to the old pod, so the pod can now be removed.
 	current := check.AnsweredBy(r.pods...)
 	check.Deciding(func() {
 		kit.Lossless(ctx, net, spec.ProxyBackendChangeLossless, func() {

@@ -133,7 +133,7 @@ func (m *stateSetServices) nodePortCases(net *check.Network, want check.Want) (c
 
 func (m *stateSetServices) expectCasesAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
-	// A case that expects no response would pass before the proxies have seen these Services. So also wait until they serve a newer Service.
+	// A case that expects no response would pass even before the proxies have seen these Services. So also wait until they serve a newer Service.
 	cases = append(cases, kit.CaughtUp(ctx, net, m.readyPod, client, check.Host(net.Node(0)))...)
 	net.Expect(ctx, fmt.Sprintf("Services are created with every combination of endpoint states on a node (%s)", m.stateSetFilter), cases...)
 }

@@ -89,7 +89,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 			}
 			net.Expect(ctx, "the Service is created", calls(kit.OnlyBy(3, pods[0]))...)
 			net.SetReady(ctx, pods[0], false)
-			// Expect the traffic to stay in the client's zone, as it does with kube-proxy. The documentation does not specify this fallback.
+			// Accept either remaining pod. Whether the traffic falls back to the client's zone first is a separate requirement, with its own check.
 			net.Expect(ctx, "the only endpoint of a node is no longer ready", calls(kit.OnlyBy(3, pods[1], pods[2]))...)
 			net.SetReady(ctx, pods[0], true)
 			net.Expect(ctx, "the node has a ready endpoint again", calls(kit.OnlyBy(3, pods[0]))...)

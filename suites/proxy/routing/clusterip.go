@@ -139,7 +139,7 @@ var _ = ginkgo.Describe("a cluster IP", func() {
 					}
 				}
 			}
-			// Wait for the Services on random source ports first. With a fixed port, retries would reuse the conntrack entry of a failed attempt.
+			// First wait until the Services work, using random source ports. With a fixed one, retries would reuse the conntrack entry of a failed attempt.
 			net.Expect(ctx, "Services that share an endpoint are created", append(kit.ToClusterIP(one, check.AnsweredBy(pods...), callers...), kit.ToClusterIP(two, check.AnsweredBy(pods...), callers...)...)...)
 			net.Expect(ctx, "clients connect to both Services from the same source port", cases...)
 			net.ExpectNow(ctx, "clients connect to both Services again", cases...)

@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("a client whose own port is that of the Service", func()
 					cases = append(cases, check.Case{From: from, To: kit.OnNodePort(net, i, svc, k), Protocol: kit.InTurn(k), Want: want})
 				}
 			}
-			// Wait for the Service on random source ports first. With a fixed port, retries would reuse the conntrack entry of a failed attempt.
+			// First wait until the Service works, using random source ports. With a fixed one, retries would reuse the conntrack entry of a failed attempt.
 			net.Expect(ctx, "the Service is created", cases...)
 			equal := slices.Clone(cases)
 			for i := range equal {

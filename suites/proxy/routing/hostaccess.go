@@ -14,7 +14,7 @@ import (
 )
 
 var _ = ginkgo.Describe("a process in the host network", func() {
-	// This check uses net.Send, because net.Expect may skip probes from a node unless the implementation declares that it serves them.
+	// This check uses net.Send, because net.Expect may skip probes from host processes unless the implementation declares that it serves them.
 	check.It(spec.ProxyEqualPortsSeparate, "never routes a node's connection to the endpoint of another Service, whether or not it serves the host network",
 		func(ctx context.Context, net *check.Network) {
 			pods, client := net.Backends(ctx, "app", net.Node(0), net.Node(1)), net.ClientPod(ctx, net.Node(0))

@@ -72,7 +72,7 @@ var _ = ginkgo.Describe("a link that takes smaller packets", func() {
 			}
 		}
 		net.Expect(ctx, "Services are created", withLargePayload(cases)...)
-		// Test the client pod last. Starting it ends the check early if the pod network cannot lower the MTU, which requires per-pod routes.
+		// Test the client pod with the small MTU last. Lowering a pod's MTU needs per-pod routes, and without them net.Start ends the check early.
 		inside := check.FromPod(net.Start(ctx, candidate.Pod{PodName: candidate.PodName{Name: net.Name("narrow")}, Node: net.Node(0), Narrow: true}))
 		for i := range fromPod {
 			fromPod[i].From = inside
@@ -100,7 +100,7 @@ var _ = ginkgo.Describe("endpoints outside of the cluster", func() {
 		}
 		want := check.AnsweredByEach(hostsOutside...)
 		cases := kit.ToClusterIP(svc, want, append(clients, kit.Hosts(net)...)...)
-		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // the external hosts behind nodes 0 and 1 are the endpoints, so use node 2
+		cases = append(cases, kit.Arrivals(net, 2, svc, addresses, want)...) // enter via node 2: the external clients of nodes 0 and 1 are the endpoints
 		net.Expect(ctx, "EndpointSlices that point to external hosts are created", cases...)
 	})
 })

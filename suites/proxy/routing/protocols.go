@@ -16,7 +16,7 @@ import (
 // expectProtocolForwarded asserts that a Service port with the given protocol is forwarded for every kind of client.
 func expectProtocolForwarded(ctx context.Context, net *check.Network, protocol corev1.Protocol) {
 	ginkgo.GinkgoHelper()
-	// The pods also listen on a TCP port, for the probes that verify the clients' connectivity.
+	// The pods also listen on a TCP port, which the framework probes directly to verify that the clients have connectivity.
 	ports := []candidate.PodPort{{Protocol: protocol, Number: 9090}, {Protocol: corev1.ProtocolTCP, Number: check.BackendPort}}
 	pods, clients := make([]candidate.Pod, 2), []candidate.Client(nil)
 	check.Concurrently(3, func(i int) {

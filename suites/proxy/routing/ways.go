@@ -31,7 +31,7 @@ func hostNetworkBackendCases(net *check.Network, backends []candidate.Pod, numbe
 }
 
 var _ = ginkgo.Describe("every client", func() {
-	// The checks below fail their own requirement only for the cluster IP. For other addresses, About names the requirement that fails instead.
+	// If a cluster IP probe fails, the check's own Requirement fails. If a probe to another address fails, the requirement passed to About fails instead.
 	everyone := From(kit.InCluster, Outside())
 	traffic := kit.InCluster.To(ClusterIP).And(
 		everyone.To(EveryNodePort).About(spec.ProxyNodePortReachable), everyone.To(ExternalIP).About(spec.ProxyExternalIPReachable),

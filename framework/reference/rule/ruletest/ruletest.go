@@ -21,7 +21,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// Book tests the rules that newBook returns, and tests that each fault edit changes a rule and can be combined with the other edits.
+// Book tests the set of rules that newBook returns. It also tests that each edit (a deliberate bug) changes a rule and combines with the others.
 func Book[B any, E ~struct {
 	Fault *fault.Fault
 	Do    func(book *B)
@@ -97,7 +97,7 @@ func testRuleFilesImportNoFaults(t *testing.T) {
 	}
 }
 
-// fingerprint returns the name and function identity of each rule, so that two books can be compared.
+// fingerprint returns the name and closure address of each rule in b, so that two sets of rules can be compared.
 func fingerprint[B any](b *B) (prints []string) {
 	for _, p := range rule.Places(b) {
 		prints = append(prints, fmt.Sprint(p.Name, p.Identity()))

@@ -8,7 +8,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// This file decides which failures block others, in a report below revision 3.
+// This file decides, for reports below revision 3, which failures are probably caused by other failures. Such failures are called blocked.
 
 // requirementOnCIDR keys results by Service CIDR, because a requirement may pass on one cluster and fail on another.
 type requirementOnCIDR struct {
@@ -28,7 +28,7 @@ type failureIndex struct {
 }
 
 func (d *failureIndex) addCheck(x *Check) {
-	if x.Failure != nil && x.Failure.Diagnosed { // a diagnosed failure may need a rare combination of settings, so it cannot explain other failures
+	if x.Failure != nil && x.Failure.Diagnosed { // attributed at run time; it may need a rare combination of settings, so it explains no others
 		return
 	}
 	for _, id := range x.Requirements {
@@ -176,7 +176,7 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 
 func sortedUnique(ids []spec.ID) []spec.ID { return slices.Compact(slices.Sorted(slices.Values(ids))) }
 
-// featuresUsedByCase returns the optional features that each kind of failed case uses, except the features that the check itself tests.
+// featuresUsedByCase returns a list for each group of similar failed cases: the optional features they use, except those that the check tests.
 func (d *failureIndex) featuresUsedByCase(r *check.Result) (kinds [][]string) {
 	used := [][]string{r.Uses}
 	if r.Failure != nil && len(r.Failure.Uses) > 0 {
@@ -235,8 +235,8 @@ func (d *failureIndex) rootCausesIn(feature string) []spec.ID {
 	return ids
 }
 
-// rootCausesViaFeatures returns the failed requirements of optional features that may explain why check x failed p, because x uses those
-// features. It returns only root causes, and returns nil unless every kind of failed case uses a broken feature.
+// rootCausesViaFeatures returns the failed requirements of optional features that may explain why check x failed p, because x uses those features. It returns
+// only root causes, and returns nil unless every failed case uses a broken feature.
 func (d *failureIndex) rootCausesViaFeatures(x *Check, p requirementOnCIDR) (roots []spec.ID) {
 	weight := d.levelRank(p.id)
 	for _, kind := range d.featuresUsedByCase(x.Result) {
@@ -255,7 +255,7 @@ func (d *failureIndex) rootCausesViaFeatures(x *Check, p requirementOnCIDR) (roo
 	return sortedUnique(roots)
 }
 
-// OnlyPathsLost reports whether all the blockers of requirement id belong to optional features other than id's feature.
+// OnlyPathsLost reports whether all blockers, the failures that explain requirement id's result, belong to optional features other than id's.
 func OnlyPathsLost(catalogue *spec.Catalogue, id spec.ID, blockers []spec.ID) bool {
 	own := catalogue.Get(id)
 	return own != nil && len(blockers) > 0 && !slices.ContainsFunc(blockers, func(root spec.ID) bool {

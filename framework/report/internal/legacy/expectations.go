@@ -13,7 +13,7 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// The last catalogue versions whose baselines used the symptom field, used the cases field, and lacked the format field, respectively.
+// The last catalogue versions whose generated expectations files had the symptom field, had the cases field, and lacked the format field.
 const (
 	lastCatalogueWithSymptoms  = 26
 	lastCatalogueWithCases     = 27
@@ -29,11 +29,11 @@ type Entry struct {
 	Inconclusive, Own bool
 }
 
-// TextBased reports whether the entry matches the text of a failure, not its facts.
+// TextBased reports whether the expectations entry matches failures by their message text rather than by their structured data.
 func (x Entry) TextBased() bool { return x.Symptom != "" || x.Cases != nil || x.Inconclusive }
 
-// Rule returns the rule by which a text-based entry covers an outcome, or nil for any other entry. If hasFacts is set, the entry also
-// covers the traffic cases that it described before their text was reworded.
+// Rule returns a function that reports whether a text-based entry covers an outcome, or nil for any other entry. hasFacts says that the report has structured
+// data on its cases. The entry then also covers the traffic cases that it described before their text was reworded.
 func (x Entry) Rule(hasFacts bool) func(*check.Outcome) bool {
 	if !x.TextBased() {
 		return nil
@@ -54,7 +54,7 @@ func (x Entry) Rule(hasFacts bool) func(*check.Outcome) bool {
 			(x.Cases == nil || len(*x.Cases) == 0 || hasItemsAndAllMatch(o.Signatures(), func(s verdict.Signature) bool { return slices.Contains(*x.Cases, s) })) {
 			return true
 		}
-		// Also match a check that has since been rewritten as a scenario, and so reports the failure under a different requirement.
+		// Also match a check that a later release rewrote to work out the broken requirement at run time, and so may report a different one.
 		diagnosed := o.Incidental && !o.SetUp && x.Check != "" && !strings.Contains(x.Check, "generated: ") && o.Facts(false)[0].Breaks != ""
 		failed := slices.DeleteFunc(slices.Clone(o.Observations), func(c verdict.Case) bool { return c.Met })
 		return hasFacts && (same || diagnosed) && hasItemsAndAllMatch(failed, x.describesTraffic)
@@ -135,7 +135,7 @@ type Failure struct {
 	ToGroup []bug.Failure
 }
 
-// Match is a user's old entry, with the failures that it covers in a run.
+// Match is an old-format entry of the user's expectations file, with the failures that it covers in a run.
 type Match[X any] struct {
 	Entry
 	// Origin is the caller's original value from which Entry was converted.
@@ -198,8 +198,8 @@ func Extend[X any](matches []Match[X], failures []Failure, passed map[spec.ID]bo
 	}
 }
 
-// resembles reports whether f and other may be the same bug, although generated checks reported them under different requirements. It compares
-// their requirements, and also the requirement, wrong result and destination of f's first case.
+// resembles reports whether f and other may be the same bug, although randomized checks reported them under different requirements. It compares their
+// requirements, and also the requirement, wrong result and destination of f's first case.
 func (f Failure) resembles(other Failure) bool {
 	c := f.Facts(false)[0]
 	return other.Requirement == f.Requirement || other.Requirement == c.Breaks || c.Breaks != "" && slices.ContainsFunc(other.Facts(false), func(d bug.Facts) bool {
@@ -212,8 +212,8 @@ func MayExtendTo(r *check.Result) bool {
 	return r.Failure != nil && r.Failure.Diagnosed || len(catalogues.OfVersion(lastCatalogueWithSymptoms).Checks[r.Check]) == 0
 }
 
-// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. The parameter
-// describes says whether the entry matches the check and the case's facts. hasFormat says whether the entry's file has a format field.
+// CoversRenamed reports whether the entry covers a failed case that an earlier release reported under the entry's requirement. The caller sets `describes` if
+// the entry matches the check and the case's structured data, and hasFormat if the entry's file has a format field.
 func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bool) bool {
 	names := func(ids ...spec.ID) bool { return slices.ContainsFunc(ids, x.Names) }
 	switch {
@@ -221,7 +221,7 @@ func (x Entry) CoversRenamed(f Failure, c *verdict.Case, describes, hasFormat bo
 		return true
 	case hasFormat:
 		return false
-	case len(c.Breaks) > 0: // the model-based API check is newer than the file, so match its cases more loosely
+	case len(c.Breaks) > 0: // the check that compares API writes with a model is newer than the file, so match more loosely
 		sameResult := !x.Typed() || x.Observed.Has(c.Facts.Observed)
 		return slices.ContainsFunc(slices.Concat(c.Breaks, c.Formerly), func(id spec.ID) bool {
 			return names(id) || sameResult && names(spec.Default().Foundations(id)...)
@@ -243,14 +243,14 @@ func (x Entry) WasBuiltIn() bool {
 	})
 }
 
-// Baseline returns text-based entries for the outcomes of a report whose cases have no facts.
+// Baseline returns text-based expectations entries that cover the failures of an old report, which describes its cases only as text.
 func Baseline(failures []Failure) (entries []Entry) {
 	symptoms, signatures := map[Entry][]string{}, map[Entry][]verdict.Signature{}
 	for _, f := range failures {
 		x, o := Entry{Bug: bug.Bug{Requirement: f.Requirement}, Check: spec.TitledCheck(f.Result.Check)}, *f.Outcome
 		if o.State == verdict.Inconclusive {
 			x.Inconclusive, o.Cases = true, []string{o.Evidence}
-		} else if o.Incidental && !o.SetUp { // record no cases: the check stopped at one example, but with this entry it will report many more
+		} else if o.Incidental && !o.SetUp { // list no cases: the check stopped at its first failure, and will find more once that is accepted
 			o.Cases, o.Observations = nil, nil
 		}
 		if _, listed := symptoms[x]; !listed {

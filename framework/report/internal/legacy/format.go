@@ -18,7 +18,7 @@ type Format struct {
 	NoScope    bool // below revision 2: nothing is out of scope, and known deviations depend on the implementation
 	NoSymptoms bool // below revision 3: a known deviation covers any failure of its check, and Format.Decide gives the verdicts
 	NoReasons  bool // below revision 4: there are no reason codes, attempts, effects, objections or exit code
-	NoFacts    bool // below revision 5: failed cases have no facts, so they identify no bug
+	NoFacts    bool // below revision 5: failed cases have no structured data (bug.Facts), so they identify no bug
 	NoPasses   bool // below revision 6: the cases that passed are not recorded
 
 	schema, revision int
@@ -79,7 +79,7 @@ func (f Format) Migrate(record *verdict.Record, c Check) {
 		if f.NoSymptoms && c.Known {
 			record.Deviations = append(record.Deviations, verdict.Deviation{Requirement: o.Requirement, Own: c.Own})
 		}
-		if f.NoSymptoms && o.State == verdict.Inapplicable && strings.HasPrefix(o.Evidence, "profile ") { // the unclaimed profile skipped the whole check
+		if f.NoSymptoms && o.State == verdict.Inapplicable && strings.HasPrefix(o.Evidence, "profile ") { // one unclaimed profile made the whole check skip
 			o.State = verdict.LeftOut
 		}
 	}

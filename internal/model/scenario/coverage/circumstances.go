@@ -10,16 +10,16 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// A circumstance is one value of a dimension, such as spec.type=NodePort, under which a Rule must hold. A dimension's first value is its default.
+// A circumstance is one value of a dimension, such as spec.type=NodePort, under which a traffic Rule must hold. A dimension's first value is its default.
 type circumstance struct {
 	name string
 	set  func(*draft)
-	// prerequisites names the other circumstances that this one depends on, as "dimension=value".
+	// prerequisites names the values of other dimensions that this value depends on, as "dimension=value".
 	prerequisites []string
-	// validIf, if set, reports whether the circumstance is valid for the Service as built from the earlier dimensions.
+	// validIf, if set, reports whether this value is valid for the Service as built from the earlier dimensions.
 	validIf func(*draft) bool
 	needs   []spec.ID
-	// updatedFrom, if set, names the circumstance that the Service is created with before an update applies this one.
+	// updatedFrom, if set, names the "dimension=value" that the Service is created with, before an update changes it.
 	updatedFrom     string
 	timeoutRuleOnly bool
 }
@@ -60,13 +60,14 @@ type circumstanceDimension struct {
 	values    []circumstance
 }
 
-// updateDimension returns a yes/no dimension: whether a field changes between two values while the rule is on. One request makes all such changes.
+// updateDimension returns a yes/no dimension: whether a field is updated from the value was to the value is while the traffic rule under test applies.
+// If several such dimensions are "yes", one request makes all their updates.
 func updateDimension(dimension, was, is string, prerequisites ...string) circumstanceDimension {
 	updated := circumstance{name: "yes", updatedFrom: dimension + "=" + was, prerequisites: append(nameList(otherFieldsUpdated, dimension+"="+is), prerequisites...)}
 	return circumstanceDimension{"update of " + dimension, []circumstance{{name: "no"}, updated}}
 }
 
-// circumstances lists the dimensions that each Rule is tested across, in the order in which they are applied to a draft Service.
+// circumstances lists the Service properties that each traffic Rule is tested across, in the order in which they are applied to a draft Service.
 var circumstances = [...]circumstanceDimension{
 	{"spec.type", []circumstance{
 		{name: "ClusterIP"},
@@ -241,7 +242,7 @@ func ingressesCircumstance(name, families string, numbers ...int) circumstance {
 	}}
 }
 
-// sourceRangesCircumstance returns a circumstance with the given number of loadBalancerSourceRanges, of which only the last allows the clients.
+// sourceRangesCircumstance returns a dimension value with the given number of loadBalancerSourceRanges, of which only the last allows the clients.
 func sourceRangesCircumstance(count int) circumstance {
 	return circumstance{name: fmt.Sprint(count), prerequisites: nameList(oneIngress, primaryFamily), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
 		for i := 1; i < count; i++ {
@@ -251,7 +252,7 @@ func sourceRangesCircumstance(count int) circumstance {
 	}}
 }
 
-// targetPortCircumstance sets the targetPort of a selectorless Service. Proxies must use the EndpointSlices' port instead.
+// targetPortCircumstance returns a dimension value that sets the targetPort of a selectorless Service. Proxies must use the EndpointSlices' port instead.
 func targetPortCircumstance(number int32) circumstance {
 	return circumstance{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, needs: requirements(spec.ProxyTargetPortNumber)}
 }
@@ -299,7 +300,7 @@ func editEachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	}
 }
 
-// extraEndpointCircumstance returns a circumstance that lists the given pod first in the EndpointSlice, with the template's conditions.
+// extraEndpointCircumstance returns a dimension value that lists the given pod first in the EndpointSlice, with the template's conditions.
 func extraEndpointCircumstance(name string, pod int, template scenario.Endpoint, requirement spec.ID) circumstance {
 	template.Pod = pod
 	return circumstance{name: name, validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"), needs: requirements(requirement), set: func(d *draft) {

@@ -30,8 +30,8 @@ type Class struct {
 // and at the end, with no other change that could hide a missed update. Finally all entries are replaced.
 var listContentsByState = [][]int{{0, 2}, {0, 1, 3, 2}, {2}, {2, 0, 3, 1}, {2}, {3, 1, 0, 2}, {3, 2}, {1}}
 
-// In some lists, such as source ranges, only two entries affect traffic. Every step of listContentsByState adds or removes toggledEntry, and only the
-// last step removes lastingEntry.
+// In some lists, such as source ranges, only two entries affect traffic, and these are their numbers. Every step of listContentsByState adds or removes
+// toggledEntry, and only the last step removes lastingEntry.
 const toggledEntry, lastingEntry = 1, 2
 
 // listStates returns one state function for each element of listContentsByState, which passes that element to the callback.
@@ -44,7 +44,7 @@ func listStates(set func(d *draft, entries []int)) (states []func(*draft)) {
 
 func singleState(set func(*draft)) []func(*draft) { return []func(*draft){set} }
 
-// ExternalIPLists is like Lists, but tests spec.externalIPs.
+// ExternalIPLists tests spec.externalIPs with one, two and four entries, over both TCP and UDP.
 var ExternalIPLists = []Class{
 	{"spec.externalIPs", requirements(spec.ProxyExternalIPReachable), listStates(func(d *draft, entries []int) { d.External = entries }), scenario.ToExternal},
 }
@@ -73,7 +73,7 @@ var Lists = []Class{
 	}), scenario.ToClusterIP},
 }
 
-// setListedPorts adds a TCP and a UDP port per entry. The EndpointSlice lists them in reverse. Only toggledEntry's ports target SecondBackendPort.
+// setListedPorts adds a TCP and a UDP port per entry, which the EndpointSlice lists in reverse. Only the ports of toggledEntry target SecondBackendPort.
 func setListedPorts(d *draft, entries []int) {
 	d.Ports, d.slicePorts = nil, nil
 	for _, n := range entries {
@@ -129,7 +129,7 @@ var Recreations = []Class{
 	{"no selector", nil, singleState(func(*draft) {}), scenario.ToClusterIP},
 }
 
-// Intruders are the Services that are most likely to disturb other traffic, because nodes handle more than their cluster IPs.
+// Intruders are Services to create while other traffic is running. Most make nodes intercept more than a cluster IP, and so may disturb that traffic.
 var Intruders = []Class{
 	{"cluster IP", nil, singleState(func(*draft) {}), scenario.ToClusterIP},
 	{"node ports", requirements(spec.ProxyNodePortReachable), singleState(func(d *draft) { d.Type = corev1.ServiceTypeNodePort }), scenario.ToNodePort},
@@ -157,7 +157,7 @@ func (c *Class) Scenario() (s scenario.Scenario) {
 		state.Probes = c.buildProbes(&state, d)
 		if i > 0 {
 			for _, p := range s.States[i-1].Probes {
-				if !p.Former { // the oracle later skips this probe if the address still exists
+				if !p.Former { // probe the old address too; package oracle skips this probe if the Service still has that address
 					p.Former = true
 					state.Probes = append(state.Probes, p)
 				}

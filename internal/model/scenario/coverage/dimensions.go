@@ -45,9 +45,9 @@ type dimensionValue struct {
 	isNeutral bool
 	// updatesOnly excludes the value from the pairwise scenarios, and createOnly excludes it from the update scenarios.
 	updatesOnly, createOnly bool
-	// resemblesPreviousValue means that the value resembles the previous value in the list, so it is never updated from or to the default.
+	// resemblesPreviousValue means that the value is like its predecessor in the list, so updates from and to the default are tested only for the latter.
 	resemblesPreviousValue bool
-	// isCostly means that the value needs extra pods or objects, so the triples and other dimensions' update scenarios omit the value.
+	// isCostly means that the value needs extra pods or objects, so the three-way combinations and other dimensions' update scenarios omit the value.
 	isCostly bool
 }
 
@@ -63,7 +63,7 @@ func canBeMirrored(d *draft) bool {
 	return d.editEndpoint == nil && reflect.DeepEqual(d.node0Endpoint, readyEndpoint())
 }
 
-// HostBackends is not a real requirement. It is listed among the needs of values that use host-network backends on two nodes.
+// HostBackends is a pseudo requirement. A dimension value lists it among its needs if it uses host-network backends on two nodes.
 const HostBackends spec.ID = "host-network backends"
 
 func useHostNetwork(d *draft) {

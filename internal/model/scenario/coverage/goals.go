@@ -14,11 +14,11 @@ import (
 // plannedCluster is the cluster that the plan assumes. A check recomputes the expected outcomes for the real cluster.
 var plannedCluster = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
 
-// A goal is a combination of up to three features that some probe should cover, sorted and padded with 0. A feature is a number that stands for a
-// dimension's value, a property of a probe, or one of the constants below.
+// A goal is a combination of up to three features that some probe should cover, padded with 0. A feature is a number that stands for a
+// dimension's value (such as spec.type=NodePort), a property of a probe (such as its protocol), or an effect of an update (the constants below).
 type goal [3]uint8
 
-// These features are the effects that an update can have. Each of the first three forms a goal together with the field's old and new values.
+// These number the effects that an update can have on traffic. The plan covers each of the first three for every tested change of a field's value.
 const (
 	backendStarts   = 1 + iota // a backend starts to get traffic
 	backendStops               // a backend stops getting traffic
@@ -117,10 +117,10 @@ func socketVariants(v *scenario.Service, p scenario.Probe, flows bool) []scenari
 	return all[:2]
 }
 
-// combinationProbeOptions returns the probes that row r could send, each with the goals that it would meet. A goal is a combination of features, which
-// are the row's dimension values and the probe's properties. The parameter strength is the size of a combination: 2 or 3.
-// A dimension value counts only if a proxy that mishandled it would give the probe another outcome. A neutral value, which must not affect
-// routing, counts if the probe expects a response. Every triple must contain at least two values that affect the outcome.
+// combinationProbeOptions returns the probes that row r could send, each with the coverage goals that it would meet. A goal is a combination of 2 or 3
+// (strength) of the row's dimension values and the probe's properties. A dimension value counts only if a proxy that mishandled it would give the probe
+// another outcome. A neutral value, which must not affect routing, counts if the probe expects a response. Every triple must contain at least two
+// values that affect the outcome.
 func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 	d, _ := r.values.draft(nil)
 	state := d.buildState(d.IPFamilies())
@@ -176,7 +176,7 @@ func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 	return options
 }
 
-// isInClusterSourceRangeDrop reports whether loadBalancerSourceRanges block an in-cluster client. Such a drop is only a SHOULD, so it meets fewer goals.
+// isInClusterSourceRangeDrop reports whether loadBalancerSourceRanges block an in-cluster client. That is only a SHOULD, so it counts less as coverage.
 func isInClusterSourceRangeDrop(out *oracle.Outcome) bool {
 	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }

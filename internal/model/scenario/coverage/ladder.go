@@ -14,13 +14,13 @@ var (
 // overflowingTimeout is the shortest affinity timeout, in seconds, that does not fit in 16 bits.
 const overflowingTimeout = 1 << 16
 
-// sessionsPerTimeout is the number of affinity sessions for each timeout and kind of address. It must be large, because the longest of shortTimeouts
-// expire only once in a run. Three quarters of the sessions then pick among six backends, and all keep their backend with a chance of only 1e-14.
+// sessionsPerTimeout is the number of affinity sessions for each timeout and kind of address. It must be large, because a session with the longest of
+// shortTimeouts expires only once in a run. 18 of the 24 then pick again among six backends, and all keep their backend by chance with probability 1e-14.
 const sessionsPerTimeout = 24
 
 // Ladder returns scenarios that test a series of commonly used session affinity timeouts, on every kind of Service address.
 func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario.Scenario) {
-	// add appends a scenario whose Service has as many of the optional circumstances as are supported, and returns its number of sessions.
+	// add appends a scenario whose Service has each optional "dimension=value" that is supported, and returns its number of sessions.
 	add := func(timeout int32, external int, optional ...string) int {
 		s, _ := setting{}.add(clientIPAffinity, allSixBackends)
 		state, ok := s.addSupported(supported, append(optional, bothFamilies)...).buildState(supported)

@@ -33,7 +33,7 @@ const (
 // successorID is the ID of the Service that takes over the addresses in a HandOver step.
 const successorID = scenario.MaxServices - 1
 
-// maxRevertProbes limits the number of probes after a Revert step. It is low because those probes cannot be Brief: each sends many requests.
+// maxRevertProbes limits the probes that are sent after an update is undone. It is low because each of those probes needs many requests.
 const maxRevertProbes = 2
 
 // Lifecycle extends scenarios with further steps, such as deleting and recreating a Service, and chooses probes that suit one cluster.
@@ -45,8 +45,8 @@ type Lifecycle struct {
 	Inherit bool
 }
 
-// Epilogue returns the steps to append to r, the group's row at index. Rows run in batches that wait together after each step, so the longest
-// epilogue sets the run time. In an Update group, only the first batch gets more than a Delete, and its rows get different steps.
+// Epilogue returns the final steps, such as a deletion, to append to r, the group's row at index. Rows run in batches that wait together after each
+// step, so the longest list sets the run time. In an Update group, only the first batch therefore gets more than a Delete, with steps that vary by row.
 func (g *Group) Epilogue(index int, r *Row) []Step {
 	switch d, _ := r.values.draft(nil); {
 	case d.Mirrored: // never recreate: the controller may delete the old Service's Endpoints late, even after they are rewritten
@@ -227,7 +227,7 @@ func (l *Lifecycle) stateAfterReplace(s scenario.Scenario, variant int, step Ste
 	return next
 }
 
-// addSuccessor adds a plain Service with the ports of Service 0 to the next state. One client connects to both Services from the same source port.
+// addSuccessor adds a plain Service that takes over the ports of Service 0 in the next state. One client connects to both from the same source port.
 func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 	old := before.Service(0)
 	d := draft{Service: scenario.Service{ID: successorID, Families: old.Families}, sliceServiceID: successorID, pods: []int{variant % scenario.Nodes}, node0Endpoint: readyEndpoint()}

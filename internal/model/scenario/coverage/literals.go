@@ -12,8 +12,8 @@ import (
 const defaultPort = 80
 
 // specialPortNumbers are port numbers that a proxy might treat specially: those of HTTP, HTTPS, DNS, SSH, control planes, databases and metrics, and the
-// limits of privileged ports and of int16. Successive rows of the plan use them in turn in place of defaultPort. Their count is prime, so that this
-// rotation does not stay in step with others, such as that of the port names.
+// limits of privileged ports and of int16. Successive planned scenarios use them in turn in place of defaultPort. Their count is prime, so that a
+// number is not always paired with the same entry of another rotating list, such as portNameVariants.
 var specialPortNumbers = []int32{443, 53, 80, 8443, 22, 6443, 10250, 3306, 5432, 6379, 9090, 1023, 1024, 32767, 32768, 9100, 2379}
 
 // portNameVariants keep a port name, cut it to 1 character, or pad it in front to the maximum of 63. Successive rows of the plan use them in turn.
@@ -25,8 +25,8 @@ var portNameVariants = []func(string) string{
 	},
 }
 
-// withPortLiterals returns a copy of s in which Service 0 has the port number and port names selected by the row's serial number. No expected outcome
-// depends on them. A provisioned load balancer keeps its port number, because some implementations open that port on the nodes.
+// withPortLiterals returns a copy of s in which Service 0 has the port number and port names that serial, the scenario's position in the plan, selects.
+// No expected outcome depends on them. A provisioned load balancer keeps its port number, because some implementations open that port on the nodes.
 func withPortLiterals(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {

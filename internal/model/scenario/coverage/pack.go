@@ -31,8 +31,8 @@ func asDualStack(r Row) Row {
 	return r
 }
 
-// pairedUpdateProbeOptions is like updateProbeOptions, but has other goals. It pairs each effect of an update with a protocol, and each effect of setting,
-// changing or clearing the field with an IP family.
+// pairedUpdateProbeOptions returns the probes of updateProbeOptions with other coverage goals: each effect of an update over each protocol, and each
+// effect of setting, changing or clearing the field in each IP family.
 func pairedUpdateProbeOptions(r *Row, dimension int) (options []probeOption) {
 	from, to := r.before[dimension], r.values[dimension]
 	transition, kind := from*(maxValuesPerDimension+1)+to, 2*min(from, 1)+min(to, 1)
@@ -47,7 +47,7 @@ func pairedUpdateProbeOptions(r *Row, dimension int) (options []probeOption) {
 		}
 		features, paired := probeFeatures(&addressed.Services[0], o.probe), probeOption{probe: o.probe}
 		for _, g := range o.goals {
-			if family, protocol := features[2], features[3]; g[2] != 0 { // use only the goals for an effect of the update, which are the ones with three features
+			if family, protocol := features[2], features[3]; g[2] != 0 { // only a goal for an effect of the update has three elements; skip the others
 				paired.goals = append(paired.goals, goal{g[0], protocol, transition}, goal{g[0], family, kind})
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// Rule is a traffic rule, such as session affinity. A Planner tests each of its effects under every circumstance in which the effect can occur.
+// Rule is a traffic rule, such as session affinity. A Planner tests each of its effects with every Service property under which the effect can occur.
 type Rule struct {
 	// enablingCircumstance is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
 	enablingCircumstance string
@@ -67,8 +67,8 @@ var exposureOptions = [][]string{
 	{oneIngress, oneExternalIP}, {oneIngress}, {loadBalancerType, oneExternalIP}, {nodePortType, oneExternalIP}, {oneExternalIP}, {nodePortType}, {},
 }
 
-// splitPlan returns the planned Service settings, and marks those for FirstSlice: at most half, chosen greedily to cover the most circumstances.
-// Covering every circumstance would take most of the plan.
+// splitPlan returns the planned Service configurations, and marks those to run first (FirstSlice): at most half, chosen greedily to cover the most
+// dimension values. Covering every value would take most of the plan.
 func (p *Planner) splitPlan() (plan []setting, first []bool) {
 	plan, covered := p.planSettings(), map[choice]bool{}
 	first = make([]bool, len(plan))
@@ -103,7 +103,7 @@ func (p *Planner) scenariosOfPart(wantFirst bool) (all []scenario.Scenario) {
 	return all
 }
 
-// FirstSlice returns a subset of the rule's scenarios, at most half, that covers most circumstances at least once.
+// FirstSlice returns the rule's scenarios that should run first: at most half of them, which cover most dimension values at least once.
 func (p *Planner) FirstSlice() []scenario.Scenario { return p.scenariosOfPart(true) }
 
 // Scenarios returns all of the rule's scenarios that FirstSlice does not.
@@ -115,7 +115,7 @@ func (p *Planner) Scenarios() []scenario.Scenario {
 	return slices.Concat(all, p.policyWithTimeoutScenarios(), p.endpointSelectionScenarios())
 }
 
-// policyWithTimeoutScenarios combines the rule's traffic policy with each affinity timeout that Ladder uses. Each Service has a single endpoint, so
+// policyWithTimeoutScenarios combines the rule's traffic policy with each commonly used affinity timeout. Each Service has a single endpoint, so
 // an expired session changes nothing. If a proxy ignores the policy, a node without that endpoint responds when it should drop the traffic.
 func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
 	s, _ := setting{}.add(p.Rule.enablingCircumstance, clientIPAffinity, "endpoints.addresses=1+0+0")
@@ -137,7 +137,7 @@ func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
 	return all
 }
 
-// planSettings chooses the Services to test: a plain one of each type, a dual-stack one, then others that each combine many untested circumstances.
+// planSettings chooses the Services to test: a plain one of each type, a dual-stack one, then others that each combine many untested dimension values.
 func (p *Planner) planSettings() (plan []setting) {
 	tested := map[choice]effectSet{}
 	accept := func(s setting) {
@@ -155,7 +155,7 @@ func (p *Planner) planSettings() (plan []setting) {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
-	// Start with the later circumstances, which have the most prerequisites and are the hardest to fit in.
+	// Start with the values of the later dimensions, which have the most prerequisites and are the hardest to combine with others.
 	order := slices.DeleteFunc(slices.Clone(allChoices), func(c choice) bool { return c.circumstance().timeoutRuleOnly && !p.Rule.needsIdleSessions })
 	slices.Reverse(order)
 	for _, c := range order {
@@ -180,7 +180,7 @@ func (p *Planner) planSettings() (plan []setting) {
 	return plan
 }
 
-// simplestSettings adds circumstance c to the given setting, and returns a variant for each endpoint layout and kind of exposure that an effect may need.
+// simplestSettings adds dimension value c to a configuration, and returns a variant for each endpoint layout and kind of external address worth trying.
 func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 	layouts, exposed := [][]string{{}}, exposureOptions
 	if p.Cluster.TwoNodes { // the default layout puts an endpoint on both nodes, so add a layout in which one node has none
@@ -226,7 +226,7 @@ func (p *Planner) buildRuleStates(s setting) (before, on, off scenario.State, ok
 	return before, on, off, ok
 }
 
-// observableEffects returns the rule's effects that can be observed on every port of a Service with setting s.
+// observableEffects returns the rule's effects that can be observed on every port of a Service with configuration s.
 func (p *Planner) observableEffects(s setting) (set effectSet) {
 	_, on, off, ok := p.buildRuleStates(s)
 	if !ok {
@@ -279,8 +279,8 @@ func (l *Lifecycle) requiredOutcome(state *scenario.State, probe scenario.Probe)
 	return out, ok && (out.Premise == "" || spec.Default().Get(out.Premise).Level == spec.Must) && l.CanSend(probe, &out)
 }
 
-// buildScenario first brings a Service to setting s, as its "history" dimension says. For AffinityRule, it then creates another Service and changes
-// the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
+// buildScenario first brings a Service to configuration s, by the create or update that its "history" dimension names. For AffinityRule, it then creates
+// another Service and changes the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
 func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 	before, on, off, _ := p.buildRuleStates(s)
 	v := on.Service(0)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// GroupSize is the number of pair or triple scenarios that one check runs.
+// GroupSize is the maximum number of pairwise or three-way scenarios that one check runs.
 const GroupSize = 8
 
 // provisionedDimensions are the dimensions whose updates are also tested through a load balancer that the implementation provisions. Each entry is

@@ -7,7 +7,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// choice identifies a circumstance by its indexes in the circumstances table.
+// choice identifies one value of one dimension, such as spec.type=NodePort, by its indexes in the table of dimensions that traffic rules are tested across.
 type choice struct{ dimension, value int }
 
 func (c choice) circumstance() *circumstance { return &circumstances[c.dimension].values[c.value] }
@@ -16,7 +16,7 @@ func (c choice) String() string {
 	return circumstances[c.dimension].dimension + "=" + c.circumstance().name
 }
 
-// allChoices lists every circumstance, and choiceByName indexes them by "dimension=value".
+// allChoices lists every value of every dimension, and choiceByName indexes them by "dimension=value".
 var allChoices, choiceByName = func() (all []choice, named map[string]choice) {
 	named = map[string]choice{}
 	for d := range circumstances {
@@ -27,7 +27,7 @@ var allChoices, choiceByName = func() (all []choice, named map[string]choice) {
 	return all, named
 }()
 
-// setting selects a circumstance for each dimension: its index plus 1, or 0 if the dimension is unset and has its default.
+// setting describes a Service by selecting a value for each dimension: the value's index plus 1, or 0 if the dimension is unset and has its default.
 type setting [len(circumstances)]uint8
 
 func (s setting) choiceFor(dimension int) choice {
@@ -39,7 +39,7 @@ func (s setting) has(name string) bool {
 	return s.choiceFor(c.dimension) == c
 }
 
-// add returns s with the named circumstances and their prerequisites. It returns false if a dimension already has another value.
+// add returns s with each named "dimension=value" and its prerequisites. It returns false if a dimension already has another value.
 func (s setting) add(names ...string) (setting, bool) {
 	for _, name := range names {
 		c, ok := choiceByName[name]
@@ -68,7 +68,7 @@ func (s setting) replace(c choice) setting {
 	return s
 }
 
-// beforeUpdate returns the setting that the Service had before its update, or s if there is no update.
+// beforeUpdate returns the configuration that the Service had before its update, or s if there is no update.
 func (s setting) beforeUpdate() setting {
 	earlier := s
 	for d := range s {
@@ -97,7 +97,7 @@ func (s setting) buildState(supported func([]spec.ID) bool) (scenario.State, boo
 	return d.buildState(d.IPFamilies()), !d.ExternalLocal || d.Type != "" || supported(requirements(spec.ProxyExternalLocalClusterIPType))
 }
 
-// addSupported returns s with each of the named circumstances that is supported and does not conflict with the earlier ones.
+// addSupported returns s with each named "dimension=value" that is supported and does not conflict with the earlier ones.
 func (s setting) addSupported(supported func([]spec.ID) bool, names ...string) setting {
 	for _, name := range names {
 		next, fits := s.add(name)

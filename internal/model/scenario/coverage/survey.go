@@ -91,8 +91,8 @@ func chooseRepresentatives(all []surveyedService) (chosen []surveyedService) {
 	}
 }
 
-// Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml. The last argument selects the Services:
-// spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for Services that have a cluster IP.
+// Surveyed returns scenarios that cover every pair of Service properties in fixtures/survey.yaml, a survey of public manifests. The parameter unproxied
+// selects the Services: spec.FeatureHeadlessService, spec.FeatureExternalName, or "" for Services that have a cluster IP.
 func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied string) (scenarios []scenario.Scenario) {
 	for i, s := range chooseRepresentatives(slices.DeleteFunc(slices.Clone(loadSurvey()), func(s surveyedService) bool {
 		switch {

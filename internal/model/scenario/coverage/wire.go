@@ -16,7 +16,7 @@ type WireCheck struct {
 	Needs []spec.Capability
 }
 
-// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a release already has a check for each.
+// WireChecks lists the packet-level checks. Tests that need the same environment share a check, unless a past release published them as separate checks.
 var WireChecks = []WireCheck{
 	{"generated: carries each packet size, a half-close and a reconnect from the same port on every path",
 		[]candidate.Wire{candidate.EachSize, candidate.HalfClose, candidate.PortReuse}, nil},
@@ -27,7 +27,8 @@ var WireChecks = []WireCheck{
 	{"forwards a 1 MiB TCP stream intact in both directions on every Service address", []candidate.Wire{candidate.Stream}, nil},
 }
 
-// wirePaths are rows in the syntax of plan.txt. Their probes reach a single endpoint on node 0, both through that node and through node 1.
+// wirePaths are the Services and probes for the packet-level tests, as rows in the syntax of plan.txt ("values | probes"). The probes reach a single
+// endpoint on node 0, both through that node and through node 1.
 var wirePaths = []string{
 	everyAddressValues + " | pod 0 clusterIP 0 0 4; pod 1 clusterIP 0 0 4; host 0 clusterIP 0 0 4; host 1 clusterIP 0 0 4; pod 1 nodePort 1 0 4; " +
 		"outside 0 nodePort 0 0 4; outside 1 nodePort 1 0 4; outside 0 externalIP 0 0 4; outside 1 externalIP 0 0 4; " +

@@ -9,10 +9,10 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// raceStepCount is the number of steps in a history from Races. Each step hands over two cluster IPs.
+// raceStepCount is the number of steps in each scenario from Races. In each step, two cluster IPs pass from deleted Services to new ones.
 const raceStepCount = 6
 
-// Races returns histories in which two cluster IPs keep passing from a deleted Service to a new one with another backend.
+// Races returns multi-step scenarios in which two cluster IPs keep passing from a deleted Service to a new one with another backend.
 // In each step, one of the new Services also has the name of a deleted one.
 func (w *World) Races() (all []scenario.Scenario) {
 	for variant := range coverage.GroupSize {

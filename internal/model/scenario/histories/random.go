@@ -10,7 +10,7 @@ import (
 	. "github.com/service-conformance/conformance/internal/model/steps"
 )
 
-// exposure is how the Services of a random history are exposed.
+// exposure is how the Services of a random multi-step scenario are exposed.
 type exposure int
 
 const (
@@ -25,11 +25,11 @@ type generator struct {
 	*rand.Rand
 	exposure    exposure
 	backendSets [][]int
-	// remainingMoves holds the moves not yet used, shuffled. It is refilled only when empty, so every move occurs within a few scenarios.
+	// remainingMoves holds the Service changes not yet used, shuffled. It is refilled only when empty, so every change occurs within a few scenarios.
 	remainingMoves []move
 }
 
-// A move returns a change to Service a, to Service b, or to both. a and b are different Services of state s.
+// A move returns one step of a random scenario: a change to Service a, to Service b, or to both. a and b are different Services of state s.
 type move func(g *generator, s *scenario.State, a, b *scenario.Service) Change
 
 var moves = []move{
@@ -51,7 +51,7 @@ var moves = []move{
 	func(g *generator, _ *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(recreateService(a.ID, g.takeAddressesOf(b)), recreateService(b.ID, g.takeAddressesOf(a)))
 	},
-	// Move the node ports of Service a to Service b by updating both. The next move does the same with the external address.
+	// Move the node ports of Service a to Service b by updating both. The next function does the same with the external address.
 	func(g *generator, s *scenario.State, a, b *scenario.Service) Change {
 		return AtOnce(putService(a.ID, g.requestNodePorts(g.unusedNumber(s, 1, NodePortSets, nodePortOf))), putService(b.ID, g.requestNodePorts(nodePortOf(a))))
 	},
@@ -129,7 +129,7 @@ func (g *generator) createMissingServices(b *Builder) {
 	}
 }
 
-// addStep adds a state with the given node event and the next feasible move. It also recreates any Service that the previous move deleted.
+// addStep adds a state with the given node event and the next random Service change that is possible. It also recreates any deleted Service.
 func (g *generator) addStep(b *builder, event Change) {
 	before := b.States
 	for {
@@ -173,7 +173,7 @@ func canWriteWithoutConflict(was, is *scenario.State) bool {
 	return true
 }
 
-// randomHistory builds a scenario with one step for each given node event. Each step combines that node event with a random move.
+// randomHistory builds a scenario with one step for each given node event. Each step combines that node event with a random change to the Services.
 func (g *generator) randomHistory(f exposure, events []Change) *builder {
 	g.exposure = f
 	b := g.newHistory(g.createMissingServices)
@@ -225,7 +225,7 @@ func (w *World) NodeEvents(random *rand.Rand) []scenario.Scenario {
 		episodes = append(episodes, []Change{NodeChangesZone, NodeChangesZone})
 	}
 	if w.Machines {
-		episodes = append(episodes, []Change{NodeLeaves, NodeJoins}, []Change{NodeGainsAddress, noChange, NodeLosesAddress}) // the extra step is for a proxy that notices the new address late
+		episodes = append(episodes, []Change{NodeLeaves, NodeJoins}, []Change{NodeGainsAddress, noChange, NodeLosesAddress}) // noChange gives a proxy time to notice the new address
 	}
 	random.Shuffle(len(episodes), func(i, k int) { episodes[i], episodes[k] = episodes[k], episodes[i] })
 	events := append(slices.Concat(episodes...), noChange)

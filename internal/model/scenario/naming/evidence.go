@@ -38,8 +38,8 @@ func (e *failureEvidence) hasOtherService() bool {
 	})
 }
 
-// updatedRequirement returns the requirement for the field that the check updates, or "". The scenarios for a traffic rule (e.Plan) vary other fields
-// too, so for them it returns "" unless the shrunk scenario still changes the rule's own field.
+// updatedRequirement returns the requirement for the field that the check updates, or "". If e.Plan is set, the scenarios test one traffic rule but vary
+// other fields too, so it returns "" unless the shrunk scenario still changes the rule's own field.
 func (e *failureEvidence) updatedRequirement() spec.ID {
 	setting := func(v *scenario.Service) any {
 		return map[spec.ID]any{

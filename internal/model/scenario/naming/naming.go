@@ -1,7 +1,7 @@
 // Package naming chooses the requirement under which a failed probe is reported. Start at Check.Observe and Check.Name.
 //
-// A failure's level (MUST or SHOULD) is fixed when it is observed. What a check learns afterward depends on its time
-// budget and on earlier checks, so it can only choose among the requirements of that level.
+// A failure's level (MUST or SHOULD) is fixed when it is observed. How far a check can then shrink the scenario depends on its time budget and on
+// earlier checks. To keep the verdict stable, the result of shrinking only chooses among the requirements of that level.
 package naming
 
 import (
@@ -18,7 +18,7 @@ type Check struct {
 	Updated spec.ID
 	// Plain is the requirement to report if a plain Service is unreachable.
 	Plain spec.ID
-	// Subject, if set, is reported instead of a violated requirement that the implementation does not claim.
+	// Subject, if set, is the check's own requirement. It is reported instead of a violated requirement that the implementation does not claim.
 	Subject spec.ID
 	// CanTest reports whether a failure of a requirement counts in this run.
 	CanTest func(spec.ID) bool
@@ -67,7 +67,7 @@ type Failure struct {
 	Reduction Reduction
 	// Unanswered means that no backend answered. Control means that the Service is a plain one, used as a control.
 	Unanswered, Control bool
-	// Repeats is the requirement of an earlier failure with the same cause: this scenario passes without the settings that triggered that failure.
+	// Repeats, if set, is the requirement of an earlier failure with the same cause: this scenario passes once that failure's trigger is removed.
 	Repeats spec.ID
 }
 

@@ -27,7 +27,7 @@ func (e *failureEvidence) rules() []rule {
 		[]rule{
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
-			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // report the check's own requirement, because other checks cover basic reachability
+			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
 		},
 		rulesIf(shrunk && e.History, e.historyRules),
@@ -36,7 +36,7 @@ func (e *failureEvidence) rules() []rule {
 	)
 }
 
-// historyRules attribute a failure to a node event or to another Service.
+// historyRules propose requirements that blame the failure of a multi-step scenario on a change to a node, or on another Service.
 func (e *failureEvidence) historyRules() (rules []rule) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
 	// misrouted is true if the violated requirement is a general one, which says only that the wrong backends answered, or none did.
@@ -79,8 +79,8 @@ func (e *failureEvidence) serviceRules() []rule {
 	}, rulesIf(general && e.isMinimal, e.settingRules)...)
 }
 
-// settingRules attribute an unreachable Service or endpoint to a setting without which the scenario passes. Basic reachability comes last: most
-// checks depend on it, so blaming it for a special case would wrongly mark those checks' failures as blocked.
+// settingRules blame an unreachable Service or endpoint on a setting without which the scenario passes. The basic reachability requirement comes last:
+// most checks depend on it, so blaming it for a special case would wrongly mark their failures as blocked by this one.
 func (e *failureEvidence) settingRules() []rule {
 	v, p, port, inside := e.service, e.probe, e.probedPort(), e.targetsClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }

@@ -65,7 +65,7 @@ func moreSevereRequirement(first, second spec.ID) spec.ID {
 	return first
 }
 
-// requirementToReport returns o.Premise, if set, in place of the broken requirement, unless that would turn a SHOULD into a MUST.
+// requirementToReport returns o.Premise, the requirement that the whole outcome depends on, in place of broken, unless that turns a SHOULD into a MUST.
 func (o *Outcome) requirementToReport(broken spec.ID) spec.ID {
 	if broken == "" || o.Premise == "" || isMust(o.Premise) && !isMust(broken) {
 		return broken

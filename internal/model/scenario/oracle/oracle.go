@@ -66,7 +66,7 @@ type Outcome struct {
 	noResponseRequirement, spreadRequirement, sourceIPRequirement spec.ID
 	// wireRequirement is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
 	wireRequirement spec.ID
-	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if Each is true.
+	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if every backend is otherwise expected to respond.
 	preferredBackends Set
 	// extraRequirement is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
 	extraRequirement spec.ID
@@ -122,7 +122,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 	return out, true
 }
 
-// setPremise sets o.Premise to id, unless the current Premise is weaker than a MUST.
+// setPremise makes id the requirement under which violations are reported, unless the outcome already depends on a requirement weaker than a MUST.
 func (o *Outcome) setPremise(id spec.ID) {
 	if o.Premise == "" || isMust(o.Premise) {
 		o.Premise, o.extraRequirement = id, cmp.Or(o.extraRequirement, o.Premise)

@@ -198,8 +198,8 @@ func (c *endpointChooser) isLocal(e *scenario.Endpoint) bool {
 	return e.Node == scenario.NoNode && c.NodelessEndpoints == "local"
 }
 
-// nearestBackends returns the backends that a proxy prefers if it derives trafficDistribution from the endpoints' locations, which it may do without
-// the controller's hints. The parameter hinted is true if some endpoint has hints.
+// nearestBackends returns the backends that a proxy prefers if it implements trafficDistribution from the endpoints' nodes and zones, which it may do
+// instead of following the controller's hints. The parameter hinted is true if some endpoint has hints.
 func (c *endpointChooser) nearestBackends(hinted bool) Set {
 	if local := c.backendsWhere(c.isLocal); local != 0 && c.service.Distribution == corev1.ServiceTrafficDistributionPreferSameNode {
 		return local

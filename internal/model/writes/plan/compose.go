@@ -71,7 +71,7 @@ func (c *Change) Composed() bool { return c.parts != nil }
 func (c *Change) Includes(part *Change) bool { return slices.Contains(c.Parts(), part) }
 
 // Simpler returns the cases that differ from c in one way that makes a failure easier to read: without one of its changes, as a
-// merge patch, without the Options, or as a real write.
+// merge patch, without the optional fields (Options), or as a real write instead of a dry run.
 func (c Case) Simpler() (simpler []Case) {
 	add := func(change func(*Case)) {
 		s := c
@@ -81,7 +81,7 @@ func (c Case) Simpler() (simpler []Case) {
 	}
 	for i := range c.Change.parts {
 		rest := Compose(slices.Delete(slices.Clone(c.Change.parts), i, i+1)...)
-		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // a history step has no Kind; it is skipped later if the change does not apply
+		if c.Kind == nil || rest.AppliesTo(c.Kind.Manifest(Placeholders())) { // a random step has no Kind; it is skipped later if the change does not apply
 			add(func(s *Case) { s.Change = rest })
 		}
 	}

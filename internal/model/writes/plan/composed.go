@@ -10,7 +10,7 @@ import (
 
 //go:generate go run ./generate composed.tsv
 
-// composedTable holds the result of SearchComposed, which takes too long to repeat in every worker.
+// composedTable lists the writes that combine several changes. It is the stored result of SearchComposed, which is too slow to repeat in every worker.
 //
 //go:embed composed.tsv
 var composedTable string
@@ -68,8 +68,8 @@ func findByName[T any](all []T, name string, nameOf func(T) string) T {
 	return all[i]
 }
 
-// WithComposed adds the composed (multi-change) writes of k to cases. Unless keepSingles is set, each such write replaces the case that sends its
-// Lead change alone with the same verb, so that covering every pair of changes takes few additional requests.
+// WithComposed adds the composed (multi-change) writes of k to cases. Unless keepSingles is set, each such write replaces the case that sends its main
+// change (Lead) alone with the same verb, so that covering every pair of changes takes few additional requests.
 func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	cases = slices.Clone(cases)
 	for turn, row := range composedRows() {
@@ -93,7 +93,7 @@ func WithComposed(k *Kind, cases []Case, keepSingles bool) []Case {
 	return cases
 }
 
-// Unpacked splits a case with a Lead into the single write that it replaced, and the composed write without a Lead.
+// Unpacked splits a multi-change case that replaced a single write (of c.Lead) into that single write, and the multi-change write with Lead cleared.
 func (c Case) Unpacked() (single, composed Case) {
 	single, composed = c, c
 	single.Change, single.Lead, composed.Lead = c.Lead, nil, nil

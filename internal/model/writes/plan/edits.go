@@ -21,7 +21,7 @@ type Env struct {
 	Stored *corev1.Service
 }
 
-// These are the purpose arguments of Env.IP and Env.Port that an Env may have to treat specially.
+// These are the labels that callers pass as the purpose argument of Env.IP and Env.Port, if an Env may have to return a particular value for them.
 const (
 	// New is the cluster IP or node port that a change, or a competing Service, requests.
 	New = "new"

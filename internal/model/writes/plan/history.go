@@ -9,7 +9,7 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// HistoryServices is how many Services of a history exist at a time.
+// HistoryServices is how many Services exist at a time in a history, which is a random sequence of writes.
 const HistoryServices = 3
 
 // Source is where the cluster IPs and node ports that a step requests come from.

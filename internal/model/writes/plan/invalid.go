@@ -73,8 +73,8 @@ var invalidValueChanges = slices.Concat(
 	},
 )
 
-// invalidAllocationChanges request values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
-// After the rejection, the Service must still hold its values.
+// invalidAllocationChanges request IPs, ports or other values that the Service cannot have. They are not sent as dry runs, which may skip allocation.
+// After the rejection, the Service must still hold its cluster IPs and node ports.
 var invalidAllocationChanges = []*Change{
 	invalidChange("clusterIP", "another cluster IP", spec.APIClusterIPImmutable, not(isExternalName), setOtherClusterIP).withVerbs(nonMergingVerbs...),
 	invalidChange("clusterIP", "another cluster IP and another type", spec.APIClusterIPImmutable, allOf(not(isExternalName), not(isNodePort)), toNodePort, setOtherClusterIP).withVerbs(nonMergingVerbs...),

@@ -84,7 +84,7 @@ func (k *Kind) Manifest(e *Env) *corev1.Service {
 	return s
 }
 
-// RequestValues makes a manifest request every value that the server would otherwise choose.
+// RequestValues makes a manifest request every cluster IP and node port that the server would otherwise choose.
 func RequestValues(s *corev1.Service, e *Env) {
 	if hasClusterIP(s) {
 		s.Spec.ClusterIP = e.IP("own", e.family(s, 0))

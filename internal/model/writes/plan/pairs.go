@@ -22,7 +22,7 @@ func pairOf(a, b *Change) changePair {
 	return changePair{a, b}
 }
 
-// baseService is a live or terminating Service to which composed writes are applied. It holds the manifest and the stored form.
+// baseService is a live or terminating Service on which the search tries out combinations of changes. It holds the manifest and the stored form.
 type baseService struct {
 	kind             *Kind
 	terminating      bool
@@ -219,7 +219,7 @@ func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*
 	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
 }
 
-// extendSingleWrites adds changes to the writes that the plan sends anyway. It leaves the cases of FirstSlice alone, so each change is also stored singly.
+// extendSingleWrites adds changes to the writes that the plan sends anyway. It skips the cases of FirstSlice, so each change is still stored alone once.
 func (search *pairSearch) extendSingleWrites(s *baseService) {
 	for _, c := range Cases(s.kind, false) {
 		if !c.Persists() || c.Change == Deletion || c.EveryRival || slices.Contains(FirstSlice(), c) {

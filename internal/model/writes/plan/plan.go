@@ -19,7 +19,7 @@ type Case struct {
 	Lead     *Change
 	Verb     Verb
 	Obstacle Obstacle
-	// Options creates the Service with every change in Options applied. Static makes it request its values from the lower (static) bands.
+	// Options creates the Service with non-default values in its optional fields. Static makes it request IPs and ports from the lower (static) bands.
 	Options, Static bool
 	// EveryRival makes competing Services request each cluster IP and node port in every possible way. Otherwise Turn selects one way.
 	EveryRival bool
@@ -64,8 +64,8 @@ func (c Case) GainsAddress() bool {
 	return c.Persists() && c.Verb != Create && hasClusterIP(after) && (!hasClusterIP(before) || isDualStack(after) && !isDualStack(before))
 }
 
-// applicableCases returns a case, without a verb, for each change that applies to k. Turn depends on the position and not on
-// the seed, so that a baseline holds for every seed.
+// applicableCases returns a case, without a verb, for each change that applies to k. Turn, which later selects the verb, depends on the position and
+// not on the random seed, so that a baseline of known failures holds for every seed.
 func applicableCases(k *Kind, changes []*Change) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, change := range changes {
@@ -82,7 +82,7 @@ func (c Case) withObstacle(o Obstacle, verbs ...Verb) Case {
 }
 
 // Cases returns the cases for the valid changes of k. Each change is sent as a dry run with every verb, as a real write with one verb (or all, if
-// persistAll is set), and with obstacles that keep it from being stored.
+// persistAll is set), and with obstacles, such as a stale resourceVersion, that keep it from being stored.
 func Cases(k *Kind, persistAll bool) (cases []Case) {
 	manifest := k.Manifest(Placeholders())
 	for _, c := range applicableCases(k, Changes) {
@@ -180,16 +180,17 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 	return kept
 }
 
-// fullyContestedKinds are the kinds tested with Case.EveryRival. Together they cover each type of cluster IP and node port, and termination.
+// fullyContestedKinds are the kinds of Service whose IPs and ports other Services request in every possible way (Case.EveryRival). Together they cover
+// each type of cluster IP and node port, and a terminating Service.
 var fullyContestedKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
-// verbsByObstacle lists, for each obstacle other than a dry run, the verbs that it is tested with.
+// verbsByObstacle lists the verbs with which to test each obstacle (a reason why a valid write is not stored), except for a dry run.
 var verbsByObstacle = [][]Verb{
 	InvalidField: {MergePatch, Update, Apply}, PortInUse: {MergePatch, Update, Apply}, StaleVersion: {MergePatch, Update},
 	WrongUID: {MergePatch}, StatusOnly: {MergePatch}, OtherManager: {Apply},
 }
 
-// Unpersisted returns cases that send a change with each obstacle, so that it must not be stored.
+// Unpersisted returns cases that send a change in each way that must keep it from being stored, such as a dry run or a stale resourceVersion.
 func Unpersisted(k *Kind, change *Change) (cases []Case) {
 	for o, verbs := range verbsByObstacle {
 		for _, v := range verbs {

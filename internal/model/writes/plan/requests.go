@@ -40,7 +40,7 @@ const (
 // UpdateVerbs change an existing Service.
 var UpdateVerbs = []Verb{Update, MergePatch, Replace, StrategicPatch, Apply, JSONPatch}
 
-// Obstacle is why a valid change is not persisted.
+// Obstacle is what keeps a valid change from being stored, such as a dry run or a stale resourceVersion.
 type Obstacle int
 
 // These obstacles keep a valid change from being stored.
@@ -64,7 +64,7 @@ type Request struct {
 	Query url.Values
 }
 
-// Creation returns the request that creates a Service from manifest. The given verb is the one that will later update that Service.
+// Creation returns the request that creates a Service from manifest. next is the verb that will later update that Service.
 func Creation(manifest *corev1.Service, next Verb) (Request, error) {
 	if next != Apply { // an apply removes only the fields of an earlier apply, so a Service to be updated by apply must be created by apply
 		next = Create

@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes"
 )
 
-// These changes build cases that allocate a cluster IP or node port. With Create, a change edits the manifest; otherwise it is sent as an update.
+// These changes make a Service request or be allocated a cluster IP or node port. With the verb Create they edit the manifest; otherwise they are updates.
 
 var (
 	clusterIPChange    = newChange("request a cluster IP", ids(spec.APIClusterIPChosen), anyService, requestClusterIP)
@@ -23,8 +23,8 @@ var (
 
 func newCase(k *Kind, c *Change, v Verb) Case { return Case{Kind: k, Change: c, Verb: v} }
 
-// WaysToRequest returns the cases in which a Service explicitly requests v. The caller's Env must return v for the purpose New.
-// The simplest is first, and creates come before updates.
+// WaysToRequest returns the cases in which a Service explicitly requests the IP or port v. The Env that they are sent with must return v when asked
+// for the New value. The simplest case is first, and creates come before updates.
 func WaysToRequest(v writes.Value, primary corev1.IPFamily) []Case {
 	switch writes.FamilyOf(v.IP.String()) {
 	case "":

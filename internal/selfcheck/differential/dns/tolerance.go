@@ -34,7 +34,6 @@ var Tolerances = []Tolerance{
 	},
 }
 
-// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(d *mismatch) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].appliesTo(d) {

@@ -171,7 +171,7 @@ func Classify(test, reference, other string) string {
 const shrinkConcurrency = 8
 
 // Shrink reduces s to the smallest scenario it can find that shows a difference of the same kind as d. If ctx ends, it returns the best so far.
-// It uses slots 0 to shrinkConcurrency-1, so no other comparison may run at the same time.
+// No other comparison may run meanwhile, because Shrink itself calls Compare with the slot numbers 0 to shrinkConcurrency-1.
 func (p *Pair) Shrink(ctx context.Context, s scenario.Scenario, d Difference) (_ scenario.Scenario, _ Difference, err error) {
 	s, d = scenario.Shrink(s.Focus(d.State, d.Test), d, shrinkConcurrency, func(_, _ scenario.Scenario) bool { return true }, func(candidates []scenario.Scenario) []*Difference {
 		results, errs := make([]*Difference, len(candidates)), make([]error, len(candidates))

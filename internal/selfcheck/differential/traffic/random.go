@@ -11,7 +11,7 @@ import (
 	"github.com/service-conformance/conformance/internal/selfcheck/differential/random"
 )
 
-// These limit the size of generated scenarios. Backends are spread evenly over the nodes. Every tier has enough nodes and external IPs.
+// These limit the size of generated scenarios. Backends are spread evenly over the nodes. Every test environment has this many nodes and external IPs.
 const (
 	nodeCount, backendCount, externalIPCount = scenario.Nodes, scenario.Backends, scenario.Externals
 	maxServices                              = scenario.MaxServices
@@ -55,7 +55,7 @@ func randomState(r *rand.Rand) scenario.State {
 func isRunning(e *scenario.Endpoint) bool  { return e.Terminating == nil || !*e.Terminating }
 func isDraining(e *scenario.Endpoint) bool { return !isRunning(e) && e.Ready != nil && !*e.Ready }
 
-// dropAmbiguousDuplicates removes duplicate endpoints, as it is unspecified which one wins. One running and one draining copy may coexist.
+// dropAmbiguousDuplicates removes duplicate endpoints, as it is unspecified which wins. A running copy may coexist with a terminating, unready one.
 func dropAmbiguousDuplicates(s *scenario.State) {
 	type address struct{ service, family, pod int }
 	first, pairs := map[address]scenario.Endpoint{}, map[address]bool{}

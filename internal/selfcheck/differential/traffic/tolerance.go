@@ -71,7 +71,6 @@ var Tolerances = []Tolerance{
 // isOnly reports whether s contains the given result and no other.
 func (s Seen) isOnly(what string) bool { return len(s) == 1 && s[what] }
 
-// toleranceOf returns the tolerance that covers a difference, or nil.
 func toleranceOf(s *scenario.State, p *scenario.Probe, want, seen Seen) *Tolerance {
 	for i := range Tolerances {
 		if Tolerances[i].appliesTo(s, p, want, seen) {

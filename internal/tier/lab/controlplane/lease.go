@@ -19,8 +19,8 @@ type ControlPlane struct {
 	Server    *APIServer
 	// Controller is the kube-controller-manager process, or nil if none was requested.
 	Controller *process.Process
-	// Changed is set once the server must not be reused. A restart may change the server's ranges, and the requests that a restart
-	// interrupts leak entries in the allocation bitmaps, which cannot be removed through the API.
+	// Changed is set after a restart, so that the server is not reused. A restart may change the server's ranges, and the requests that
+	// it interrupts leak entries in the allocation bitmaps, which cannot be removed through the API.
 	Changed bool
 
 	mu           sync.Mutex

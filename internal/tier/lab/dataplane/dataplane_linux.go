@@ -207,7 +207,7 @@ func (w *World) removeExternalClient(n *Node) {
 	}
 }
 
-// Lease returns a new lease on the shared cluster.
+// Lease returns one check's handle on the shared cluster. The handle tracks the pods and nodes that the check adds, so that Release can remove them.
 func (w *World) Lease(q candidate.DataPlaneRequest) (candidate.DataPlane, error) {
 	if q.DualStack && !w.Server.Ranges.Secondary.IsValid() {
 		return nil, candidate.Unavailable("the running lab is single-stack, with Service CIDR %s", w.Server.Ranges)

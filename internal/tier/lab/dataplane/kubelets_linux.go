@@ -19,8 +19,8 @@ import (
 // kubeletPort is where the API server contacts a kubelet for logs, exec and port forwarding.
 const kubeletPort = 10250
 
-// StartKubelets serves a stub kubelet API on each node of a persistent lab. The stub responds to `kubectl logs`, `exec`
-// and `port-forward` that the pods have no containers, and suggests an alternative.
+// StartKubelets serves a stub kubelet API on each node of a long-running lab (`conformance lab up`). The stub tells `kubectl logs`,
+// `exec` and `port-forward` that the pods have no containers, and suggests an alternative.
 func StartKubelets(w *World) error {
 	certificate, key, err := w.parts.CA.Serving(controlplane.APIServerNames)
 	if err != nil {

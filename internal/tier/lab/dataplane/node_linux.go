@@ -74,7 +74,7 @@ func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidat
 }
 
 // setZoneLabel sets the zone label of a shared node. Call it after the proxy has started, as a cloud provider would, because kube-proxy may
-// miss a label that exists earlier (see the known deviations of the check proxy-topology-hints-used).
+// miss a zone label that the Node already has when kube-proxy starts (see the known deviations of the check proxy-topology-hints-used).
 func (n *Node) setZoneLabel(ctx context.Context) error {
 	patch := fmt.Sprintf(`{"metadata":{"labels":{%q:%q}}}`, corev1.LabelTopologyZone, n.zone)
 	err := candidate.Patch(ctx, n.cluster.Api.CoreV1().Nodes(), n.Name, types.MergePatchType, patch)
@@ -213,7 +213,6 @@ func (n *Node) WaitUntilItServes(ctx context.Context) error {
 	return n.waitForReadyCommand(ctx)
 }
 
-// waitForHealthEndpoint waits until kube-proxy's health endpoint returns 200.
 func (n *Node) waitForHealthEndpoint(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, controlplane.StartTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", controlplane.StartTimeout))
 	defer cancel()

@@ -133,7 +133,7 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 	return p, nil
 }
 
-// startedByRunAnnotation marks pods that a run starts and removes itself. The pod agent of a persistent lab ignores them.
+// startedByRunAnnotation marks pods that a test run starts and removes itself. podAgent, the stand-in kubelet for users' Pods, ignores them.
 const startedByRunAnnotation = "service-conformance/started"
 
 // createObject creates the Pod object and sets its status to Running.

@@ -295,7 +295,7 @@ func listenPorts(spec *corev1.PodSpec) []candidate.PodPort {
 	return ports
 }
 
-// clientPodsNamespaceName holds the shared client pods that a persistent lab lends to runs.
+// clientPodsNamespaceName is the namespace of the client pods that test runs share in a long-running lab (`conformance lab up`).
 const clientPodsNamespaceName = "conformance-clients"
 
 // MakeClientsNamespace creates a namespace for the shared client pods, to keep them out of the user's namespaces.

@@ -211,7 +211,7 @@ func GuestMain() {
 	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
 }
 
-// guestKernelModules are the kernel modules that the guest loads at boot, because a request from inside a namespace does not load them on demand.
+// guestKernelModules are loaded when the guest boots, because the kernel does not load them on demand for a process in the lab's namespaces.
 var guestKernelModules = []string{
 	"bridge", "veth", "dummy", "nf_conntrack", "nf_conntrack_netlink", "ip_tables", "ip6_tables", "iptable_nat", "iptable_filter", "iptable_mangle", "ip6table_nat", "ip6table_filter", "ip6table_mangle",
 	"nf_tables", "nft_compat", "nft_chain_nat", "nft_ct", "nft_masq", "nft_nat", "nft_reject", "nft_reject_ipv4", "nft_reject_ipv6", "nft_fib", "nft_fib_ipv4", "nft_fib_ipv6", "nft_numgen", "nft_hash",
@@ -236,7 +236,7 @@ func runGuest(path string) (int, error) {
 			return 0, fmt.Errorf("mount %s: %w", m.target, err)
 		}
 	}
-	// This file is missing if the kernel has no module support, and then everything is built in.
+	// Tell the kernel which modprobe to run. The sysctl is missing if the kernel has no module support, and then no module needs loading.
 	if err := os.WriteFile("/proc/sys/kernel/modprobe", []byte(filepath.Join(job.Home, "modprobe")), 0); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}

@@ -100,7 +100,7 @@ func Command(args []string, mode string) *exec.Cmd {
 	return cmd
 }
 
-// isolationTestTimeout limits the test whether namespaces work. It is long, because programs start slowly under load or in User-mode Linux.
+// isolationTestTimeout is how long the function Works waits for its child. It is long, because programs start slowly under load or in User-mode Linux.
 const isolationTestTimeout = 5 * time.Minute
 
 // Works returns nil if a lab can be isolated. It builds a small network, because some systems allow creating namespaces but not configuring them.
@@ -129,8 +129,8 @@ func namespacePermissionHint(euid int) string {
 		"(sysctls kernel.unprivileged_userns_clone, user.max_user_namespaces, kernel.apparmor_restrict_unprivileged_userns)"
 }
 
-// Prepare finishes setting up an isolated process; main calls it first. In two kinds of process it exits instead of returning: in the test
-// process of the function Works, and in the daemon of a persistent lab, where it exits with the result of runDaemon.
+// Prepare finishes setting up a process that runs in the lab's namespaces; main calls it first. It exits instead of returning in two cases: in the child that
+// Works starts to test the namespaces, and in the daemon of a persistent lab, which exits with the code that the callback returns.
 func Prepare(runDaemon func(prepared error) (code int)) error {
 	if !Isolated() {
 		return dieWithParent()

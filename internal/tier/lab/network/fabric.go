@@ -48,7 +48,7 @@ const (
 type Fabric struct {
 	rootNamespace    *Namespace // this process's namespace, which has the bridge and the API server
 	bridge           *netlink.Bridge
-	catchAllListener net.Listener // accepts connections to unassigned addresses; nil unless the surroundings are Accepting
+	catchAllListener net.Listener // accepts TCP connections to unassigned addresses; nil unless Surround was called with Accepting
 	// NodeCgroups gives each node created from now on its own cgroup, if the machine allows it.
 	NodeCgroups bool
 	// PodInterfaces is the name prefix of the node-side veth interfaces of pods. Empty means "pod".
@@ -100,8 +100,8 @@ var podAndClientSysctls = map[string]string{
 	"net/ipv6/conf/all/accept_redirects": "0",
 }
 
-// rootSysctls make the root namespace report an unassigned address as unreachable in both IP families, regardless of the host's sysctls.
-// Checks can then distinguish traffic that a node forwarded to such an address from traffic that the node dropped.
+// rootSysctls make the bridge's network namespace report an unassigned address as unreachable in both IP families, regardless of the host's sysctls. Checks can
+// then distinguish traffic that a node forwarded to such an address from traffic that the node dropped.
 var rootSysctls = map[string]string{
 	"net/bridge/bridge-nf-call-iptables":   "0",
 	"net/bridge/bridge-nf-call-ip6tables":  "0",
@@ -152,7 +152,7 @@ func (f *Fabric) Gateway(ipv6 bool) netip.Addr {
 	return bridgeAddress(family, rootAddressByte, 1).Addr()
 }
 
-// Overlapping returns the pod or host range that overlaps p, or an invalid prefix if none does.
+// Overlapping returns the lab's pod CIDR or node subnet that overlaps p, or an invalid prefix if none does.
 func Overlapping(p netip.Prefix) netip.Prefix {
 	for _, r := range slices.Concat(PodRanges, bridgeCIDRs) {
 		if r.Overlaps(p) {
@@ -574,7 +574,7 @@ func (o *Outside) Remove() {
 	defer f.mu.Unlock()
 	delete(f.externalClients, o.gateway.index)
 	for _, own := range o.Addresses {
-		for _, a := range own { // removes the routes that Narrow added
+		for _, a := range own { // removes any low-MTU routes that Narrow added
 			o.gateway.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
 		}
 	}

@@ -14,13 +14,13 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// sinkInterface names the interface to which the root namespace routes unassigned addresses.
+// sinkInterface names a dead-end interface. The bridge's network namespace routes traffic for unassigned addresses to it, where firewall rules match it.
 const sinkInterface = "nowhere"
 
 // deleteTableScript removes the nftables table that an earlier Fabric of this process may have left.
 const deleteTableScript = "nft delete table inet nobody 2>/dev/null\n"
 
-// rejectUnassignedScript rejects traffic to unassigned addresses, with nft or else iptables. With only a missing route, the kernel sends
+// rejectUnassignedScript rejects traffic to unassigned addresses, with nft or else iptables. Just having no route is not enough: the kernel would then send
 // each peer only one ICMP error per second, regardless of the ICMP rate limit sysctls (ip_error in Linux's net/ipv4/route.c).
 const rejectUnassignedScript = deleteTableScript + `
 { nft -f - <<-end
@@ -32,7 +32,8 @@ const rejectUnassignedScript = deleteTableScript + `
 iptables -A FORWARD -o nowhere -j REJECT --reject-with icmp-net-unreachable &&
 ip6tables -A FORWARD -o nowhere -j REJECT --reject-with icmp6-no-route`
 
-// surroundingsScript returns a shell script that installs the nft rules for s, which must not be Unreachable. port is the catch-all listener's port.
+// surroundingsScript returns a shell script whose nft rules drop, refuse or accept traffic to unassigned addresses, as s selects. s must not be Unreachable. If
+// s is Accepting, the rules redirect TCP connections to the given local port.
 func surroundingsScript(s Surroundings, port int) string {
 	filter := "oifname nowhere drop"
 	nat := ""

@@ -160,7 +160,8 @@ func (p *Process) DiedError() error {
 	return fmt.Errorf("%s exited; its log ends with: %s", p.Name, LogTail(p.Log, 3))
 }
 
-// StartError is like DiedError, for a server that never became ready. It wraps ErrPortTaken or ErrGate if that is the cause.
+// StartError is like DiedError, for a server that never became ready. If the log shows a port in use or a rejected feature gate, it wraps ErrPortTaken or
+// ErrGate, and Died then returns false.
 func (p *Process) StartError() error {
 	err := p.DiedError()
 	for text, reason := range map[string]error{
@@ -170,7 +171,7 @@ func (p *Process) StartError() error {
 	} {
 		if strings.Contains(err.Error(), text) {
 			p.mu.Lock()
-			p.killed = true // keep Died false: the caller retries the start, or skips the check
+			p.killed = true // so that Died does not report a crash: the caller retries the start, or skips the check
 			p.mu.Unlock()
 			return fmt.Errorf("%w: %w", reason, err)
 		}

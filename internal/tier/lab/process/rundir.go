@@ -123,8 +123,8 @@ func (d *RunDir) killAllAndRemove() {
 // File returns the path of the named file in the directory.
 func (d *RunDir) File(name string) string { return filepath.Join(d.Path, name) }
 
-// Mark returns the environment entry that identifies the lab's shell commands. A shell dies with this process, but its
-// children may survive. EndMarked finds them by this entry.
+// Mark returns the environment entry to set for the lab's shell commands. A shell dies with this process, but its children may survive. They inherit this
+// entry, so EndMarked can find and kill them.
 func (d *RunDir) Mark() []string { return []string{LabVariable + "=" + d.Path} }
 
 // Processes returns every process ever added, in order.
@@ -166,7 +166,7 @@ func (d *RunDir) Forget(p *Process) {
 		}
 	}
 	d.Record.Processes = kept
-	_ = d.Write() // a stale entry is harmless, because identities are never reused
+	_ = d.Write() // a stale entry is harmless, because no other process gets the same PID and start time
 }
 
 // Detach gives up this process's ownership of the directory, so that the directory outlives the process.

@@ -212,7 +212,7 @@ func main() {
 }
 `
 
-// serviceControllerDigest identifies the source, so that a cached binary of an older source is rebuilt.
+// serviceControllerDigest returns a hash of the service controller's source code, so that a binary cached from older source code is rebuilt.
 func serviceControllerDigest() string {
 	sum := sha256.Sum256([]byte(serviceControllerMain))
 	return hex.EncodeToString(sum[:8])

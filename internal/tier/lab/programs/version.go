@@ -62,8 +62,8 @@ func (v Version) staging() string { return fmt.Sprintf("v0.%d.%d%s", v.Minor, v.
 // ServiceCIDRAPI reports whether networking.k8s.io/v1 serves ServiceCIDR and IPAddress objects by default (KEP-1880).
 func (v Version) ServiceCIDRAPI() bool { return v.Minor >= 33 }
 
-// LargeRanges reports whether kube-apiserver may be given a range of more than 2^20 addresses. Before v1.34 it keeps a
-// bitmap of the range in etcd beside the IPAddress objects (feature gate DisableAllocatorDualWrite).
+// LargeRanges reports whether kube-apiserver accepts a Service CIDR of more than 2^20 addresses. Before v1.34 it does not, because it keeps a bitmap of the
+// whole CIDR in etcd beside the IPAddress objects (feature gate DisableAllocatorDualWrite).
 func (v Version) LargeRanges() bool { return v.Minor >= 34 }
 
 // stamps returns the linker flags that make the binaries report their version. Without these flags they report a

@@ -61,7 +61,7 @@ func Enter(dir, name string, signals <-chan os.Signal) (code int, err error) {
 	return state.ExitCode(), nil
 }
 
-// Attach connects to the persistent lab in which Enter started this process, and returns the lab as a candidate.
+// Attach connects to the persistent lab in which Enter started this process, and returns a client that runs checks against that lab.
 func Attach(ctx context.Context) (*Attached, error) {
 	dir := os.Getenv(isolation.AttachedVariable)
 	body, err := postToControlSocket(context.WithoutCancel(ctx), dir, sessionsPath, nil) // the session lasts until Close

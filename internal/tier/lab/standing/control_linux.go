@@ -85,7 +85,7 @@ func (c *controlServer) writeExitedProcessesFile() {
 // sessionEventBufferSize is how many unread events a session holds before further ones are dropped.
 const sessionEventBufferSize = 100
 
-// serveSession serves the lab's candidate API to one run, and streams events to the run until it disconnects.
+// serveSession lets one test run control the lab over HTTP (see package remote), and streams events to the run until it disconnects.
 func (c *controlServer) serveSession(w http.ResponseWriter, r *http.Request) {
 	encoder := json.NewEncoder(w)
 	if err := c.cluster.Alive(); err != nil {
@@ -117,7 +117,8 @@ func (c *controlServer) serveSession(w http.ResponseWriter, r *http.Request) {
 	c.endSession(server, events)
 }
 
-// endSession releases the leases of a run that has finished or was killed. After the last attached run, it deletes the runs' namespaces.
+// endSession releases the API servers and other resources that a finished or killed test run still holds. If no other run is attached, it also deletes the
+// Kubernetes namespaces that the runs created.
 func (c *controlServer) endSession(server *remote.Server, events chan sessionEvent) {
 	for _, lease := range server.End() {
 		if plain, ok := lease.(*controlplane.ControlPlane); ok {

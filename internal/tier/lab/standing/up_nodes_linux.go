@@ -54,7 +54,7 @@ type daemonReply struct {
 // when its parent exits.
 const daemonConfirmation = "stay"
 
-// daemonListenerFD is the descriptor under which the daemon inherits the listener.
+// daemonListenerFD is the file descriptor under which the daemon inherits the TCP listener through which the host reaches the API server.
 const daemonListenerFD = 3
 
 // startDaemon starts the daemon and writes the lab's state file.
@@ -167,7 +167,7 @@ func Stay(prepareErr error) (code int) {
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // otherwise a write to a closed pipe would kill the daemon before its cleanup
-	_ = os.Setenv(isolation.Variable, "1")                  // child processes must not inherit StayMark
+	_ = os.Setenv(isolation.Variable, "1")                  // replaces StayMark, so that a child process does not act as a daemon too
 	decoder, encoder := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	var job daemonConfig
 	if err := errors.Join(prepareErr, decoder.Decode(&job)); err != nil {
@@ -197,7 +197,8 @@ func Stay(prepareErr error) (code int) {
 // workloadControllers lists the controllers that a persistent lab adds, so that Deployments get pods and deletions cascade.
 const workloadControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
 
-// runDaemon starts the lab, its API server forwarder and its pod agent. The caller must close a non-nil lab, even after an error.
+// runDaemon starts the lab, forwards connections from the host to its API server, and starts running the pods that users create. The caller must close a
+// non-nil lab, even after an error.
 func runDaemon(ctx context.Context, job *daemonConfig) (*daemonReply, *lab.Lab, error) {
 	own, err := describeProcessNetworkNamespace()
 	if err != nil {
