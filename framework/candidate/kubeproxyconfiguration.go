@@ -41,8 +41,8 @@ func ParseKubeProxyConfiguration(text string) (*KubeProxyConfiguration, error) {
 	return &p, nil
 }
 
-// fieldsSetByTier lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
-var fieldsSetByTier = map[string]string{
+// reservedFieldFlags lists the fields that the test environment (the tier) controls. Each value is the flag that a user can pass instead, or "".
+var reservedFieldFlags = map[string]string{
 	"mode": "--proxy-mode", "hostnameOverride": "", "clientConnection": "", "clusterCIDR": "", "detectLocalMode": "", "metricsBindAddress": "", "healthzBindAddress": "",
 }
 
@@ -62,7 +62,7 @@ func KubeProxyChanges(text string) (map[string]any, error) {
 		return nil, errors.New("it sets no fields; add KubeProxyConfiguration fields, such as nodePortAddresses: [primary]")
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		if flag, setByTier := fieldsSetByTier[name]; setByTier {
+		if flag, setByTier := reservedFieldFlags[name]; setByTier {
 			if flag != "" {
 				return nil, fmt.Errorf("%s is set by %s; remove it from the file", name, flag)
 			}

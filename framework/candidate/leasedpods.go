@@ -11,9 +11,9 @@ import (
 // LeasedPods tracks the pods of the check that has leased a DataPlane: those from StartPod, and the shared ones from
 // LendPod. P is the type that the DataPlane uses for a pod. The zero value is ready, and safe for concurrent use.
 type LeasedPods[P any] struct {
-	mu                sync.Mutex
-	isReleased        bool
-	startedPods, lent map[PodName]P
+	mu                      sync.Mutex
+	isReleased              bool
+	startedPods, sharedPods map[PodName]P
 }
 
 // ErrReleased is returned when a data plane is asked to start or lend something after Release.
@@ -23,7 +23,7 @@ var ErrReleased = errors.New("the data plane was released")
 func (l *LeasedPods[P]) AddOwn(name PodName, pod P) error { return l.add(&l.startedPods, name, pod) }
 
 // AddLent adds a shared pod that the check got from LendPod. The only error is ErrReleased.
-func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.lent, name, pod) }
+func (l *LeasedPods[P]) AddLent(name PodName, pod P) error { return l.add(&l.sharedPods, name, pod) }
 
 func (l *LeasedPods[P]) add(to *map[PodName]P, name PodName, pod P) error {
 	l.mu.Lock()
@@ -52,7 +52,7 @@ func (l *LeasedPods[P]) Own(name PodName) (P, error) {
 // Sender returns the named pod if the check may send traffic from it, that is, if it came from StartPod or LendPod.
 func (l *LeasedPods[P]) Sender(name PodName) (P, error) {
 	l.mu.Lock()
-	pod, found := l.lent[name]
+	pod, found := l.sharedPods[name]
 	l.mu.Unlock()
 	if found {
 		return pod, nil
@@ -71,7 +71,7 @@ func (l *LeasedPods[P]) Forget(name PodName) {
 func (l *LeasedPods[P]) Release() (own, lent []P) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	own, lent = slices.Collect(maps.Values(l.startedPods)), slices.Collect(maps.Values(l.lent))
-	l.isReleased, l.startedPods, l.lent = true, nil, nil
+	own, lent = slices.Collect(maps.Values(l.startedPods)), slices.Collect(maps.Values(l.sharedPods))
+	l.isReleased, l.startedPods, l.sharedPods = true, nil, nil
 	return own, lent
 }

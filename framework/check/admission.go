@@ -20,9 +20,9 @@ import (
 // admission returns the known effects of the cluster's admission control, or nil if it has none.
 func admission() *candidate.Admission { return setup.admission }
 
-// admissionTrialServices returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
-func admissionTrialServices() []admissionTrial {
-	return []admissionTrial{
+// servicePerFeature returns one Service per optional feature, to see what admission control does to it. The first Service uses none.
+func servicePerFeature() []serviceWithFeature {
+	return []serviceWithFeature{
 		{"", Service("trial")},
 		{spec.FeatureExternalIPs, Service("trial", With(func(s *corev1.Service) { s.Spec.ExternalIPs = []string{unassignedIPv4.String()} }))},
 		{spec.FeatureNodePort, Service("trial", OfType(corev1.ServiceTypeNodePort))},
@@ -35,7 +35,7 @@ func admissionTrialServices() []admissionTrial {
 	}
 }
 
-type admissionTrial struct {
+type serviceWithFeature struct {
 	feature string
 	service *corev1.Service
 }
@@ -56,15 +56,15 @@ func FindAdmission(ctx context.Context, c candidate.Candidate, traffic bool) (fo
 		return nil, nil, err
 	}
 	defer lease.Release()
-	err = inProbeNamespace(ctx, lease, &what, "admission", func(cp *ControlPlane, namespace string) error {
+	err = inTemporaryNamespace(ctx, lease, &what, "admission", func(cp *ControlPlane, namespace string) error {
 		found, accepted, err = probeAdmission(ctx, cp, namespace, &what)
 		return err
 	})
 	return found, accepted, err
 }
 
-// inProbeNamespace calls probe with a temporary namespace, which it deletes afterwards. It is for code that runs outside any check.
-func inProbeNamespace(ctx context.Context, lease candidate.ControlPlane, what *candidate.Description, purpose string, probe func(cp *ControlPlane, namespace string) error) (err error) {
+// inTemporaryNamespace calls probe with a temporary namespace, which it deletes afterwards. It is for code that runs outside any check.
+func inTemporaryNamespace(ctx context.Context, lease candidate.ControlPlane, what *candidate.Description, purpose string, probe func(cp *ControlPlane, namespace string) error) (err error) {
 	cp, err := newControlPlane(lease, &Declaration{Name: purpose}, "", what)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func probeAdmission(ctx context.Context, cp *ControlPlane, namespace string, wha
 	if what.Admission != nil { // keep the restrictions that are already known
 		found.Restrictions = maps.Clone(what.Admission.Restrictions)
 	}
-	for _, t := range admissionTrialServices() {
+	for _, t := range servicePerFeature() {
 		a, err := cp.roundTrip(ctx, http.MethodPost, "/api/v1/namespaces/"+namespace+"/services", "application/json", encode(t.service), []RequestOption{DryRun()})
 		switch {
 		case err != nil:

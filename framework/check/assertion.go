@@ -46,10 +46,10 @@ func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any)
 	if g.lastFailure == nil {
 		Asserted()
 	}
-	a := &recordingAssertion{g: g, offset: offset, actual: actual, extra: extra}
+	a := &recordingAssertion{g: g, callerSkip: offset, actual: actual, extraValues: extra}
 	if len(extra) > 0 {
 		if subject, ok := extra[0].(*Subject); ok {
-			a.subject, a.extra = subject, extra[1:]
+			a.subject, a.extraValues = subject, extra[1:]
 		}
 	}
 	return a
@@ -57,11 +57,11 @@ func (g *recordingGomega) ExpectWithOffset(offset int, actual any, extra ...any)
 
 // recordingAssertion is a gomega.Assertion that records a failure and then lets Gomega write the message. On success it formats nothing.
 type recordingAssertion struct {
-	g       *recordingGomega
-	offset  int
-	actual  any
-	extra   []any
-	subject *Subject
+	g           *recordingGomega
+	callerSkip  int
+	actual      any
+	extraValues []any
+	subject     *Subject
 }
 
 func (a *recordingAssertion) To(m types.GomegaMatcher, description ...any) bool {
@@ -85,16 +85,16 @@ func (a *recordingAssertion) ShouldNot(m types.GomegaMatcher, description ...any
 }
 
 func (a *recordingAssertion) WithOffset(offset int) gomega.Assertion {
-	a.offset = offset
+	a.callerSkip = offset
 	return a
 }
 
 func (a *recordingAssertion) Error() gomega.Assertion {
-	return a.g.Gomega.ExpectWithOffset(a.offset, a.actual, a.extra...).Error()
+	return a.g.Gomega.ExpectWithOffset(a.callerSkip, a.actual, a.extraValues...).Error()
 }
 
 func (a *recordingAssertion) match(m types.GomegaMatcher, want bool, description []any) bool {
-	if !slices.ContainsFunc(a.extra, func(v any) bool { return v != nil }) { // if an extra value is not nil, Gomega fails without running the matcher
+	if !slices.ContainsFunc(a.extraValues, func(v any) bool { return v != nil }) { // if an extra value is not nil, Gomega fails without running the matcher
 		matched, err := m.Match(a.actual)
 		if matched == want && err == nil {
 			return true
@@ -106,7 +106,7 @@ func (a *recordingAssertion) match(m types.GomegaMatcher, want bool, description
 		}
 		m = evaluatedMatcher{m, matched, err}
 	}
-	inner := a.g.Gomega.ExpectWithOffset(a.offset+2, a.actual, a.extra...)
+	inner := a.g.Gomega.ExpectWithOffset(a.callerSkip+2, a.actual, a.extraValues...)
 	if want {
 		return inner.To(m, description...)
 	}
@@ -125,7 +125,7 @@ func (d evaluatedMatcher) Match(any) (bool, error) { return d.matched, d.err }
 type failedAssertion struct {
 	*recordingAssertion
 	matcher     types.GomegaMatcher
-	want        bool
+	wantMatch   bool
 	description []any
 }
 
@@ -136,7 +136,7 @@ func (f *failedAssertion) toCase(step string) (c verdict.Case) {
 			c = verdict.Case{Step: step, Subject: descriptionText(f.description), Observed: verdict.Observation{Text: format.Object(f.actual, 0)}}
 		}
 	}()
-	c = describeMismatch(f.actual, f.matcher, f.want)
+	c = describeMismatch(f.actual, f.matcher, f.wantMatch)
 	c.Step = step
 	label, subject := descriptionText(f.description), f.subject
 	if subject != nil && subject.kind != "" && subject.name.format == "" {
@@ -171,7 +171,7 @@ func (f *failedAssertion) toCase(step string) (c verdict.Case) {
 	case int:
 		if subject.response != nil && subject.response.Code == actual { // the actual value comes from StatusCode
 			c.Observed = subject.response.observation()
-			if equal, ok := f.matcher.(*matchers.EqualMatcher); ok && f.want {
+			if equal, ok := f.matcher.(*matchers.EqualMatcher); ok && f.wantMatch {
 				code, _ := equal.Expected.(int)
 				c.Expected = Response{Code: code}.observation()
 			}

@@ -14,7 +14,7 @@ func TestARejectedConnectCallIsNotTheNetworksError(t *testing.T) {
 		for _, service := range []candidate.Outcome{icmp, atConnect} {
 			c := Case{From: Host("node"), Want: ConnectionRefused()}
 			n := &Network{unassignedAddressErrors: map[clientAndIPFamily]string{{from: c.From}: unreachableErrorText(&unused)}}
-			if got := c.Want.Met(n.discountRouterErrors(t.Context(), []Case{c}, [][]candidate.Outcome{{service}})[0]); got != (unused != service) {
+			if got := c.Want.Met(n.markRouterErrors(t.Context(), []Case{c}, [][]candidate.Outcome{{service}})[0]); got != (unused != service) {
 				t.Errorf("unused address %+v, Service %+v: refused is %t", unused, service, got)
 			}
 		}

@@ -18,10 +18,10 @@ type casePoller struct {
 	cases     []Case
 	probes    []candidate.Probe // one for each case
 	timeLimit time.Duration
-	// A precheck is one quick request that is sent before the rest of a case's requests. scoutTimeout is the timeout of the next prechecks, and timedOutScouts
+	// A precheck is one quick request that is sent before the rest of a case's requests. precheckTimeout is the timeout of the next prechecks, and timedOutPrechecks
 	// holds the outcomes of the latest prechecks that timed out, keyed by case index.
-	scoutTimeout   time.Duration
-	timedOutScouts map[int][]candidate.Outcome
+	precheckTimeout   time.Duration
+	timedOutPrechecks map[int][]candidate.Outcome
 	// mayPassByChance marks the cases that failed an earlier poll, and so need more requests to confirm a pass.
 	mayPassByChance []bool
 	// stages holds each case's progress: precheck passed, all requests passed, or confirmed. It is nil for up to manyCasesThreshold cases.
@@ -43,9 +43,9 @@ const manyCasesThreshold = 100
 type pollStage int
 
 const (
-	stageScouted pollStage = iota + 1
-	stageSampled
-	stageVerified
+	stagePrecheckPassed pollStage = iota + 1
+	stageFullSamplePassed
+	stagePassConfirmed
 )
 
 func (p *casePoller) casesBeforeStage(s pollStage) []int {
@@ -79,7 +79,7 @@ func (n *Network) await(ctx context.Context, what string, within time.Duration, 
 func (n *Network) awaitUnless(ctx context.Context, what string, within time.Duration, cases []Case, known knownFailurePredicate) (_ [][]candidate.Outcome, failed []Case, _ wait.Result) {
 	ginkgo.GinkgoHelper()
 	n.markStep(what, cases)
-	p := &casePoller{Network: n, cases: cases, timeLimit: within, scoutTimeout: firstScoutTimeout, mayPassByChance: make([]bool, len(cases))}
+	p := &casePoller{Network: n, cases: cases, timeLimit: within, precheckTimeout: firstPrecheckTimeout, mayPassByChance: make([]bool, len(cases))}
 	for i := range cases {
 		p.probes = append(p.probes, cases[i].probe())
 		if within == 0 && !cases[i].Want.Silent {
@@ -115,7 +115,7 @@ func (n *Network) awaitUnless(ctx context.Context, what string, within time.Dura
 	case within > 0:
 		recordConvergence(what, p.elapsed) // p.elapsed excludes the last poll, which began after the cases had converged
 	}
-	n.verifySilentClients(ctx, cases)
+	n.verifyClientsExpectingNoReply(ctx, cases)
 	n.noteServedPaths(cases)
 	return p.outcomes, nil, r
 }
@@ -125,18 +125,18 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	var silent map[int][]candidate.Outcome
 	if p.timeLimit > 0 {
 		var unmet []int
-		open := p.casesBeforeStage(stageScouted)
-		silent, unmet = p.sendScouts(ctx, open)
-		p.advanceStage(stageScouted, open, unmet)
+		open := p.casesBeforeStage(stagePrecheckPassed)
+		silent, unmet = p.sendPrechecks(ctx, open)
+		p.advanceStage(stagePrecheckPassed, open, unmet)
 		if len(unmet) > 0 && !decisive {
-			p.timedOutScouts = silent
+			p.timedOutPrechecks = silent
 			p.verifyNoFirewallEarly(ctx)
-			p.watchOneCasePerNode(unmet, func(some []int) []int { _, still := p.sendScouts(ctx, some); return still })
+			p.setLaggingNodeTest(unmet, func(some []int) []int { _, still := p.sendPrechecks(ctx, some); return still })
 			return false
 		}
 	}
 	// A precheck (a case's single first request) has a short timeout, so a timeout counts only if the case's previous precheck timed out too.
-	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutScouts[i] == nil })
+	maps.DeleteFunc(silent, func(i int, _ []candidate.Outcome) bool { return p.timedOutPrechecks[i] == nil })
 	if p.stages != nil && len(silent) > 0 { // so many prechecks can overflow a busy backend's socket buffer, so resend the lost ones
 		again := make([][]candidate.Outcome, len(p.cases))
 		for i := range silent {
@@ -148,22 +148,22 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 	known := map[int][]candidate.Outcome{}
 	maps.Copy(known, silent)
 	for i, reached := range p.stages {
-		if reached >= stageSampled {
+		if reached >= stageFullSamplePassed {
 			known[i] = p.fullOutcomes[i]
 		}
 	}
-	p.sent, p.outcomes = p.cases, p.discountRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
+	p.sent, p.outcomes = p.cases, p.markRouterErrors(ctx, p.cases, p.sendProbesWithoutOutcomes(ctx, known, p.probes))
 	if !allCasesMet(p.cases, p.outcomes) && (decisive || allFailuresMayBeRateLimited(p.cases, p.outcomes)) {
-		p.outcomes = p.discountRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes))
+		p.outcomes = p.markRouterErrors(ctx, p.cases, p.retryLostRequests(ctx, p.timeLimit, p.cases, p.outcomes))
 	}
 	unmet := unmetIndexes(all, p.cases, p.outcomes)
 	p.fullOutcomes = p.outcomes
-	p.advanceStage(stageSampled, p.casesBeforeStage(stageSampled), unmet)
+	p.advanceStage(stageFullSamplePassed, p.casesBeforeStage(stageFullSamplePassed), unmet)
 	for _, i := range unmet { // a case that failed may later pass by luck, so confirm it with more requests, unless it is slow or needs no answer
 		c := &p.cases[i]
 		p.mayPassByChance[i] = p.mayPassByChance[i] || !c.Want.Met([]candidate.Outcome{{Result: candidate.Dropped}}) && !c.Want.Silent && c.Interval == 0 && c.Payload == 0 && c.Wire == ""
 	}
-	p.watchOneCasePerNode(slices.Clone(unmet), func(some []int) []int { return p.sendFullSamples(ctx, some) })
+	p.setLaggingNodeTest(slices.Clone(unmet), func(some []int) []int { return p.sendFullSamples(ctx, some) })
 	return len(unmet) == 0
 }
 
@@ -171,14 +171,14 @@ func (p *casePoller) poll(ctx context.Context, decisive bool) bool {
 // case that may have passed by chance. Each case goes through a single node, so a working proxy cannot hide a broken one.
 func (p *casePoller) confirm(ctx context.Context, samples int) bool {
 	sent, outcomes, counts := slices.Clone(p.cases), slices.Clone(p.outcomes), make([]int, len(p.cases))
-	for open := p.casesBeforeStage(stageVerified); len(open) > 0; {
+	for open := p.casesBeforeStage(stagePassConfirmed); len(open) > 0; {
 		again, seen := p.recheckCases(ctx, elementsAt(p.cases, open), elementsAt(p.probes, open))
-		seen = p.discountRouterErrors(ctx, again, p.retryLostRequests(ctx, p.timeLimit, again, seen))
+		seen = p.markRouterErrors(ctx, again, p.retryLostRequests(ctx, p.timeLimit, again, seen))
 		for k, i := range open {
 			sent[i], outcomes[i], counts[i] = again[k], seen[k], counts[i]+len(seen[k])
 		}
 		unmet, enough := unmetIndexes(open, again, seen), func(i int) bool { return !p.mayPassByChance[i] || counts[i] >= samples }
-		p.advanceStage(stageVerified, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet)
+		p.advanceStage(stagePassConfirmed, slices.DeleteFunc(slices.Clone(open), func(i int) bool { return !enough(i) }), unmet)
 		if len(unmet) > 0 {
 			for _, i := range unmet {
 				p.mayPassByChance[i] = true
@@ -197,7 +197,7 @@ func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(t
 	var forStartup time.Duration
 	done := p.timeLimit == 0 || p.virtual // on a virtual clock, no node can be slow
 	return func(limit time.Duration) time.Duration {
-		p.verifySilentClients(ctx, p.cases)
+		p.verifyClientsExpectingNoReply(ctx, p.cases)
 		p.verifyUnansweredClients(ctx, p.sent, p.outcomes)
 		p.verifyNoCatchAllResponder(ctx, p.sent, p.outcomes)
 		if done {
@@ -216,9 +216,9 @@ func (p *casePoller) newTimeoutExtender(ctx context.Context, what string) func(t
 // fullPollInterval is how often all cases are sent while some still fail, so that their conntrack entries and session affinity do not expire.
 const fullPollInterval = time.Second
 
-// watchOneCasePerNode sets isAnyNodeLagging to a function that resends one failing case per node, which saves requests between full polls.
+// setLaggingNodeTest sets isAnyNodeLagging to a function that resends one failing case per node, which saves requests between full polls.
 // stillUnmet sends the cases with the given indexes and returns those that fail. These results never pass or fail the assertion.
-func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []int) {
+func (p *casePoller) setLaggingNodeTest(unmet []int, stillUnmet func([]int) []int) {
 	nodes := map[string]bool{}
 	unmet = slices.DeleteFunc(unmet, func(i int) bool {
 		node := p.handlingNode(&p.cases[i])
@@ -232,13 +232,13 @@ func (p *casePoller) watchOneCasePerNode(unmet []int, stillUnmet func([]int) []i
 	}
 }
 
-// firstScoutTimeout is the initial timeout of the single requests that sendScouts sends. It doubles after each timeout, up to DefaultProbeTimeout.
-const firstScoutTimeout = 100 * time.Millisecond
+// firstPrecheckTimeout is the initial timeout of the single requests that sendPrechecks sends. It doubles after each timeout, up to DefaultProbeTimeout.
+const firstPrecheckTimeout = 100 * time.Millisecond
 
-// sendScouts sends a single request for each of the given cases that expects a response. It returns the outcomes of the requests
+// sendPrechecks sends a single request for each of the given cases that expects a response. It returns the outcomes of the requests
 // that timed out, and the indexes of the cases that already fail. This is much cheaper than sending full samples to a Service
 // that is not programmed yet, where every request would time out.
-func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
+func (p *casePoller) sendPrechecks(ctx context.Context, cases []int) (silent map[int][]candidate.Outcome, unmet []int) {
 	ginkgo.GinkgoHelper()
 	cases = slices.DeleteFunc(slices.Clone(cases), func(i int) bool { return p.cases[i].Want.Silent })
 	if len(cases) == 0 || p.virtual { // timeouts cost nothing on a virtual clock
@@ -246,7 +246,7 @@ func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[in
 	}
 	scouts := elementsAt(p.probes, cases)
 	for k := range scouts {
-		scouts[k].Count, scouts[k].Timeout, scouts[k].Wire = 1, p.scoutTimeout, ""
+		scouts[k].Count, scouts[k].Timeout, scouts[k].Wire = 1, p.precheckTimeout, ""
 	}
 	silent = map[int][]candidate.Outcome{}
 	for k, os := range p.Send(ctx, scouts...) {
@@ -261,7 +261,7 @@ func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[in
 		}
 	}
 	if len(silent) > 0 {
-		p.scoutTimeout = min(2*p.scoutTimeout, candidate.DefaultProbeTimeout)
+		p.precheckTimeout = min(2*p.precheckTimeout, candidate.DefaultProbeTimeout)
 	}
 	return silent, unmet
 }
@@ -270,7 +270,7 @@ func (p *casePoller) sendScouts(ctx context.Context, cases []int) (silent map[in
 func (p *casePoller) sendFullSamples(ctx context.Context, some []int) []int {
 	ginkgo.GinkgoHelper()
 	cases := elementsAt(p.cases, some)
-	return unmetIndexes(some, cases, p.discountRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...)))
+	return unmetIndexes(some, cases, p.markRouterErrors(ctx, cases, p.Send(ctx, elementsAt(p.probes, some)...)))
 }
 
 func (n *Network) sendProbesWithoutOutcomes(ctx context.Context, known map[int][]candidate.Outcome, probes []candidate.Probe) [][]candidate.Outcome {

@@ -41,9 +41,9 @@ type bandedPool struct {
 	isViolationFound bool
 }
 
-// sharedHeadroom is how many values of the upper band must look free on a shared server before a lower-band allocation counts as a bug.
+// sharedServerHeadroom is how many values of the upper band must look free on a shared server before a lower-band allocation counts as a bug.
 // Other clients may release that many values between the allocation and the listing of their Services.
-const sharedHeadroom = 128
+const sharedServerHeadroom = 128
 
 func (b *bandInvariant) initPools(cp *ControlPlane) {
 	b.cp = cp
@@ -110,7 +110,7 @@ func hasMalformedClusterIP(requested *corev1.Service) bool {
 func (b *bandInvariant) upperBandHasRoom(p *bandedPool) bool {
 	headroom := p.upperBandSize / 4 // allow for values that earlier checks made the server leak
 	if !b.cp.exclusive {
-		headroom = max(headroom, sharedHeadroom)
+		headroom = max(headroom, sharedServerHeadroom)
 	}
 	return p.upperBandSize-len(p.takenValues)-int(b.maxPendingAllocations.Load()) > headroom
 }

@@ -201,7 +201,7 @@ func (n *Network) diagnosePaths(ctx context.Context, step string, within time.Du
 			id = spec.ProxyUDPForwarded
 		}
 		works := slices.ContainsFunc(seen[k], isAnsweredByPod) && (len(pods) == 1 || allOutcomesMatch(seen[k], isAnsweredByPod))
-		if works || slices.Contains(current.subject(), id) || !n.CanTest(id) {
+		if works || slices.Contains(current.requirementsUnderTest(), id) || !n.CanTest(id) {
 			continue
 		}
 		n.notePathWorks(&cases[i], false)

@@ -57,7 +57,7 @@ func describeMismatch(actual any, m types.GomegaMatcher, want bool) (c verdict.C
 	case *matchers.HaveKeyWithValueMatcher:
 		if key := reflect.ValueOf(m.Key); v.Kind() == reflect.Map && key.IsValid() && key.Type() == v.Type().Key() {
 			if value := v.MapIndex(key); value.IsValid() {
-				c.Observed.Text = nestedValueText(key) + ": " + nestedValueText(value)
+				c.Observed.Text = flowYAMLText(key) + ": " + flowYAMLText(value)
 			} else if v.Len() > 0 {
 				c.Observed.Text = "no such key among " + entryCountText(v.Len())
 			}
@@ -207,7 +207,7 @@ func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	switch m := m.(type) {
 	case *matcher:
 		return not + m.wanted
-	case refusedOverMatcher:
+	case rejectedWithMessageMatcher:
 		return not + "the request to be rejected (4xx, or a 500 that names the mistake)"
 	case *matchers.WithTransformMatcher:
 		return describeMatcher(m.Matcher, want, nil)
@@ -275,7 +275,7 @@ func describeMatcher(m types.GomegaMatcher, want bool, like any) string {
 	case *matchers.HaveKeyMatcher:
 		return either("the key ", "no key ") + valueText(m.Key)
 	case *matchers.HaveKeyWithValueMatcher:
-		return either("an entry ", "no entry ") + valueText(m.Key) + ": " + nestedValueText(reflect.ValueOf(m.Value))
+		return either("an entry ", "no entry ") + valueText(m.Key) + ": " + flowYAMLText(reflect.ValueOf(m.Value))
 	case *matchers.ContainSubstringMatcher:
 		return either("text with ", "text without ") + quoted(m.Substr, m.Args)
 	case *matchers.HavePrefixMatcher:

@@ -82,7 +82,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		last, samples = nil, samples+1
 		assertions(&recordingGomega{g, &last})
 	}, limit)
-	if n != nil && n.expectsFailure(within) {
+	if n != nil && n.mayStopAtKnownFailure(within) {
 		w.Known = func() bool { return last != nil && onlyKnownFailures(gomegatext.Plain(unmet), last.toCase(what)) }
 	}
 	givenUp, meter := retriedReadCount.Load(), meterMemory()
@@ -114,7 +114,7 @@ func converge(ctx context.Context, what string, within time.Duration, n *Network
 		recordConvergence(what, r.Took)
 		return "", nil
 	}
-	if short := meter.describeShortage(); short != "" && !onVirtualClock() {
+	if short := meter.describeMemoryPressure(); short != "" && !onVirtualClock() {
 		Abort("%s; %s", short, gomegatext.Plain(unmet))
 	}
 	if r.Limit < w.Limit {

@@ -91,12 +91,12 @@ func (n *Network) stablePodAddress(ctx context.Context, from candidate.Client, l
 	ginkgo.GinkgoHelper()
 	node := n.otherNode(from)
 	n.mu.Lock()
-	pod, started := n.stablePods[node]
+	pod, started := n.controlTargetPods[node]
 	n.mu.Unlock()
 	if !started {
 		pod = n.borrowSharedPod(ctx, node)
 		n.mu.Lock()
-		n.stablePods[node] = pod
+		n.controlTargetPods[node] = pod
 		n.mu.Unlock()
 	}
 	return controlAddress(pod, like.Addr())

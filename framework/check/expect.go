@@ -102,7 +102,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 		return all
 	}
 	n.noteProbes(what, within, s.cases, failed, outcomes)
-	n.notePasses(s.cases, failed, outcomes, true)
+	n.notePassedCases(s.cases, failed, outcomes, true)
 	var reassigned []int
 	if failed != nil {
 		reassigned = n.handleFailedCases(ctx, what, within, relapses, failed, outcomes)
@@ -114,7 +114,7 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 			continue
 		}
 		all[s.originalIndexes[k]], rest.cases = outcomes[k], append(rest.cases, c)
-		n.creditCase(&c, outcomes[k])
+		n.recordCasePassed(&c, outcomes[k])
 	}
 	if len(reassigned) > 0 {
 		n.recordLeftOut(&rest)
@@ -122,8 +122,8 @@ func (n *Network) ExpectWithin(ctx context.Context, what string, within time.Dur
 	return all
 }
 
-// creditCase records that case c passed, as evidence for its network path and for the requirement that it tests.
-func (n *Network) creditCase(c *Case, outcomes []candidate.Outcome) {
+// recordCasePassed records that case c passed, as evidence for its network path and for the requirement that it tests.
+func (n *Network) recordCasePassed(c *Case, outcomes []candidate.Outcome) {
 	if slices.ContainsFunc(outcomes, isAnsweredByPod) && !n.isPodAddress(c.To) && !n.isPathBroken(c) {
 		n.notePathWorks(c, true)
 	}
@@ -132,7 +132,7 @@ func (n *Network) creditCase(c *Case, outcomes []candidate.Outcome) {
 		note(func(l *ledger) { l.passedRequirements = append(l.passedRequirements, c.Decides) })
 	case !c.Aside:
 		Asserted()
-		endSetUp()
+		markSetUpFinished()
 	}
 }
 
@@ -183,8 +183,8 @@ func (n *Network) send(ctx context.Context, probes ...candidate.Probe) [][]candi
 	return outcomes
 }
 
-// verifySilentClients verifies that each client that expects no response can reach a pod IP, and gets no response from a closed port.
-func (n *Network) verifySilentClients(ctx context.Context, cases []Case) {
+// verifyClientsExpectingNoReply verifies that each client that expects no response can reach a pod IP, and gets no response from a closed port.
+func (n *Network) verifyClientsExpectingNoReply(ctx context.Context, cases []Case) {
 	ginkgo.GinkgoHelper()
 	// A client behind a load balancer usually cannot reach pod IPs. Skip it if another case expects a response through a load balancer,
 	// because that response proves connectivity.

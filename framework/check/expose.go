@@ -72,7 +72,7 @@ func (n *Network) createAsIs(ctx context.Context, svc *corev1.Service) *corev1.S
 // Change applies a JSON merge patch to the Service and returns it as stored. A rejection makes the check inconclusive.
 func (n *Network) Change(ctx context.Context, name, patch string) *corev1.Service {
 	ginkgo.GinkgoHelper()
-	n.beginChange()
+	n.noteChangeBegins()
 	svc := n.trackService(n.patch(ctx, n.Path(name), n.patchWithLoadBalancerSettings(ctx, name, patch)))
 	n.noteFeatureAddresses(spec.FeatureExternalIPs, svc.Spec.ExternalIPs...)
 	return svc
@@ -121,7 +121,7 @@ func (n *Network) LetGo(ctx context.Context, name string) {
 // sendRemoval sends a request that may remove a Service. A 404 on a retry means that an earlier try succeeded.
 func (n *Network) sendRemoval(ctx context.Context, method, name, contentType string, body []byte) {
 	ginkgo.GinkgoHelper()
-	endSetUp()
+	markSetUpFinished()
 	if a, again := n.doWithRetries(ctx, method, n.Path(name), contentType, body); !again || a.Code != http.StatusNotFound {
 		mustBeAccepted(a)
 	}

@@ -34,7 +34,7 @@ func (j *journal) withClusterModel(f func(*recap.Cluster)) {
 		if e.pod != nil {
 			j.cluster.FollowPod(e.pod.action, e.pod.pod)
 		} else {
-			j.cluster.Follow(e.request())
+			j.cluster.Follow(e.toRecapRequest())
 		}
 	}
 	j.changes = nil
@@ -57,18 +57,18 @@ func (n *Network) FactsOf(c Case, observed string) bug.Facts {
 
 // trafficFacts describes case c in the form that known deviations are matched against. Pass the outcomes of c if it failed, and nil otherwise.
 func (n *Network) trafficFacts(c *Case, wrong []candidate.Outcome) (f bug.Facts) {
-	n.withRoute(c, func(route *recap.Route) {
+	n.withModeledRoute(c, func(route *recap.Route) {
 		f = route.Facts
 		if len(wrong) > 0 {
-			f.Observed = route.WrongResult(c.recapExpectation(make([]candidate.Outcome, len(wrong))), wrong)
+			f.Observed = route.WrongResult(c.outcomePredicates(make([]candidate.Outcome, len(wrong))), wrong)
 		}
 	})
 	return f
 }
 
-// notePasses records which kinds of case passed, so that generated known deviations do not cover them. If the assertion failed,
+// notePassedCases records which kinds of case passed, so that generated known deviations do not cover them. If the assertion failed,
 // the parameter failed holds all the cases as they were last sent.
-func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
+func (n *Network) notePassedCases(cases, failed []Case, outcomes [][]candidate.Outcome, confirmed bool) {
 	var buffer []candidate.Outcome
 	for i, seen := range outcomes {
 		c := &cases[i]
@@ -77,13 +77,13 @@ func (n *Network) notePasses(cases, failed []Case, outcomes [][]candidate.Outcom
 		}
 		var pass bug.Pass
 		buffer = append(buffer[:0], seen...)
-		n.withRoute(c, func(route *recap.Route) { pass = route.Pass(c.recapExpectation(buffer), seen) })
+		n.withModeledRoute(c, func(route *recap.Route) { pass = route.Pass(c.outcomePredicates(buffer), seen) })
 		pass.Unconfirmed = !confirmed
 		note(func(l *ledger) { l.passedCases = append(l.passedCases, pass) })
 	}
 }
 
-func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
+func (n *Network) withModeledRoute(c *Case, f func(*recap.Route)) {
 	from, to := n.clientOf(c), n.destinationOf(c)
 	node := slices.IndexFunc(n.plane.Nodes(), func(node candidate.Node) bool { return node.Name == cmp.Or(to.Node, from.Node) })
 	n.journal.withClusterModel(func(cluster *recap.Cluster) {
@@ -95,8 +95,8 @@ func (n *Network) withRoute(c *Case, f func(*recap.Route)) {
 	})
 }
 
-// recapExpectation wraps c.Want so that failure analysis (package recap) can ask if an outcome would pass. buffer is scratch space, one per request.
-func (c *Case) recapExpectation(buffer []candidate.Outcome) recap.Expectation {
+// outcomePredicates wraps c.Want so that failure analysis (package recap) can ask if an outcome would pass. buffer is scratch space, one per request.
+func (c *Case) outcomePredicates(buffer []candidate.Outcome) recap.Expectation {
 	always := func(w *Want) func(candidate.Outcome) bool {
 		return func(o candidate.Outcome) bool {
 			for i := range buffer {
@@ -139,7 +139,7 @@ func (a Response) facts(field string) bug.Facts {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		if e := j.entryOf(a); e != nil {
-			r = e.request()
+			r = e.toRecapRequest()
 		}
 	}
 	f := r.Facts(cmp.Or(field, cmp.Or(a.Fields()...)))

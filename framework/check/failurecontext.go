@@ -67,7 +67,7 @@ func (cp *ControlPlane) trafficContext(cases []verdict.Case) *verdict.Context {
 	for _, e := range j.entries {
 		switch {
 		case e.pod != nil:
-			e.pod.addTo(&log)
+			e.pod.addToLog(&log)
 		case e.pause >= minShownPause && e.within == 0:
 			log.Did(fmt.Sprint("waited ", e.pause))
 		case e.probes != nil && !e.probes.failed:
@@ -75,9 +75,9 @@ func (cp *ControlPlane) trafficContext(cases []verdict.Case) *verdict.Context {
 		case e.action != "":
 			log.Did(e.action)
 		case e.writes() && !e.createsNamespace() && e.code/100 == 2:
-			log.Wrote(e.request())
+			log.Wrote(e.toRecapRequest())
 		case e.method == http.MethodGet && e.code == http.StatusOK && !e.watches():
-			log.Read(e.request())
+			log.Read(e.toRecapRequest())
 		}
 	}
 	var services []string
@@ -91,7 +91,7 @@ func (cp *ControlPlane) trafficContext(cases []verdict.Case) *verdict.Context {
 	return log.Context(services...)
 }
 
-func (a *podAction) addTo(log *recap.Log) {
+func (a *podAction) addToLog(log *recap.Log) {
 	switch a.action {
 	case transcript.Start:
 		log.Started(a.pod)
@@ -106,7 +106,7 @@ func (a *podAction) addTo(log *recap.Log) {
 	}
 }
 
-func (e *entry) request() recap.Request {
+func (e *entry) toRecapRequest() recap.Request {
 	e.decode()
 	return recap.Request{
 		Method: e.method, Target: e.target, ContentType: e.contentType, Body: e.body, Response: e.response, Code: e.code, Concurrent: e.concurrent, Action: e.action,
@@ -136,7 +136,7 @@ func (cp *ControlPlane) contextOfAPIFailure(j *journal, o *Outcome) *verdict.Con
 	var requests []recap.Request
 	for _, e := range j.entries {
 		if e.action != "" || e.method != "" && !e.createsNamespace() {
-			requests = append(requests, e.request())
+			requests = append(requests, e.toRecapRequest())
 		}
 		if at >= 0 && e == all[at] {
 			break

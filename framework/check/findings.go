@@ -62,8 +62,8 @@ func KnownToBreak(id spec.ID) bool {
 	})
 }
 
-// expectsFailure reports whether a wait may end early. The check must be known to fail, be past its set-up, and use the default time limit.
-func (n *Network) expectsFailure(limit time.Duration) (expected bool) {
+// mayStopAtKnownFailure reports whether a wait may end early. The check must be known to fail, be past its set-up, and use the default time limit.
+func (n *Network) mayStopAtKnownFailure(limit time.Duration) (expected bool) {
 	note(func(l *ledger) {
 		d := current.declared
 		known := KnownToBreak(d.Requirements[0]) || slices.Contains(setup.ExpectedToFail, d.Name) && n.description.Has(spec.KubeProxy)
@@ -106,7 +106,7 @@ func (n *Network) AwaitUnless(ctx context.Context, what string, within time.Dura
 	if n.failedOnUnservedPath(ctx, s.cases, outcomes) {
 		return n.AwaitUnless(ctx, what, within, known, cases...)
 	}
-	n.notePasses(s.cases, failed, outcomes, true)
+	n.notePassedCases(s.cases, failed, outcomes, true)
 	if failed != nil {
 		n.PodsLive(ctx)
 		n.noteUnrecordedFailure()
@@ -122,13 +122,13 @@ func (n *Network) Glance(ctx context.Context, what string, cases ...Case) []Obse
 	if len(s.cases) == 0 {
 		return make([]Observation, len(cases))
 	}
-	p := casePoller{Network: n, cases: s.cases, scoutTimeout: candidate.DefaultProbeTimeout}
+	p := casePoller{Network: n, cases: s.cases, precheckTimeout: candidate.DefaultProbeTimeout}
 	for i := range s.cases {
 		p.probes = append(p.probes, s.cases[i].probe())
 	}
-	silent, _ := p.sendScouts(ctx, indexesUpTo(len(s.cases)))
+	silent, _ := p.sendPrechecks(ctx, indexesUpTo(len(s.cases)))
 	outcomes := n.sendProbesWithoutOutcomes(ctx, silent, p.probes)
-	n.notePasses(s.cases, nil, outcomes, false)
+	n.notePassedCases(s.cases, nil, outcomes, false)
 	return n.observations(what, wait.Result{}, len(cases), s.originalIndexes, s.cases, outcomes)
 }
 
@@ -195,7 +195,7 @@ func findingsText(findings []Finding) string {
 	return strings.Join(messages, "\n\n")
 }
 
-func (r *running) describeFindings(failure *Failure) {
+func (r *running) addFindingsToFailure(failure *Failure) {
 	var commands []string
 	failure.Uses = nil
 	for _, f := range firstFindingPerRequirement(r.findings) {

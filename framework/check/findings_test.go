@@ -19,12 +19,12 @@ var _ = ginkgo.Describe("Await", func() {
 		slow := netip.MustParseAddrPort("10.96.0.8:80")
 		fakeCandidate.nextClusterIPs = []string{"10.96.0.9"}
 		fakeCandidate.respond = func(p candidate.Probe, _ int) candidate.Outcome {
-			if p.To == slow && p.Timeout != firstScoutTimeout {
+			if p.To == slow && p.Timeout != firstPrecheckTimeout {
 				return answerFrom(pod.Name)
 			}
 			return fakeCandidate.respondWithoutProxy(p)
 		}
-		net.virtual = false // sendScouts, which probes each case once before the full sample, runs only on a real clock
+		net.virtual = false // sendPrechecks, which probes each case once before the full sample, runs only on a real clock
 		seen := net.Await(ctx, "a change", time.Nanosecond,
 			Case{From: Host("node-0"), To: serviceVIP, Want: AnsweredBy(pod)},
 			Case{From: Host("node-0"), To: slow, Want: AnsweredBy(podNamed(pod.Name))},
@@ -35,13 +35,13 @@ var _ = ginkgo.Describe("Await", func() {
 
 	declareCheck("shortens the default wait of a known deviation once its set-up works", func(ctx context.Context, net *Network) {
 		net.virtual = false
-		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeFalse())
+		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		setup.KnownDeviations = map[spec.ID][]string{spec.ProxyClusterIPReachable: {"*"}}
 		defer func() { setup.KnownDeviations = nil }()
-		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeFalse())
+		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeFalse())
 		net.Converge(ctx, "the set-up", ConvergenceBound, func(gomega.Gomega) {})
-		gomega.Expect(net.expectsFailure(ConvergenceBound)).To(gomega.BeTrue())
-		gomega.Expect(net.expectsFailure(time.Minute)).To(gomega.BeFalse())
+		gomega.Expect(net.mayStopAtKnownFailure(ConvergenceBound)).To(gomega.BeTrue())
+		gomega.Expect(net.mayStopAtKnownFailure(time.Minute)).To(gomega.BeFalse())
 	}, wantResult{verdict: Conformant})
 
 	declareCheck("counts a failure in a concurrent step against the requirement", func(_ context.Context, _ *Network) {

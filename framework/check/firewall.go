@@ -26,7 +26,7 @@ func (n *Network) verifyNoFirewall(ctx context.Context, cases []Case, outcomes [
 			continue
 		}
 		for _, path := range n.controlProbesPerPath(ctx, &c) {
-			if _, open := n.openPaths.Load(n.udpNodePortKey(&path[0])); open || tried[path[0]] {
+			if _, open := n.reachableUDPNodePorts.Load(n.udpNodePortKey(&path[0])); open || tried[path[0]] {
 				continue
 			}
 			tried[path[0]] = true
@@ -48,8 +48,8 @@ func (p *casePoller) verifyNoFirewallEarly(ctx context.Context) {
 	var cases []Case
 	var outcomes [][]candidate.Outcome
 	for i := range p.cases {
-		if p.timedOutScouts[i] != nil && slices.Contains(p.description.BlockedProtocols, string(p.probes[i].Protocol)) {
-			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.timedOutScouts[i])
+		if p.timedOutPrechecks[i] != nil && slices.Contains(p.description.BlockedProtocols, string(p.probes[i].Protocol)) {
+			cases, outcomes = append(cases, p.cases[i]), append(outcomes, p.timedOutPrechecks[i])
 		}
 	}
 	p.hasTestedFirewall = len(cases) > 0
@@ -64,7 +64,7 @@ func (n *Network) noteOpenPath(p *candidate.Probe, outcomes []candidate.Outcome)
 	}
 	reached := func(o candidate.Outcome) bool { return o.Result == candidate.Answered || o.Result == candidate.Refused }
 	if path := n.udpNodePortKey(p); path.To.IsValid() && slices.ContainsFunc(outcomes, reached) {
-		n.openPaths.Store(path, true)
+		n.reachableUDPNodePorts.Store(path, true)
 	}
 }
 

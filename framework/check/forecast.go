@@ -39,10 +39,10 @@ func (s *Setup) forecastOutcome(what *candidate.Description, d *Declaration) Out
 	switch provider := what.Declarations[spec.LoadBalancers]; {
 	case o.State != verdict.Held:
 	case d.disruptive != "" && inUse(what):
-		return withheldOutcome(d.disruptive)
+		return blockedAsUnsafeOutcome(d.disruptive)
 	case d.loadBalancers == 0 || provider == "none":
 	case what.Careful:
-		return withheldOutcome(hazard.LoadBalancer)
+		return blockedAsUnsafeOutcome(hazard.LoadBalancer)
 	case provider == "" && d.Traffic:
 		return Outcome{State: verdict.LeftOut, Evidence: "load-balancers is not declared", TestedBy: ByImplementation}
 	}

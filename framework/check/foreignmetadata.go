@@ -83,7 +83,7 @@ func (f *foreignMetadata) noteSentBody(body []byte) {
 	}
 }
 
-func (f *foreignMetadata) isKeyOfCheck(key string) bool {
+func (f *foreignMetadata) isKeySetByCheck(key string) bool {
 	documented := []string{candidate.BalancerCleanup, metav1.FinalizerOrphanDependents, metav1.FinalizerDeleteDependents}
 	return slices.Contains(documented, key) || slices.ContainsFunc(f.sentBodies, func(body []byte) bool { return containsWord(body, key) })
 }
@@ -92,7 +92,7 @@ func (f *foreignMetadata) isKeyOfCheck(key string) bool {
 func (f *foreignMetadata) ownsFinalizer(name string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return candidate.OwnFinalizer(name) || f.isKeyOfCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
+	return candidate.OwnFinalizer(name) || f.isKeySetByCheck(name) && !f.providerFinalizers[name] && !f.foreignKeys[name]
 }
 
 func (f *foreignMetadata) hasForeignKeys() bool {
@@ -113,7 +113,7 @@ func (f *foreignMetadata) describeOtherWriters() string {
 
 // isForeign reports whether a key belongs to another writer. A key is classified once, when it is first seen.
 func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
-	if f.isKeyOfCheck(key) {
+	if f.isKeySetByCheck(key) {
 		return false
 	}
 	if _, seen := f.isAddedAfterCreate[key]; !seen && !f.foreignKeys[key] {
@@ -130,7 +130,7 @@ func (f *foreignMetadata) isForeign(s *serviceState, key string) bool {
 // isForeignEntry reports whether an entry of managedFields owns a foreign key and no part of the spec.
 func (f *foreignMetadata) isForeignEntry(entry metav1.ManagedFieldsEntry) bool {
 	for key := range f.foreignKeys {
-		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isKeyOfCheck(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
+		if fields := mustJSON(entry.FieldsV1); containsWord(fields, key) && !f.isKeySetByCheck(key) && !bytes.Contains(fields, []byte(`"f:spec"`)) {
 			return true
 		}
 	}
@@ -153,10 +153,10 @@ func (f *foreignMetadata) splitForeignMetadata(object []byte, stored bool) *serv
 		_ = json.Unmarshal(s.Spec, &svcSpec) // a malformed spec is left for the check's assertions to report
 	}
 	if stored {
-		f.noteHealthCheck(m, &svcSpec)
+		f.noteHealthCheckPort(m, &svcSpec)
 	}
 	m.Finalizers, s.foreign.Finalizers = partition(m.Finalizers, func(key string) bool {
-		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isKeyOfCheck(key) {
+		if candidate.NeedsProvider(&svcSpec) && !f.foreignKeys[key] && !f.isKeySetByCheck(key) {
 			f.providerFinalizers[key] = true
 		}
 		return !f.providerFinalizers[key] && isForeign(key)

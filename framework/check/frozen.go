@@ -81,13 +81,13 @@ func symptomLinesOfMessage(message string) (cases []string) {
 	heading = heading[:max(0, strings.LastIndex(heading, "\n"))] // drop the last line, which holds the column names
 	for row := range strings.Lines("✗" + rows) {
 		if strings.HasPrefix(row, "✗") || strings.Contains(row, "more failing rows") && !strings.HasPrefix(row, "and 0 ") {
-			cases = append(cases, collapseWhitespace(heading+" "+cellSeparator.ReplaceAllString(strings.TrimSpace(row), " | ")))
+			cases = append(cases, collapseWhitespace(heading+" "+tableCellSeparator.ReplaceAllString(strings.TrimSpace(row), " | ")))
 		}
 	}
 	return cases
 }
 
-var cellSeparator = regexp.MustCompile(` {2,}`)
+var tableCellSeparator = regexp.MustCompile(` {2,}`)
 
 func collapseWhitespace(text string) string { return strings.Join(strings.Fields(text), " ") }
 

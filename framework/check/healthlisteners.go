@@ -20,8 +20,8 @@ type healthCheckPortState struct {
 	portRemoved bool
 }
 
-// noteHealthCheck tracks the health check node port of a stored Service. The caller holds f.mu.
-func (f *foreignMetadata) noteHealthCheck(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
+// noteHealthCheckPort tracks the health check node port of a stored Service. The caller holds f.mu.
+func (f *foreignMetadata) noteHealthCheckPort(m *metav1.ObjectMeta, s *corev1.ServiceSpec) {
 	name := types.NamespacedName{Namespace: m.Namespace, Name: m.Name}
 	if l, known := f.healthCheckPorts[name]; known || s.HealthCheckNodePort != 0 {
 		f.healthCheckPorts[name] = healthCheckPortState{cmp.Or(s.HealthCheckNodePort, l.port), l.portRemoved || s.HealthCheckNodePort == 0}

@@ -25,10 +25,10 @@ import (
 
 // invariants compares every Service that a check writes or reads with what a correct API server would store (package writes), in every check.
 type invariants struct {
-	cp      *ControlPlane
-	cluster writes.Cluster
-	bands   bandInvariant
-	clock   serverClock
+	cp             *ControlPlane
+	cluster        writes.Cluster
+	bands          bandInvariant
+	apiServerClock serverClock
 
 	mu         sync.Mutex
 	services   map[types.NamespacedName]*trackedService
@@ -87,8 +87,8 @@ func (m *invariants) observe(q *http.Request, e *entry, next http.RoundTripper) 
 		x.contentType, x.body = runtime.ContentTypeJSON, protobufToJSON(x.body)
 	}
 	x.avoidRepairRace(q, next)
-	x.begin()
-	return func(code int, body []byte) { x.end(q.Context(), code, body) }
+	x.beforeSend()
+	return func(code int, body []byte) { x.afterResponse(q.Context(), code, body) }
 }
 
 // serviceRequest is an API request for one Service, whose response is compared with what a correct API server would return.
@@ -113,7 +113,7 @@ func (x *serviceRequest) mayAllocate() bool {
 	return x.method != http.MethodGet && x.method != http.MethodDelete
 }
 
-func (x *serviceRequest) begin() {
+func (x *serviceRequest) beforeSend() {
 	if x.mayAllocate() {
 		x.bands.adjustPendingAllocations(x.body, 1)
 	}
@@ -169,7 +169,7 @@ func (x *serviceRequest) track(code int, now *corev1.Service) (old *corev1.Servi
 	return old
 }
 
-func (x *serviceRequest) end(ctx context.Context, code int, body []byte) {
+func (x *serviceRequest) afterResponse(ctx context.Context, code int, body []byte) {
 	var now *corev1.Service
 	if code/100 == 2 && x.method != http.MethodDelete {
 		now = decodeService(body)

@@ -114,7 +114,7 @@ func TestAProbeSaysWhichOutcomesAreCorrect(t *testing.T) {
 		return candidate.Pod{PodName: candidate.PodName{Name: name}, Ports: defaultPorts, Addresses: []netip.Addr{netip.MustParseAddr(address)}}
 	}
 	a, b, client := pod("a", "10.0.0.1"), pod("b", "10.0.0.2"), pod("client", "10.0.0.3")
-	topo := &topology{pods: []candidate.Pod{a, b, client}}
+	topo := &nodesAndPods{pods: []candidate.Pod{a, b, client}}
 	by := func(p candidate.Pod) candidate.Outcome {
 		return candidate.Outcome{Result: candidate.Answered, Pod: p.PodName, PodPort: BackendPort, Source: netip.MustParseAddrPort("10.9.9.9:1")}
 	}

@@ -28,9 +28,9 @@ type ledger struct {
 	// usedDeciding is set once the check has called Deciding. passedRequirements lists the requirements that a Deciding block or a case has proven.
 	usedDeciding       bool
 	passedRequirements []spec.ID
-	// gaps lists the requirements that were not tested, because the cases that would prove them could not run.
-	gaps    []Gap
-	omitted []Omission
+	// untestedRequirements lists the requirements that were not tested, because the cases that would prove them could not run.
+	untestedRequirements []Gap
+	omitted              []Omission
 	// partialProofReasons maps each requirement that the assertions prove only in part to the reason.
 	partialProofReasons map[spec.ID]string
 	// inconclusiveReasons maps each requirement that the check could neither pass nor fail to the reason.
@@ -97,7 +97,7 @@ func noteError(err error) {
 	})
 }
 
-func endSetUp() { note(func(l *ledger) { l.pastSetUp = true }) }
+func markSetUpFinished() { note(func(l *ledger) { l.pastSetUp = true }) }
 
 // Deciding runs a block of assertions that test only the requirements in ids. If an assertion fails, those requirements are
 // violated and the check ends: the requirements of earlier blocks pass, and those of later blocks get no verdict. A failure
@@ -153,8 +153,8 @@ func Probing(id spec.ID, assertions func()) {
 // markReassigned is for failed cases that are blamed on requirement id. It saves the requirements under test in each case's Formerly field.
 func (r *running) markReassigned(id spec.ID, cases []verdict.Case) []verdict.Case {
 	for i := range cases {
-		if !cases[i].Met && !slices.Contains(r.subject(), id) {
-			cases[i].Formerly = r.subject()
+		if !cases[i].Met && !slices.Contains(r.requirementsUnderTest(), id) {
+			cases[i].Formerly = r.requirementsUnderTest()
 		}
 	}
 	return cases
@@ -189,8 +189,8 @@ func Inconclusive(id spec.ID, why string) {
 // builtIn reports whether the check is in one of this module's suites. Other checks may use assertions that cannot be counted.
 func (d *Declaration) builtIn() bool { return strings.HasPrefix(d.Location, "suites/") }
 
-// subject returns the requirements that the current assertions are about.
-func (r *running) subject() []spec.ID {
+// requirementsUnderTest returns the requirements that the current assertions are about.
+func (r *running) requirementsUnderTest() []spec.ID {
 	if len(r.blockRequirements) > 0 {
 		return r.blockRequirements
 	}
@@ -204,22 +204,22 @@ func (r *running) hasAssertedAbout(id spec.ID) bool {
 		r.assertionCount > 0 && !slices.Contains(d.aside, id) && (!r.usedDeciding || len(d.aside) > 0)
 }
 
-func (l *ledger) hasGap(id spec.ID) bool {
-	return slices.ContainsFunc(l.gaps, func(g Gap) bool { return g.Requirement == id })
+func (l *ledger) isMarkedUntested(id spec.ID) bool {
+	return slices.ContainsFunc(l.untestedRequirements, func(g Gap) bool { return g.Requirement == id })
 }
 
-// recordGap marks the current requirements as not tested because the cases that would prove them could not run. If the check has no other
-// requirement to test, recordGap ends the check.
-func recordGap(why *Omission) {
+// markUntested marks the current requirements as not tested because the cases that would prove them could not run. If the check has no other
+// requirement to test, markUntested ends the check.
+func markUntested(why *Omission) {
 	ginkgo.GinkgoHelper()
 	r, left := current, true
 	note(func(l *ledger) {
-		for _, id := range r.subject() {
-			if !l.hasGap(id) {
-				l.gaps = append(l.gaps, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy, code: why.code})
+		for _, id := range r.requirementsUnderTest() {
+			if !l.isMarkedUntested(id) {
+				l.untestedRequirements = append(l.untestedRequirements, Gap{Requirement: id, Reason: why.Reason, TestedBy: why.TestedBy, code: why.code})
 			}
 		}
-		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.hasGap(id) })
+		left = slices.ContainsFunc(r.declared.Requirements, func(id spec.ID) bool { return !l.isMarkedUntested(id) })
 	})
 	switch {
 	case left:
@@ -234,9 +234,9 @@ func recordGap(why *Omission) {
 // assertion's cases could be sent, it ends the check, and all the check's requirements are reported as not tested.
 func NeedSent(outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
-	if r := current; r != nil && len(r.gaps) > 0 && len(slices.Concat(outcomes...)) == 0 {
+	if r := current; r != nil && len(r.untestedRequirements) > 0 && len(slices.Concat(outcomes...)) == 0 {
 		r.blockRequirements = r.declared.Requirements
-		recordGap(&Omission{Reason: r.gaps[0].Reason, TestedBy: r.gaps[0].TestedBy})
+		markUntested(&Omission{Reason: r.untestedRequirements[0].Reason, TestedBy: r.untestedRequirements[0].TestedBy})
 	}
 	return outcomes
 }

@@ -193,7 +193,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		}
 		return more
 	}}
-	if n.expectsFailure(bound) {
+	if n.mayStopAtKnownFailure(bound) {
 		w.Known = func() bool { return onlyKnownFailures("", n.lookupsToReportCases(what, within, 0, lookups, got)...) }
 	}
 	r := n.waitUntil(ctx, w, func() bool { return ask(1) })
@@ -205,7 +205,7 @@ func (n *Network) ExpectRecordsWithin(ctx context.Context, what string, bound ti
 		ginkgo.Fail(answersTable(what, within, r.Relapses, lookups, got))
 	}
 	Asserted()
-	endSetUp()
+	markSetUpFinished()
 	recordConvergence(what, r.Took)
 	return got
 }

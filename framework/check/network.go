@@ -28,14 +28,14 @@ import (
 // fails, the environment is at fault and the check is inconclusive. All methods are safe for concurrent use.
 type Network struct {
 	*ControlPlane
-	nonFirstPorts  sync.Map // the set of servicePorts that are not the first port of their Service
-	openPaths      sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
-	triedPaths     sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
-	plane          candidate.DataPlane
-	description    candidate.Description
-	virtual        bool         // the implementation is simulated, and runs on a virtual clock
-	virtualElapsed atomic.Int64 // the time that has passed on the virtual clock
-	timeoutFactor  int
+	nonFirstPorts         sync.Map // the set of servicePorts that are not the first port of their Service
+	reachableUDPNodePorts sync.Map // the set of client and node pairs for which a UDP node port has answered or refused
+	triedOptionalPaths    sync.Map // the optional trafficPaths (see optionalPaths) that have already been tested
+	plane                 candidate.DataPlane
+	description           candidate.Description
+	virtual               bool         // the implementation is simulated, and runs on a virtual clock
+	virtualElapsed        atomic.Int64 // the time that has passed on the virtual clock
+	timeoutFactor         int
 
 	mu                      sync.Mutex
 	pods                    []candidate.Pod              // the pods that are running
@@ -45,7 +45,7 @@ type Network struct {
 	sharedPods              map[candidate.PodName]bool   // pods that are shared with other checks
 	pooledPods              map[candidate.PodName]bool   // already running pods that Start reused
 	freeExternalIPs         []netip.Addr                 // the addresses that ExternalAddress can still return
-	stablePods              map[string]candidate.Pod     // by node, the pods that During contacts directly to detect network loss
+	controlTargetPods       map[string]candidate.Pod     // by node, the pods that During contacts directly to detect network loss
 	unassignedAddressErrors map[clientAndIPFamily]string // the ICMP error that each client gets for an unassigned address
 	usedClusterIPs          map[string]bool              // cluster IPs that Services of the check have had
 	clientPods              map[candidate.PodName]bool   // the check's own client pods
@@ -53,7 +53,7 @@ type Network struct {
 	featureByAddress        map[netip.Addr]string        // whether each address is an external IP or a load balancer IP
 	hasClusterPolicy        map[int32]bool               // whether each node port of the check has externalTrafficPolicy Cluster
 	pathWorks               map[trafficPath]bool         // whether each path that the check has tried works
-	startups                map[string]proxyStartup      // the proxies that the check has started, by node
+	proxyStartups           map[string]proxyStartup      // the proxies that the check has started, by node
 	recorder                *timeline.Recorder           // records which backend answered when; nil without the option KeepsTimeline
 }
 
@@ -67,13 +67,13 @@ var defaultPorts = []candidate.PodPort{
 func newNetwork(cp *ControlPlane, plane candidate.DataPlane, what candidate.Description) *Network {
 	return &Network{
 		ControlPlane: cp, plane: plane, description: what, virtual: what.Simulated(), timeoutFactor: max(1, what.Patience),
-		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedAddressErrors: map[clientAndIPFamily]string{}, stablePods: map[string]candidate.Pod{},
+		freeExternalIPs: slices.Clone(plane.ExternalAddresses()), sharedPods: map[candidate.PodName]bool{}, usedClusterIPs: map[string]bool{}, unassignedAddressErrors: map[clientAndIPFamily]string{}, controlTargetPods: map[string]candidate.Pod{},
 		clientPods: map[candidate.PodName]bool{}, pooledPods: map[candidate.PodName]bool{}, terminatingPods: map[candidate.PodName]bool{},
 	}
 }
 
-func (n *Network) beginChange() {
-	endSetUp()
+func (n *Network) noteChangeBegins() {
+	markSetUpFinished()
 	n.recorder.Changing()
 }
 
@@ -232,7 +232,7 @@ func (n *Network) SetReady(ctx context.Context, pod candidate.Pod, ready bool) {
 	if pod.AnyName && ending {
 		Abort("the check sets the readiness of terminating pod %s, which may come from the shared pool; start the pod with an explicit name", pod.PodName)
 	}
-	n.beginChange()
+	n.noteChangeBegins()
 	n.noteReadiness(pod, ready)
 	endCheckOnError(n.plane.SetReady(ctx, pod.PodName, ready), "set the readiness of pod %s", pod.PodName)
 }
@@ -263,7 +263,7 @@ func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 	n.mu.Lock()
 	n.terminatingPods[pod.PodName] = true
 	n.mu.Unlock()
-	n.beginChange()
+	n.noteChangeBegins()
 	n.notePod(transcript.Terminate, pod)
 	endCheckOnError(n.plane.Terminate(ctx, pod.PodName), "terminate pod %s", pod.PodName)
 }
@@ -272,7 +272,7 @@ func (n *Network) Terminate(ctx context.Context, pod candidate.Pod) {
 func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forgetPod(pod)
-	n.beginChange()
+	n.noteChangeBegins()
 	n.notePod(transcript.Kill, pod)
 	endCheckOnError(n.plane.Kill(ctx, pod.PodName), "kill pod %s", pod.PodName)
 }
@@ -281,7 +281,7 @@ func (n *Network) Kill(ctx context.Context, pod candidate.Pod) {
 func (n *Network) Remove(ctx context.Context, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	n.forgetPod(pod)
-	n.beginChange()
+	n.noteChangeBegins()
 	n.notePod(transcript.Remove, pod)
 	endCheckOnError(n.plane.Remove(ctx, pod.PodName), "remove pod %s", pod.PodName)
 }
@@ -394,7 +394,7 @@ func (n *Network) CreateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 // UpdateSlice replaces an EndpointSlice and returns it as stored.
 func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice) *discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
-	n.beginChange()
+	n.noteChangeBegins()
 	updated, err := candidate.Update(ctx, n.sliceClient(s), s)
 	Must(err)
 	return updated
@@ -403,7 +403,7 @@ func (n *Network) UpdateSlice(ctx context.Context, s *discoveryv1.EndpointSlice)
 // DeleteSlice deletes an EndpointSlice.
 func (n *Network) DeleteSlice(ctx context.Context, s *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
-	n.beginChange()
+	n.noteChangeBegins()
 	Must(candidate.Delete(ctx, n.sliceClient(s), s.Name, metav1.DeleteOptions{}))
 }
 

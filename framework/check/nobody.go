@@ -11,8 +11,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// unreachableByDefault replaces the result Unreachable if an unassigned address gives the same error, which shows that the proxy did not send it.
-const unreachableByDefault candidate.Result = "unreachable, like any unassigned address"
+// unreachableFromRouter replaces the result Unreachable if an unassigned address gives the same error, which shows that the proxy did not send it.
+const unreachableFromRouter candidate.Result = "unreachable, like any unassigned address"
 
 // unassignedIPv4 and unassignedIPv6 are addresses for documentation (RFC 5737, RFC 3849), which no host has.
 var (
@@ -50,9 +50,9 @@ func nextFreeAddress(a netip.Addr, inUse map[netip.Addr]bool) netip.Addr {
 	return netip.Addr{}
 }
 
-// discountRouterErrors returns the outcomes, with Unreachable changed to unreachableByDefault where a router sent the error, not the
+// markRouterErrors returns the outcomes, with Unreachable changed to unreachableFromRouter where a router sent the error, not the
 // proxy. A TCP reset or "port unreachable" comes from a host that has the address, but any router can report that it has no route.
-func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
+func (n *Network) markRouterErrors(ctx context.Context, cases []Case, outcomes [][]candidate.Outcome) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	unreachable := func(o candidate.Outcome) bool { return o.Result == candidate.Unreachable }
 	var marked [][]candidate.Outcome
@@ -62,7 +62,7 @@ func (n *Network) discountRouterErrors(ctx context.Context, cases []Case, outcom
 			seen = slices.Clone(seen)
 			for k, o := range seen {
 				if unreachable(o) && unreachableErrorText(&o) == icmpError {
-					seen[k].Result = unreachableByDefault
+					seen[k].Result = unreachableFromRouter
 				}
 			}
 		}

@@ -55,7 +55,7 @@ func (cp *ControlPlane) FreeNodePorts(ctx context.Context, n int) []int32 {
 		As("requests for free node ports in the lower band").Expected("at least one to be accepted").Got(refusal).
 			Fail("every request for a specific node port in the lower band was rejected: " + refusal.String())
 	}
-	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), shardAdvice())
+	Abort("the check needs %d node ports in %d-%d, but only %d are free%s", n, slices.Min(own), slices.Max(own), len(free), shardErrorSuffix())
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (cp *ControlPlane) unusedNodePorts(ctx context.Context) []int32 {
 	own, used := cp.workerNodePorts(), cp.NodePortsInUse(ctx)
 	unused := slices.DeleteFunc(slices.Clone(own), func(p int32) bool { return used[p] })
 	if len(unused) == 0 {
-		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), shardAdvice())
+		Abort("the check needs a node port in %d-%d, but none is free%s", slices.Min(own), slices.Max(own), shardErrorSuffix())
 	}
 	return unused
 }
@@ -140,7 +140,7 @@ func (cp *ControlPlane) workerNodePorts() (own []int32) {
 	band := cmp.Or(NodePortBand(first, last), last-first+1)
 	own = cp.workerPortsIn(spec.PortRange{First: first, Last: first + band - 1})
 	if len(own) == 0 {
-		Abort("no node port in %d-%d is left%s", first, first+band-1, shardAdvice())
+		Abort("no node port in %d-%d is left%s", first, first+band-1, shardErrorSuffix())
 	}
 	return own
 }
@@ -204,7 +204,7 @@ func processSharePredicate(first, size, processes, process int) func(number int)
 	}
 }
 
-func shardAdvice() string {
+func shardErrorSuffix() string {
 	if setup.Beside.Of == 0 {
 		return ""
 	}

@@ -25,7 +25,7 @@ const (
 	ByZones          = "three nodes in two zones"
 )
 
-const spareNodesAdvice = "--tier lab, or a new kind cluster with kube-proxy"
+const addedNodesAdvice = "--tier lab, or a new kind cluster with kube-proxy"
 
 // adviceByCapability tells the user how to get each capability. An unlisted capability describes the implementation itself,
 // such as being kube-proxy in a certain mode. A check that needs a missing unlisted capability is not applicable.
@@ -45,8 +45,8 @@ var adviceByCapability = map[spec.Capability]string{
 	spec.RestartControllers:    "--tier lab, or a disposable kind cluster",
 	spec.GarbageCollector:      "--tier kind or cluster",
 	spec.DataPlane:             "a cluster with nodes, and --agent-image",
-	spec.OwnNodes:              spareNodesAdvice,
-	spec.ProxyConfiguration:    spareNodesAdvice,
+	spec.OwnNodes:              addedNodesAdvice,
+	spec.ProxyConfiguration:    addedNodesAdvice,
 	spec.ProxyStops:            "--tier lab, or a disposable kind cluster with kube-proxy or --proxy-daemonset",
 	spec.ProxyMetrics:          "a proxy whose metrics can be read",
 	spec.NarrowLinks:           "--tier lab or kind",

@@ -35,7 +35,7 @@ func (n *Network) optionalPath(c *Case) (trafficPath, bool) {
 	}
 	id, optional := optionalPaths[trafficPath{client: p.client, destinationKind: p.destinationKind}]
 	// An external IP that is a node's own address is never optional: traffic to it arrives at that node, so the MUST requirement applies.
-	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.subject(), id) && !n.isNodeAddress(c.To.Addr())
+	return p, optional && current != nil && id != c.Decides && !slices.Contains(current.requirementsUnderTest(), id) && !n.isNodeAddress(c.To.Addr())
 }
 
 func (n *Network) isOnUnservedPath(c *Case) bool {
@@ -55,7 +55,7 @@ func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcom
 		if p, optional := n.optionalPath(&cases[i]); optional {
 			switch met, answered := cases[i].Want.Met(outcomes[i]), slices.ContainsFunc(outcomes[i], isAnsweredByPod); {
 			case met && answered:
-				n.triedPaths.Store(p, true)
+				n.triedOptionalPaths.Store(p, true)
 			case !met && !answered:
 				failed = append(failed, cases[i])
 			}
@@ -63,7 +63,7 @@ func (n *Network) failedOnUnservedPath(ctx context.Context, cases []Case, outcom
 	}
 	for _, c := range failed {
 		p, _ := n.optionalPath(&c)
-		if _, tried := n.triedPaths.LoadOrStore(p, true); !tried {
+		if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); !tried {
 			n.tryOptionalPaths(ctx, p)
 		}
 	}
@@ -100,7 +100,7 @@ func (n *Network) tryOptionalPaths(ctx context.Context, failed trafficPath) {
 		for _, port := range svc.Spec.Ports {
 			c := Case{Aside: true, From: from, To: to, ToExternalIP: true, Protocol: port.Protocol, Want: AnsweredBy(pod)}
 			p, _ := n.optionalPath(&c)
-			if _, tried := n.triedPaths.LoadOrStore(p, true); (p == failed || !tried) && n.unclaimedPrerequisite(&c) == "" {
+			if _, tried := n.triedOptionalPaths.LoadOrStore(p, true); (p == failed || !tried) && n.unclaimedPrerequisite(&c) == "" {
 				trials = append(trials, c)
 				c.To, c.ToExternalIP = ServiceAddress(svc, port.Port), false
 				controls = append(controls, c)

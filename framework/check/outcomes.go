@@ -36,7 +36,7 @@ func (r *running) finalOutcome(report *ginkgo.SpecReport) Outcome {
 		}
 		return Outcome{State: verdict.Inconclusive, Reason: verdict.Disturbed, Evidence: r.disturbed + message}
 	case r.withheld.Load() != nil:
-		return withheldOutcome(*r.withheld.Load())
+		return blockedAsUnsafeOutcome(*r.withheld.Load())
 	case report.State == types.SpecStatePassed:
 		return Outcome{State: verdict.Held}
 	case report.State == types.SpecStateSkipped && r.unjudged:
@@ -109,12 +109,12 @@ func (r *running) failedOutcomes(end Outcome) (all []Outcome) {
 			all = append(all, Outcome{Requirement: id, State: verdict.Violated, Evidence: message, Observations: cases, Cases: lines, Incidental: incidental, SetUp: setUp})
 		}
 	}
-	if behind := r.setUpRequirementToBlame(r.subject()); end.State == verdict.Violated && behind != "" {
+	if behind := r.setUpRequirementToBlame(r.requirementsUnderTest()); end.State == verdict.Violated && behind != "" {
 		add(behind, end.Evidence, r.cases, false, true)
 	} else if other := r.otherBehaviorToBlame(); end.State == verdict.Violated && other != "" {
 		add(other, end.Evidence, r.markReassigned(other, r.cases), false, false)
 	} else if end.State == verdict.Violated {
-		for _, id := range r.subject() {
+		for _, id := range r.requirementsUnderTest() {
 			add(id, end.Evidence, r.cases, false, false)
 		}
 	}
@@ -130,7 +130,7 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 	failed := (&Outcome{Observations: r.cases}).Facts(false)
 	id := failed[0].Evident()
 	if spec.BehaviorOf(id) == "" || !setup.canTest(id) || slices.ContainsFunc(failed, func(f bug.Facts) bool { return spec.BehaviorOf(f.Evident()) != spec.BehaviorOf(id) }) ||
-		slices.ContainsFunc(r.subject(), func(own spec.ID) bool {
+		slices.ContainsFunc(r.requirementsUnderTest(), func(own spec.ID) bool {
 			return spec.BehaviorOf(own) == "" || spec.BehaviorOf(own) == spec.BehaviorOf(id) || bug.Level(own) != bug.Level(id) || KnownToBreak(own)
 		}) {
 		return ""
@@ -140,7 +140,7 @@ func (r *running) otherBehaviorToBlame() spec.ID {
 
 // outcomeOf returns the outcome of requirement id, which has not failed. The parameter end is the outcome of the whole check.
 func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
-	gap := slices.IndexFunc(r.gaps, func(g Gap) bool { return g.Requirement == id })
+	gap := slices.IndexFunc(r.untestedRequirements, func(g Gap) bool { return g.Requirement == id })
 	switch {
 	case end.State != verdict.Inapplicable && setup.unclaimed(id) != "":
 		return Outcome{State: verdict.Inapplicable, Reason: verdict.Unclaimed, Evidence: setup.unclaimed(id)}
@@ -149,7 +149,7 @@ func (r *running) outcomeOf(id spec.ID, end Outcome) Outcome {
 	case end.State != verdict.Held && end.State != verdict.Violated:
 		return end
 	case gap >= 0:
-		return Outcome{State: verdict.LeftOut, Reason: r.gaps[gap].code, Evidence: r.gaps[gap].Reason, TestedBy: r.gaps[gap].TestedBy}
+		return Outcome{State: verdict.LeftOut, Reason: r.untestedRequirements[gap].code, Evidence: r.untestedRequirements[gap].Reason, TestedBy: r.untestedRequirements[gap].TestedBy}
 	case r.stoppedEarly, end.State == verdict.Violated && !slices.Contains(r.passedRequirements, id):
 		if r.result.Failure == nil {
 			return Outcome{State: verdict.Inconclusive, Evidence: "the check stopped at a failure outside the claim: " + cmp.Or(end.Evidence, findingsText(r.findings))}
@@ -176,7 +176,7 @@ func (r *running) buildFailure(failures []Outcome, end Outcome, location string)
 		r.cp.describeFailure(f, r.declared, r.result.ServiceCIDR)
 	}
 	if end.State != verdict.Violated {
-		r.describeFindings(f)
+		r.addFindingsToFailure(f)
 	}
 	return f
 }
@@ -206,7 +206,7 @@ type changeWatcher struct{ next http.RoundTripper }
 
 func (w changeWatcher) RoundTrip(request *http.Request) (*http.Response, error) {
 	if request.Method != http.MethodGet && request.Method != http.MethodPost {
-		endSetUp()
+		markSetUpFinished()
 	}
 	return w.next.RoundTrip(request)
 }

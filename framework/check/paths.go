@@ -206,9 +206,9 @@ func (n *Network) recordLeftOut(s *caseSelection) {
 		case count == len(lost):
 			skip(verdict.UsesUnclaimed, unclaimedReason(unclaimed...))
 		case slices.ContainsFunc(lost, func(l omittedCase) bool { return l.missing == nil && l.unclaimed == "" }):
-			recordGap(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
+			markUntested(&Omission{Reason: "its cases need a path that does not work for a plain Service either"})
 		default:
-			recordGap(lost[missing].missing)
+			markUntested(lost[missing].missing)
 		}
 		return
 	}
@@ -228,7 +228,7 @@ func (n *Network) essentialCaseGroups(s *caseSelection) []func(*Case) bool {
 	if !slices.ContainsFunc(s.omitted, func(l omittedCase) bool { return l.Decides == "" }) {
 		return nil // every skipped case tests another requirement (see About), and only that requirement stays unproven
 	}
-	for _, id := range current.subject() {
+	for _, id := range current.requirementsUnderTest() {
 		if feature := spec.Default().Get(id).Feature; isPathFeature(feature) {
 			groups = append(groups, func(c *Case) bool { return slices.Contains(n.featuresOfCase(c), feature) })
 		}

@@ -24,7 +24,7 @@ func allChecksIncludingExploring() []Declaration {
 		if declared.building == nil {
 			runs := inTurn
 			inTurn = []Setup{{Select: func(Declaration) bool { return false }}} // select no check, because the specs are slow to build and only the declarations are needed
-			preview()
+			buildSpecTree()
 			inTurn, setup = runs, runs[0]
 		}
 		declared.all = declared.building
@@ -32,7 +32,7 @@ func allChecksIncludingExploring() []Declaration {
 	return slices.Clone(declared.all)
 }
 
-func preview() {
+func buildSpecTree() {
 	declared.building = nil
 	ginkgo.PreviewSpecs("preview")
 	reporting = false
@@ -144,6 +144,6 @@ func Declarations() []Declaration { return inTurn[0].plan(slices.Clone(declared.
 
 // Preview builds Ginkgo's tree without running any check, and returns Declarations.
 func Preview() []Declaration {
-	preview()
+	buildSpecTree()
 	return Declarations()
 }

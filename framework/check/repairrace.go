@@ -47,7 +47,7 @@ func (cp *ControlPlane) AwaitNextSecond(ctx context.Context, svc *corev1.Service
 	if !cp.Simulated() {
 		get, err := http.NewRequestWithContext(ctx, http.MethodGet, cp.base+cp.Path(svc.Name), nil)
 		Must(err)
-		cp.invariants.clock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, cp.http.Do)
+		cp.invariants.apiServerClock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, cp.http.Do)
 	}
 }
 
@@ -55,19 +55,19 @@ func (x *serviceRequest) avoidRepairRace(q *http.Request, next http.RoundTripper
 	if !x.mayAllocate() || x.isStatusSubresource || x.query.Has("dryRun") || x.cp.Simulated() || q.Context().Value(withoutDelayKey{}) != nil {
 		return
 	}
-	if svc := x.serviceGainingAddress(); svc != nil {
+	if svc := x.existingServiceToGetIP(); svc != nil {
 		get := q.Clone(q.Context())
 		get.Method, get.Body, get.GetBody, get.ContentLength, get.URL.RawQuery = http.MethodGet, nil, nil, 0, ""
 		if x.method == http.MethodPost {
 			get.URL = get.URL.JoinPath(svc.Name)
 		}
-		x.clock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, next.RoundTrip)
+		x.apiServerClock.waitUntilSecondEnds(svc.CreationTimestamp.Time, get, next.RoundTrip)
 	}
 }
 
-// serviceGainingAddress returns the existing Service for which the request may allocate a cluster IP, or nil. That includes a
+// existingServiceToGetIP returns the existing Service for which the request may allocate a cluster IP, or nil. That includes a
 // create with the name of an existing Service, because the server allocates the address before it detects the conflict.
-func (x *serviceRequest) serviceGainingAddress() *corev1.Service {
+func (x *serviceRequest) existingServiceToGetIP() *corev1.Service {
 	old := x.lastSeen(x.name)
 	w, err := x.request().Resolve(old)
 	switch requested := w.Requested; {

@@ -40,7 +40,7 @@ func (n *Network) earlyStopPredicate(ctx context.Context, what string, within ti
 	onFailedPath := func(c Case) bool {
 		return len(failed) > 0 && slices.Contains(failed, n.pathOf(&c).requirement()) && n.mayBeBrokenPath(&c, nil)
 	}
-	deviates, pathsTried := n.expectsFailure(within), false
+	deviates, pathsTried := n.mayStopAtKnownFailure(within), false
 	if !deviates && !slices.ContainsFunc(cases, repeats) && !slices.ContainsFunc(cases, onFailedPath) {
 		return nil
 	}
@@ -69,7 +69,7 @@ func requirementsBlamedFor(c *Case) (ids []spec.ID) {
 		return []spec.ID{c.Decides}
 	}
 	note(func(l *ledger) {
-		ids = current.subject()
+		ids = current.requirementsUnderTest()
 		if behind := setUpRequirementOf(ids); behind != "" && !l.pastSetUp && !l.usedDeciding {
 			ids = []spec.ID{behind}
 		}

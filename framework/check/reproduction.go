@@ -201,14 +201,14 @@ func indexOfBlamedRequest(requests []*entry, message string) int {
 	return -1
 }
 
-func transcriptWithObstacle(reason string) *transcript.Transcript {
+func unscriptableTranscript(reason string) *transcript.Transcript {
 	return &transcript.Transcript{Obstacle: reason}
 }
 
 // transcript converts the journal to the steps of a reproduction script. entry.decode must have been called on every entry.
 func (j *journal) transcript(traffic bool) *transcript.Transcript {
 	if j.obstacle != "" {
-		return transcriptWithObstacle(j.obstacle)
+		return unscriptableTranscript(j.obstacle)
 	}
 	if traffic {
 		return j.trafficTranscript()
@@ -220,12 +220,12 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 		}
 		size += len(e.body)
 		if size > maxRequestSize {
-			return transcriptWithObstacle("the requests are too large")
+			return unscriptableTranscript("the requests are too large")
 		}
-		if reason := e.scriptObstacle(); reason != "" {
-			return transcriptWithObstacle(reason)
+		if reason := e.whyUnscriptable(); reason != "" {
+			return unscriptableTranscript(reason)
 		}
-		step := e.step(i >= len(j.entries)-maxFullResponses || e == j.mismatch.entry)
+		step := e.toTranscriptStep(i >= len(j.entries)-maxFullResponses || e == j.mismatch.entry)
 		if e == j.mismatch.entry {
 			step.Expected = j.mismatch.conditions
 		}
@@ -234,8 +234,8 @@ func (j *journal) transcript(traffic bool) *transcript.Transcript {
 	return t
 }
 
-// scriptObstacle returns the reason why a reproduction script cannot repeat the request, or "" if it can.
-func (e *entry) scriptObstacle() string {
+// whyUnscriptable returns the reason why a reproduction script cannot repeat the request, or "" if it can.
+func (e *entry) whyUnscriptable() string {
 	switch {
 	case e.server != "":
 		return "the check needs a second API server"
@@ -249,7 +249,7 @@ func (e *entry) scriptObstacle() string {
 	return ""
 }
 
-func (e *entry) step(whole bool) transcript.Step {
+func (e *entry) toTranscriptStep(whole bool) transcript.Step {
 	request := &transcript.Request{Method: e.method, Target: e.target, ContentType: e.contentType, Body: string(e.body)}
 	if e.accept != runtime.ContentTypeJSON {
 		request.Accept = e.accept

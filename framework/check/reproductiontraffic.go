@@ -73,7 +73,7 @@ func (n *Network) noteUnrecordedFailure() {
 
 // trafficTranscript returns the steps up to the first assertion on traffic that failed.
 func (j *journal) trafficTranscript() *transcript.Transcript {
-	t, topo := &transcript.Transcript{}, &topology{nodes: j.nodes}
+	t, topo := &transcript.Transcript{}, &nodesAndPods{nodes: j.nodes}
 	for _, node := range j.nodes {
 		t.Nodes = append(t.Nodes, transcript.Node{Name: node.Name, Addresses: addressTexts(node.Addresses)})
 	}
@@ -92,19 +92,19 @@ func (j *journal) trafficTranscript() *transcript.Transcript {
 				t.Steps = append(t.Steps, step)
 			}
 			if e.probes.failed && len(step.Probes) == 0 {
-				return transcriptWithObstacle("the failed probes need " + e.probes.describeUnscriptableNeeds())
+				return unscriptableTranscript("the failed probes need " + e.probes.describeUnscriptableNeeds())
 			}
 			if e.probes.failed {
 				return t
 			}
 		case e.writes() && !e.createsNamespace() && e.code/100 == 2:
-			t.Steps = append(t.Steps, e.step(false))
+			t.Steps = append(t.Steps, e.toTranscriptStep(false))
 		}
 	}
 	if j.probedUnrecorded {
-		return transcriptWithObstacle("the check evaluates its probes itself, as generated checks do, so the report has none that a script could repeat")
+		return unscriptableTranscript("the check evaluates its probes itself, as generated checks do, so the report has none that a script could repeat")
 	}
-	return transcriptWithObstacle("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
+	return unscriptableTranscript("the check observes DNS, controllers, a pod's environment, metrics or timing, not single connections")
 }
 
 // describeUnscriptableNeeds explains why a reproduction script cannot send the failed cases, by listing what they need, such as "UDP".
@@ -151,14 +151,14 @@ func addressTexts(addresses []netip.Addr) (texts []string) {
 	return texts
 }
 
-type topology struct {
+type nodesAndPods struct {
 	nodes []candidate.Node
 	pods  []candidate.Pod
 }
 
 // step converts a traffic assertion to a transcript step, with the probes that a reproduction script can send. For a failed assertion,
 // only the failed probes are kept.
-func (t *topology) step(sent *probesSent) transcript.Step {
+func (t *nodesAndPods) step(sent *probesSent) transcript.Step {
 	step := transcript.Step{What: sent.what, Seconds: int(math.Ceil(sent.within.Seconds()))}
 	for i := range sent.cases {
 		c := &sent.cases[i]
@@ -174,7 +174,7 @@ func (t *topology) step(sent *probesSent) transcript.Step {
 
 // probe converts c to a transcript probe. It finds the allowed results by calling c.Want with every outcome that a connection
 // can have. ok is false if a reproduction script could not tell the observed outcomes from correct ones.
-func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
+func (t *nodesAndPods) probe(c *Case, observed []candidate.Outcome, failed bool) (p transcript.Probe, ok bool) {
 	defer func() {
 		if recover() != nil { // a Want may read fields that these synthetic outcomes lack
 			ok = false
@@ -226,7 +226,7 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 		p.Count = min(p.Count, maxScriptConnections)
 		return p, true
 	}
-	p.Spread = violatedSpread(&c.Want, p.Count, answers, observed)
+	p.Spread = violatedDistribution(&c.Want, p.Count, answers, observed)
 	if p.Spread == transcript.EachPod {
 		p.Count = min(p.Count, AnsweredByEach(make([]candidate.Pod, len(answers))...).Shots)
 	}
@@ -237,7 +237,7 @@ func (t *topology) probe(c *Case, observed []candidate.Outcome, failed bool) (p 
 const maxScriptConnections = 30
 
 // sourceAddresses returns the client's own IP, and the IPs that source NAT could replace it with.
-func (t *topology) sourceAddresses(c *Case) (own netip.Addr, others []netip.Addr) {
+func (t *nodesAndPods) sourceAddresses(c *Case) (own netip.Addr, others []netip.Addr) {
 	family := corev1.IPv4Protocol
 	if c.To.Addr().Is6() {
 		family = corev1.IPv6Protocol
@@ -268,8 +268,8 @@ func isForbiddenOutcome(allowed []string, o *candidate.Outcome, own netip.Addr) 
 	return o.Pod.Name != "" && !slices.Contains(allowed, name) && !slices.Contains(allowed, name+source)
 }
 
-// violatedSpread returns the distribution over pods (each pod, or one pod) that the expectation requires and the observed outcomes violate, or "".
-func violatedSpread(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
+// violatedDistribution returns the distribution over pods (each pod, or one pod) that the expectation requires and the observed outcomes violate, or "".
+func violatedDistribution(want *Want, count int, answers, observed []candidate.Outcome) transcript.Spread {
 	if len(answers) < 2 {
 		return ""
 	}

@@ -51,7 +51,7 @@ func toleratesLongestNames(what *candidate.Description) bool {
 // withheldBecause completes the reason why a check or request was blocked as unsafe.
 func withheldBecause(reason string) string { return reason + ", which could affect other workloads" }
 
-func withheldOutcome(reason string) Outcome {
+func blockedAsUnsafeOutcome(reason string) Outcome {
 	if reason == hazard.LoadBalancer {
 		return Outcome{State: verdict.LeftOut, Reason: verdict.NeedsLoadBalancer, Evidence: provisionsLoadBalancerReason, TestedBy: ByDisruptive}
 	}

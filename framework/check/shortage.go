@@ -29,12 +29,12 @@ func meterMemory() memoryMeter {
 // noteShortage records whether the host was short of memory during a traffic check. That is irrelevant on a virtual clock.
 func (r *running) noteShortage(since memoryMeter) {
 	if !onVirtualClock() {
-		r.shortOfMemory = since.describeShortage()
+		r.shortOfMemory = since.describeMemoryPressure()
 	}
 }
 
-// describeShortage describes the memory pressure since the meter started. It returns "" if the pressure was low or cannot be measured.
-func (m *memoryMeter) describeShortage() string {
+// describeMemoryPressure describes the memory pressure since the meter started. It returns "" if the pressure was low or cannot be measured.
+func (m *memoryMeter) describeMemoryPressure() string {
 	stalled, known := totalMemoryStallTime()
 	stalled -= m.stallTimeAtStart
 	passed := time.Since(m.startTime)

@@ -28,7 +28,7 @@ func TestShortageOfMemory(t *testing.T) {
 			meter := meterMemory()
 			time.Sleep(10 * time.Second)
 			total += c.stalled
-			if got := meter.describeShortage(); got != c.want {
+			if got := meter.describeMemoryPressure(); got != c.want {
 				t.Errorf("%s: %q, want %q", name, got, c.want)
 			}
 		})

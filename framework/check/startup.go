@@ -29,7 +29,7 @@ func (r startupRecorder) AddNode(ctx context.Context, node candidate.Node, proxy
 	added, err := r.NodeOwner.AddNode(ctx, node, proxy)
 	r.net.journal.add(entry{action: "added node " + node.Name + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Absent {
-		r.net.noteStartup(added.Name)
+		r.net.noteProxyStarted(added.Name)
 	}
 	return added, err
 }
@@ -42,7 +42,7 @@ func (r startupRecorder) StartProxy(ctx context.Context, node string, proxy cand
 	}
 	r.net.journal.add(entry{action: action + node + recap.ProxySettings(proxy)})
 	if err == nil && !proxy.Rewrite {
-		r.net.noteStartup(node)
+		r.net.noteProxyStarted(node)
 	}
 	return err
 }
@@ -57,13 +57,13 @@ func (r startupRecorder) Interfere(ctx context.Context, node string, what candid
 	return r.NodeOwner.Interfere(ctx, node, what)
 }
 
-func (n *Network) noteStartup(node string) {
+func (n *Network) noteProxyStarted(node string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.startups == nil {
-		n.startups = map[string]proxyStartup{}
+	if n.proxyStartups == nil {
+		n.proxyStartups = map[string]proxyStartup{}
 	}
-	n.startups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), servedPaths: map[trafficPath]bool{}}
+	n.proxyStartups[node] = proxyStartup{deadline: time.Now().Add(n.Patiently(maxStartupTime)), servedPaths: map[trafficPath]bool{}}
 }
 
 // noteServedPaths records the paths on which cases have passed. It ignores cases that expect no answer, which also pass without a proxy.
@@ -74,7 +74,7 @@ func (n *Network) noteServedPaths(cases []Case) {
 	for i := range cases {
 		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
-		if s, ok := n.startups[node]; ok && !cases[i].Want.Silent {
+		if s, ok := n.proxyStartups[node]; ok && !cases[i].Want.Silent {
 			s.servedPaths[p] = true
 		}
 		n.mu.Unlock()
@@ -87,7 +87,7 @@ func (n *Network) startupTimeLeft(within time.Duration, cases []Case, outcomes [
 	for _, i := range unmetIndexes(indexesUpTo(len(cases)), cases, outcomes) {
 		node, p := n.handlingNode(&cases[i]), n.pathOf(&cases[i])
 		n.mu.Lock()
-		if s, ok := n.startups[node]; ok && !s.servedPaths[p] {
+		if s, ok := n.proxyStartups[node]; ok && !s.servedPaths[p] {
 			left = max(left, time.Until(s.deadline))
 		}
 		n.mu.Unlock()

@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("a starting proxy", func() {
 				case "pass-from-pod":
 					expect(net.ClientPod(ctx, "own"))
 				case "expire":
-					net.startups["own"] = proxyStartup{deadline: time.Now()}
+					net.proxyStartups["own"] = proxyStartup{deadline: time.Now()}
 				}
 			}
 			serving = false

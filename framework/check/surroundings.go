@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-const surroundingsTimeout = 3 * time.Second
+const unassignedProbeTimeout = 3 * time.Second
 
 // FindSurroundings probes how the network treats an unassigned address, from each kind of client, over TCP and UDP. The result
 // is only informational: a check sends its own control requests when its verdict depends on this.
@@ -36,7 +36,7 @@ func FindSurroundings(ctx context.Context, c candidate.Candidate) (found []candi
 		var asked []candidate.Surrounding
 		for _, a := range node.Addresses {
 			for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
-				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: surroundingsTimeout, Repeats: udpRetransmissions})
+				probes = append(probes, candidate.Probe{From: client.from, To: netip.AddrPortFrom(unassignedAddress(&what, a), 80), Protocol: protocol, Count: 1, Timeout: unassignedProbeTimeout, Repeats: udpRetransmissions})
 				asked = append(asked, candidate.Surrounding{Clients: client.kind, To: unassignedAddress(&what, a), Protocol: protocol})
 			}
 		}

@@ -94,7 +94,7 @@ func (n *Network) tallyOutcomes(want *Want, outcomes []candidate.Outcome) (all [
 				t.Port = o.PodPort
 			}
 			if want.AboutSource {
-				t.Source = n.addressWithNode(o.Source.Addr().Unmap())
+				t.Source = n.addressTextWithNodeName(o.Source.Addr().Unmap())
 			}
 		case o.HTTP != nil:
 			t.Result = describeHTTP(o.HTTP)
@@ -132,7 +132,7 @@ func (n *Network) nodeWithAddress(a netip.Addr) string {
 	return ""
 }
 
-func (n *Network) addressWithNode(a netip.Addr) string {
+func (n *Network) addressTextWithNodeName(a netip.Addr) string {
 	if node := n.nodeWithAddress(a); node != "" {
 		return fmt.Sprintf("%s (%s)", a, node)
 	}

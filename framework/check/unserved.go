@@ -33,9 +33,9 @@ func FindUnserved(ctx context.Context, c candidate.Candidate, features []string)
 		return nil, err
 	}
 	defer plane.Release()
-	err = inProbeNamespace(ctx, plane, &what, "features", func(cp *ControlPlane, namespace string) error {
+	err = inTemporaryNamespace(ctx, plane, &what, "features", func(cp *ControlPlane, namespace string) error {
 		p := &featureProbe{cp: cp, plane: plane, description: &what, namespace: namespace}
-		if err := p.start(ctx); err != nil {
+		if err := p.startBackendAndClients(ctx); err != nil {
 			return err
 		}
 		for i, feature := range ProbedFeatures() { // try them one by one, so that a bug in a later feature cannot affect an earlier one
@@ -69,7 +69,7 @@ type featureProbe struct {
 	addresses   []netip.Addr // unused IPs, to assign as external and load balancer IPs
 }
 
-func (p *featureProbe) start(ctx context.Context) error {
+func (p *featureProbe) startBackendAndClients(ctx context.Context) error {
 	node, family, ports := p.plane.Nodes()[0].Name, p.cp.PrimaryFamily(), slices.Clone(defaultPorts)
 	client, err := p.plane.LendPod(ctx, node, defaultPorts)
 	if err != nil {
@@ -145,7 +145,7 @@ func (p *featureProbe) create(ctx context.Context, svc *corev1.Service, ingress 
 
 // await reports whether the backend answers some probe within the time limit. If the parameter answered is false, it waits for an unanswered probe.
 func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered bool, probes ...candidate.Probe) (bool, error) {
-	clock := &planeClock{sleep: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
+	clock := &dataPlaneClock{sleep: func(d time.Duration) error { return p.plane.Pass(ctx, d) }}
 	w := wait.Wait{Limit: limit * time.Duration(max(1, p.description.Patience)), Interval: time.Second / 4}
 	result := w.Until(clock, func(bool) (met bool) {
 		outcomes, err := p.plane.Send(ctx, probes)
@@ -161,15 +161,15 @@ func (p *featureProbe) await(ctx context.Context, limit time.Duration, answered 
 	return result.Met && clock.err == nil, clock.err
 }
 
-// planeClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
-type planeClock struct {
+// dataPlaneClock is a wait.Clock that sleeps on the data plane's clock. Its elapsed time is the sum of those sleeps.
+type dataPlaneClock struct {
 	sleep   func(time.Duration) error
 	elapsed time.Duration
 	err     error
 }
 
-func (c *planeClock) Elapsed() time.Duration { return c.elapsed }
+func (c *dataPlaneClock) Elapsed() time.Duration { return c.elapsed }
 
-func (c *planeClock) Sleep(d time.Duration) {
+func (c *dataPlaneClock) Sleep(d time.Duration) {
 	c.elapsed, c.err = c.elapsed+d, errors.Join(c.err, c.sleep(d))
 }

@@ -24,7 +24,7 @@ const (
 func valueText(v any) string { return reflectValueText(reflect.ValueOf(v)) }
 
 func reflectValueText(v reflect.Value) string {
-	switch text := nestedValueText(v); {
+	switch text := flowYAMLText(v); {
 	case text == "null", text == `""` && v.Kind() == reflect.String:
 		return notSetText
 	case text == "[]", text == "{}" && v.Kind() == reflect.Map:
@@ -59,7 +59,7 @@ func textFromOwnFormatter(v reflect.Value) (string, bool) {
 	return "", false
 }
 
-func nestedValueText(v reflect.Value) string { return textAtDepth(v, 0) }
+func flowYAMLText(v reflect.Value) string { return textAtDepth(v, 0) }
 
 // maxValueDepth limits the recursion, because a value may refer to itself.
 const maxValueDepth = 12

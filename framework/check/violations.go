@@ -157,7 +157,7 @@ func (cp *ControlPlane) FailsRun(v Violation) bool {
 func (cp *ControlPlane) findingForViolation(v Violation) Finding {
 	wrong := v.requests[len(v.requests)-1]
 	cp.journal.mu.Lock()
-	request := wrong.request()
+	request := wrong.toRecapRequest()
 	cp.journal.mu.Unlock()
 	c := verdict.Case{
 		Subject: v.Subject, Request: wrong.method + " " + wrong.target, Breaks: v.Breaks, Formerly: v.Formerly, Facts: request.Facts(v.Field),
@@ -186,7 +186,7 @@ func (m *invariants) isAlreadyReported(v *Violation) bool {
 	var failed []spec.ID
 	note(func(l *ledger) {
 		if l.cases != nil && !current.declared.Traffic {
-			failed = current.subject()
+			failed = current.requirementsUnderTest()
 		}
 	})
 	j := m.cp.journal

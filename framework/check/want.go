@@ -52,8 +52,8 @@ func AnsweredBy(pods ...candidate.Pod) Want {
 	return Want{Text: "answered by " + joinPodNames(pods), readableText: "answered by " + strings.ReplaceAll(joinPodNames(pods), ", ", " or "), Shots: 3, Met: func(os []candidate.Outcome) bool { return allOutcomesMatch(os, answeredByPredicate(pods)) }}
 }
 
-// withSmallRecheck returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
-func withSmallRecheck(w Want) Want {
+// confirmableWithFewRequests returns w with Still set to w itself, so that a pass can be confirmed with a few requests.
+func confirmableWithFewRequests(w Want) Want {
 	still := w
 	w.Still = &still
 	return w
@@ -111,7 +111,7 @@ func wantEvenShares(pods []candidate.Pod, tolerance float64) Want {
 // AlwaysBySame expects all requests to be answered by the same one of the given pods. Without session affinity,
 // this happens by chance with a probability below FalseAlarm.
 func AlwaysBySame(pods ...candidate.Pod) Want {
-	return withSmallRecheck(Want{
+	return confirmableWithFewRequests(Want{
 		Text: "always answered by the same pod among " + joinPodNames(pods), Shots: 1 + TrialsUntil(1-1/float64(max(2, len(pods)))),
 		Met: func(os []candidate.Outcome) bool {
 			return allOutcomesMatch(os, answeredByPredicate(pods)) && allOutcomesMatch(os, func(o candidate.Outcome) bool { return o.Pod == os[0].Pod })

@@ -101,7 +101,7 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 		}
 		p, number, found := d.cluster.backends.pods.Take(key)
 		if !found {
-			p = &pod{Pod: want, cluster: d.cluster, readinessMode: readyByGate, lent: true}
+			p = &pod{Pod: want, cluster: d.cluster, readinessMode: readyByGate, pooled: true}
 			p.Name = fmt.Sprintf("backend-%s-%d", shortNodeName(want.Node), number)
 			if want.Unready { // start it ready but unlabeled, so that no Service selects it before reconfigure has made it unready
 				p.Unready, p.Labels = false, nil
@@ -113,7 +113,7 @@ func (d *dataPlane) lendBackend(ctx context.Context, want candidate.Pod) (candid
 			if err == nil && want.Unready {
 				err = p.reconfigure(ctx, &want)
 			}
-			p.ended.Store(err != nil)
+			p.notReusable.Store(err != nil)
 			return p.Pod, err
 		}
 		if err := d.pods.AddOwn(p.PodName, p); err != nil {

@@ -58,7 +58,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 	}); err != nil {
 		return nil, err
 	}
-	services, target := c.client.CoreV1().Services(c.hostNamespace()), intstr.FromInt32(canaryTargetPort)
+	services, target := c.client.CoreV1().Services(c.sharedPodNamespace()), intstr.FromInt32(canaryTargetPort)
 	svc, err := candidate.Create(ctx, services, &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(name, "-", c.leases.Add(1)), Labels: c.objectLabels()}, Spec: corev1.ServiceSpec{
 		Selector: selector, Ports: []corev1.ServicePort{{Name: "fixed", Port: canaryPort, TargetPort: target}, {Name: "changing", Port: canaryPort + 1, TargetPort: target}},
 	}})
@@ -94,7 +94,7 @@ func (c *Cluster) StartCanary(ctx context.Context) (*Canary, error) {
 // Watch blocks until the canary degrades and describes how, or returns nil when ctx ends. An evicted canary is replaced.
 func (c *Canary) Watch(ctx context.Context) error {
 	for {
-		err := c.watch(ctx)
+		err := c.watchUntilFailure(ctx)
 		if err != nil && c.replaceIfEvicted != nil {
 			switch next, lost := c.replaceIfEvicted(ctx); {
 			case lost != nil:
@@ -113,7 +113,7 @@ func (c *Canary) Watch(ctx context.Context) error {
 // errCanaryUnobserved means that the API server or the client pod failed, so it is unknown whether the canary Service works.
 var errCanaryUnobserved = errors.New("the canary cannot be observed")
 
-func (c *Canary) watch(ctx context.Context) error {
+func (c *Canary) watchUntilFailure(ctx context.Context) error {
 	served, changed, port := time.Now(), time.Now(), int32(canaryPort+1)
 	ticker := time.NewTicker(canaryInterval)
 	defer ticker.Stop()

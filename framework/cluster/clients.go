@@ -9,12 +9,12 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-type clientPodCounts struct {
+type clientPodCounter struct {
 	mu     sync.Mutex
 	byNode map[string]int
 }
 
-func (c *clientPodCounts) next(node string) int {
+func (c *clientPodCounter) next(node string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byNode == nil {
@@ -32,7 +32,7 @@ func clientPod(node string, number int, ports []candidate.PodPort) candidate.Pod
 // Their traffic stays separate, because each check has its own Services and backends, and the agent in the pod tracks each check's connections
 // under a separate ID. The pods are deleted when the run ends.
 func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
-	client := clientPod(node, d.clients.next(node), ports)
+	client := clientPod(node, d.clientCounts.next(node), ports)
 	for {
 		if err := ctx.Err(); err != nil {
 			return candidate.Pod{}, err
@@ -45,7 +45,7 @@ func (d *dataPlane) LendPod(ctx context.Context, node string, ports []candidate.
 			return p.Pod, d.pods.AddLent(p.PodName, p)
 		}
 		if ctx.Err() == nil { // a canceled check must not delete a pod that others use
-			d.cluster.discardShared(ctx, p)
+			d.cluster.discardSharedPod(ctx, p)
 		}
 	}
 }

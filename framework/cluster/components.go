@@ -30,8 +30,8 @@ var componentSelectors = []string{
 
 // Components watches the pods that implement Services. It implements runner.Supervisor.
 type Components struct {
-	cluster *Cluster
-	stores  []cache.Store
+	cluster   *Cluster
+	podStores []cache.Store
 
 	mu          sync.Mutex
 	firstCrash  error
@@ -70,7 +70,7 @@ func (c *Cluster) WatchComponents(ctx context.Context) (*Components, error) {
 			}},
 		})
 		go informer.RunWithContext(ctx)
-		w.stores = append(w.stores, store)
+		w.podStores = append(w.podStores, store)
 		syncing, cancel := context.WithTimeout(ctx, reachTimeout)
 		synced := cache.WaitForCacheSync(syncing.Done(), informer.HasSynced)
 		cancel()
@@ -164,7 +164,7 @@ func (w *Components) Recover(ctx context.Context, runID string) error {
 				return false, err
 			}
 		}
-		for _, store := range w.stores {
+		for _, store := range w.podStores {
 			for _, object := range store.List() {
 				if p := object.(*corev1.Pod); !isReady(p) || p.DeletionTimestamp != nil {
 					healthySince = time.Now()

@@ -56,7 +56,7 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		return nil, err
 	}
 	began := time.Now()
-	lent, err := c.spares.lend(ctx, request.OwnNodes)
+	lent, err := c.spares.reserve(ctx, request.OwnNodes)
 	if err != nil {
 		return nil, err
 	}
@@ -78,16 +78,16 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 		releaseShare()
 		lent.release()
 	}
-	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, lent: lent, id: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
+	d := &dataPlane{controlPlane: controlPlane{cluster: c, release: unlock, began: began}, nodes: nodes, reservedNodes: lent, leaseID: fmt.Sprintf("%s-%d", c.runID, c.leases.Add(1))}
 	if request.LendNamespace || request.LendIfDNSUncached && c.options.UncachedDNS {
-		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.trafficNamespace); err != nil {
+		if d.namespace, err = c.backends.namespaces.take(ctx, c, "lent", c.newPodNamespaceObject); err != nil {
 			unlock()
 			return nil, err
 		}
 	}
-	d.direct.Ports = &c.direct.ports
+	d.localProber.Ports = &c.direct.ports
 	if c.offersExternalIPs {
-		d.addresses = c.external.Take()
+		d.externalIPs = c.external.Take()
 	}
 	return d, nil
 }
@@ -95,14 +95,14 @@ func (c *Cluster) DataPlane(ctx context.Context, request candidate.DataPlaneRequ
 // dataPlane is one check's lease of the cluster: it tracks the pods, nodes and addresses that the check uses until Release.
 type dataPlane struct {
 	controlPlane
-	id        string
-	nodes     []candidate.Node
-	addresses []netip.Addr
-	pods      candidate.LeasedPods[*pod]
-	clients   clientPodCounts
-	stopped   stoppedProxies
-	direct    traffic.Prober    // sends from this machine
-	lent      *leasedSpareNodes // the nodes reserved for this check alone, or nil
+	leaseID        string
+	nodes          []candidate.Node
+	externalIPs    []netip.Addr
+	pods           candidate.LeasedPods[*pod]
+	clientCounts   clientPodCounter
+	stoppedProxies stoppedProxies
+	localProber    traffic.Prober   // sends from this machine
+	reservedNodes  *nodeReservation // the nodes reserved for this check alone, or nil
 
 	usedAgents         sync.Map // the set of agents that have sent probes
 	controllersStopped atomic.Bool
@@ -114,7 +114,7 @@ var _ candidate.DataPlane = (*dataPlane)(nil)
 func (d *dataPlane) Nodes() []candidate.Node { return slices.Clone(d.nodes) }
 
 // ExternalAddresses implements candidate.DataPlane. It returns none if the cluster's own IPs overlap the ranges for test external IPs.
-func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.addresses }
+func (d *dataPlane) ExternalAddresses() []netip.Addr { return d.externalIPs }
 
 // Pass implements candidate.DataPlane. It sleeps for the duration t.
 func (d *dataPlane) Pass(ctx context.Context, t time.Duration) error { return pause(ctx, t) }
@@ -162,12 +162,12 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	if (from.Gateway != "" || from.Balanced) && !d.cluster.options.Outside.routed() {
 		return d.sendDirect(ctx, batch)
 	}
-	client, err := d.client(ctx, from)
+	client, err := d.agentFor(ctx, from)
 	if err != nil {
 		return nil, err
 	}
 	d.usedAgents.Store(client, true)
-	answers, err := client.Probe(ctx, d.id, batch)
+	answers, err := client.Probe(ctx, d.leaseID, batch)
 	if err != nil {
 		return nil, fmt.Errorf("probe from %s: %w", from, err)
 	}
@@ -177,7 +177,7 @@ func (d *dataPlane) sendFrom(ctx context.Context, from candidate.Client, batch [
 	return answers, nil
 }
 
-func (d *dataPlane) client(ctx context.Context, from candidate.Client) (*agent.Client, error) {
+func (d *dataPlane) agentFor(ctx context.Context, from candidate.Client) (*agent.Client, error) {
 	switch {
 	case from.Gateway != "":
 		if err := d.cluster.gatewayError(from.Gateway); err != nil {
@@ -239,7 +239,7 @@ func conditionsText(ready, serving, terminating *bool) string {
 // Release implements candidate.ControlPlane. It deletes the pods that the check started, and puts borrowed pods back in the pool.
 func (d *dataPlane) Release() {
 	defer d.controlPlane.Release()
-	d.direct.Close()
+	d.localProber.Close()
 	d.restartStoppedProxies()
 	starting, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
@@ -248,11 +248,11 @@ func (d *dataPlane) Release() {
 	ctx, cancel := context.WithTimeout(context.Background(), candidate.InsistTimeout)
 	defer cancel()
 	var cleanup sync.WaitGroup
-	cleanup.Go(func() { d.lent.reset(ctx) })
+	cleanup.Go(func() { d.reservedNodes.reset(ctx) })
 	var pooled []*pod // the pods that return to the pool
 	agents := d.cluster.sharedAgents()
 	for _, p := range pods {
-		if p.lent && !p.ended.Load() {
+		if p.pooled && !p.notReusable.Load() {
 			pooled, agents = append(pooled, p), append(agents, p.agent)
 			continue
 		}
@@ -266,7 +266,7 @@ func (d *dataPlane) Release() {
 		cleanup.Go(func() { d.closeConnections(ctx, a) })
 	}
 	if o := d.cluster.options.Outside; o != nil && o.Failed == "" { // make the agent outside the cluster close this check's connections and backends
-		cleanup.Go(func() { _ = o.agent().End(ctx, d.id) })
+		cleanup.Go(func() { _ = o.agent().End(ctx, d.leaseID) })
 	}
 	cleanup.Wait()
 	if d.namespace != "" {
@@ -279,6 +279,6 @@ func (d *dataPlane) Release() {
 // closeConnections tells the agent in a reused pod to close this check's connections, if the check has sent probes from that pod.
 func (d *dataPlane) closeConnections(ctx context.Context, a *agent.Client) {
 	if _, sent := d.usedAgents.Load(a); sent {
-		_ = a.End(ctx, d.id) // best effort: connections that stay open do no harm
+		_ = a.End(ctx, d.leaseID) // best effort: connections that stay open do no harm
 	}
 }

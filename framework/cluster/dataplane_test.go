@@ -59,7 +59,7 @@ func fakePodProxy(t *testing.T, token string) (apiclient.Interface, map[string]i
 func TestSendAsksEachClientOnce(t *testing.T) {
 	client, requests := fakePodProxy(t, "secret")
 	c := &Cluster{client: client, token: "secret"}
-	d := &dataPlane{controlPlane: controlPlane{cluster: c}, id: "1"}
+	d := &dataPlane{controlPlane: controlPlane{cluster: c}, leaseID: "1"}
 	var probes []candidate.Probe
 	for i, name := range []string{"a", "b", "a", "b", "a"} {
 		pn := candidate.PodName{Namespace: "ns", Name: name}

@@ -28,12 +28,12 @@ const agentDir = "/agent"
 // nonRootUser is the user of pods whose image would run as root.
 const nonRootUser = 65532
 
-var errNoAgent = errors.New("the agent was not delivered")
+var errAgentNotDelivered = errors.New("the agent was not delivered")
 
 // sources tracks the pods, one per node, that serve the agent binary to test pods when there is no agent image.
 type sources struct {
 	namespace sharedNamespace
-	nodes     sync.Map // maps a node name to its *nodeSource
+	nodes     sync.Map // maps a node name to its *agentSourceSlot
 	podCount  atomic.Int64
 
 	payloadsLock sync.Mutex
@@ -46,18 +46,18 @@ type packedAgent struct {
 	err     error
 }
 
-type nodeSource struct {
+type agentSourceSlot struct {
 	podLock chan struct{} // a mutex, as a channel so that waiting for it can be canceled
 	pod     *pod          // the pod that serves the agent binary, or nil
 }
 
-func (c *Cluster) deliversAgent() bool {
+func (c *Cluster) uploadsAgentBinary() bool {
 	return c.options.AgentImage == "" && c.options.Pods.BaseImage != "" && c.options.Pods.AgentBinary != nil
 }
 
 // image returns the image of test pods, or "" if the run starts none.
 func (c *Cluster) image() string {
-	if c.deliversAgent() {
+	if c.uploadsAgentBinary() {
 		return c.options.Pods.BaseImage
 	}
 	return c.options.AgentImage
@@ -67,8 +67,8 @@ func (c *Cluster) image() string {
 // network policy blocks traffic between the run's namespaces.
 func (c *Cluster) sourceNamespace() string { return c.sources.namespace.currentName(c, "sources") }
 
-// payloadFor returns the agent binary for a node's architecture. The first call for an architecture may compile the binary.
-func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payload, error) {
+// agentBinaryFor returns the agent binary for a node's architecture. The first call for an architecture may compile the binary.
+func (c *Cluster) agentBinaryFor(ctx context.Context, node string) (*delivery.Payload, error) {
 	s, architecture := &c.sources, c.selection.architecture(node)
 	s.payloadsLock.Lock()
 	defer s.payloadsLock.Unlock()
@@ -91,8 +91,8 @@ func (c *Cluster) payloadFor(ctx context.Context, node string) (*delivery.Payloa
 
 // sourcePodOn returns the pod that serves the agent binary on a node. It starts one if needed. Pass a failed pod as lost to have it replaced.
 func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod, error) {
-	entry, _ := c.sources.nodes.LoadOrStore(node, &nodeSource{podLock: make(chan struct{}, 1)})
-	s := entry.(*nodeSource)
+	entry, _ := c.sources.nodes.LoadOrStore(node, &agentSourceSlot{podLock: make(chan struct{}, 1)})
+	s := entry.(*agentSourceSlot)
 	select {
 	case s.podLock <- struct{}{}:
 		defer func() { <-s.podLock }()
@@ -106,15 +106,15 @@ func (c *Cluster) sourcePodOn(ctx context.Context, node string, lost *pod) (*pod
 		_ = s.pod.remove(ctx) // if this fails, deleting the namespace removes the object
 		s.pod = nil
 	}
-	payload, err := c.payloadFor(ctx, node)
+	payload, err := c.agentBinaryFor(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.sources.namespace.ensure(ctx, c, c.trafficNamespace(c.sourceNamespace())); err != nil {
+	if err := c.sources.namespace.ensure(ctx, c, c.newPodNamespaceObject(c.sourceNamespace())); err != nil {
 		return nil, err
 	}
 	name := candidate.PodName{Namespace: c.sourceNamespace(), Name: fmt.Sprintf("source-%s-%d", shortNodeName(node), c.sources.podCount.Add(1))}
-	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readinessMode: readyAtStart, servedPayload: payload}
+	p := &pod{Pod: candidate.Pod{PodName: name, Node: node, WithoutServiceLinks: true}, cluster: c, readinessMode: readyAtStart, servedAgentBinary: payload}
 	if err = p.start(ctx); err == nil {
 		err = p.upload(ctx, payload.Compressed)
 	}
@@ -140,13 +140,13 @@ func (p *pod) upload(ctx context.Context, body []byte) error {
 
 // createWithAgent creates the pod. If the pod cannot download the agent because the source pod has failed, it replaces that pod and retries.
 func (p *pod) createWithAgent(ctx context.Context) (err error) {
-	if !p.cluster.deliversAgent() || p.servedPayload != nil {
+	if !p.cluster.uploadsAgentBinary() || p.servedAgentBinary != nil {
 		return p.create(ctx)
 	}
 	if p.source, err = p.cluster.sourcePodOn(ctx, p.Node, nil); err != nil {
 		return err
 	}
-	if err = p.create(ctx); !errors.Is(err, errNoAgent) || p.source.stillServesAgent(ctx) {
+	if err = p.create(ctx); !errors.Is(err, errAgentNotDelivered) || p.source.stillServesAgent(ctx) {
 		return err
 	}
 	if p.source, err = p.cluster.sourcePodOn(ctx, p.Node, p.source); err != nil {
@@ -169,10 +169,10 @@ func (p *pod) stillServesAgent(ctx context.Context) bool {
 func (p *pod) addAgentDelivery(spec *corev1.PodSpec) {
 	container := &spec.Containers[0]
 	switch {
-	case p.servedPayload != nil:
-		container.Command, container.Env = p.servedPayload.Serve(agentDir, strconv.Itoa(controlPort)), nil
+	case p.servedAgentBinary != nil:
+		container.Command, container.Env = p.servedAgentBinary.Serve(agentDir, strconv.Itoa(controlPort)), nil
 	case p.source != nil:
-		container.Command = p.source.servedPayload.Fetch(agentDir, netip.AddrPortFrom(p.source.Addresses[0], controlPort))
+		container.Command = p.source.servedAgentBinary.Fetch(agentDir, netip.AddrPortFrom(p.source.Addresses[0], controlPort))
 	default:
 		return
 	}

@@ -22,9 +22,9 @@ import (
 // directClient is a client outside the cluster that has no routes to pod or Service IPs: this machine, or the agent that --outside names.
 // It sends only to node IPs, and to the load balancer IPs that the implementation has assigned.
 type directClient struct {
-	// sources are the client's IPs as the nodes see them, one per IP family. The list is empty if the client cannot reach the nodes.
-	sources []netip.Addr
-	ports   traffic.Ports
+	// sourceIPs are the client's IPs as the nodes see them, one per IP family. The list is empty if the client cannot reach the nodes.
+	sourceIPs []netip.Addr
+	ports     traffic.Ports
 	// loadBalancerIPs is the set of load balancer IPs that Services have had.
 	loadBalancerIPs sync.Map
 }
@@ -97,7 +97,7 @@ func (c *Cluster) FindExternalClient(ctx context.Context) ([]netip.Addr, error) 
 	if err != nil {
 		return nil, err
 	}
-	c.direct.sources, c.description.ExternalClientIPs = sources, sources
+	c.direct.sourceIPs, c.description.ExternalClientIPs = sources, sources
 	c.description.Lacks = slices.DeleteFunc(slices.Clone(c.description.Lacks), func(l spec.Capability) bool { return l == spec.ExternalClient })
 	return sources, nil
 }
@@ -142,7 +142,7 @@ func resultText(o candidate.Outcome) string {
 func (c *Cluster) directClientSourceIPs(ctx context.Context, prober *traffic.Prober) ([]netip.Addr, error) {
 	port, err := c.unusedNodePort(ctx)
 	if err == nil {
-		err = c.ensureHostNamespace(ctx)
+		err = c.ensureSharedPodNamespace(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -243,14 +243,14 @@ func (d *dataPlane) sendDirect(ctx context.Context, probes []candidate.Probe) ([
 			return nil, candidate.UnavailableHere("--outside", "no external client can send to %s", p.To.Addr())
 		}
 	}
-	return d.cluster.sendFromExternalClient(ctx, &d.direct, d.id, probes...)
+	return d.cluster.sendFromExternalClient(ctx, &d.localProber, d.leaseID, probes...)
 }
 
 func (c *Cluster) directClientMaySend(ctx context.Context, p *candidate.Probe) (bool, error) {
 	to := p.To.Addr()
 	if !p.From.Balanced {
 		ofNode := slices.ContainsFunc(c.nodes, func(n candidate.Node) bool { return slices.Contains(n.Addresses, to) })
-		return ofNode && p.From.Address == 0 && len(c.direct.sources) > 0, nil
+		return ofNode && p.From.Address == 0 && len(c.direct.sourceIPs) > 0, nil
 	}
 	if candidate.IsExternal(to) || c.options.Kubeconfig == "" && c.options.Outside == nil {
 		return false, nil

@@ -14,7 +14,7 @@ import (
 func TestThisMachineSendsOnlyToNodesAndAssignedAddresses(t *testing.T) {
 	node, assigned := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.80")
 	c := &Cluster{options: Options{Kubeconfig: "file"}, nodes: []candidate.Node{{Name: "a", Addresses: []netip.Addr{node}}}}
-	c.direct.sources = []netip.Addr{netip.MustParseAddr("192.0.2.9")}
+	c.direct.sourceIPs = []netip.Addr{netip.MustParseAddr("192.0.2.9")}
 	c.direct.loadBalancerIPs.Store(assigned, true)
 	external, balanced := candidate.Client{Gateway: "a"}, candidate.Client{Balanced: true}
 	for name, test := range map[string]struct {

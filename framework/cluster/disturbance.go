@@ -21,9 +21,11 @@ import (
 const recoveryDelay = 30 * time.Second
 
 // lastEvent holds the most recent disturbance of one kind: an API server outage, a node drain, or a deletion by someone else.
-type lastEvent struct{ atomic.Pointer[event] }
+type lastEvent struct {
+	atomic.Pointer[disturbanceEvent]
+}
 
-type event struct {
+type disturbanceEvent struct {
 	at   time.Time
 	text string
 }
@@ -37,7 +39,7 @@ func (l *lastEvent) since(t time.Time) string {
 }
 
 func (c *Cluster) recordDisturbance(kind *lastEvent, format string, args ...any) {
-	e := &event{time.Now(), fmt.Sprintf(format, args...)}
+	e := &disturbanceEvent{time.Now(), fmt.Sprintf(format, args...)}
 	kind.Store(e)
 	if c.options.Log != nil {
 		fmt.Fprintln(c.options.Log, e.text)

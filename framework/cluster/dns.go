@@ -43,7 +43,7 @@ func (d *dataPlane) resolverFor(ctx context.Context, pod candidate.PodName) (*ag
 	if pod.Name == "" {
 		return d.cluster.dnsClientAgent(ctx)
 	}
-	return d.client(ctx, candidate.Client{Pod: pod})
+	return d.agentFor(ctx, candidate.Client{Pod: pod})
 }
 
 // findDNS returns the Service of the cluster DNS, or nil if there is none or Services may not be listed. Distributions

@@ -33,7 +33,7 @@ func (c *Cluster) TryObjects(ctx context.Context) (refusals []Refusal) {
 		return err == nil
 	}
 	namespace := fmt.Sprintf("conformance-%s-trial", c.runID)
-	if !try("Namespace", func() error { return c.trialNamespace.ensure(ctx, c, c.plainNamespace(namespace)) }) {
+	if !try("Namespace", func() error { return c.trialNamespace.ensure(ctx, c, c.newNamespaceObject(namespace)) }) {
 		return refusals
 	}
 	meta, family := metav1.ObjectMeta{Name: "trial", Labels: c.options.Metadata.ObjectLabels}, discoveryv1.AddressTypeIPv4
@@ -71,7 +71,7 @@ func (c *Cluster) TryEqualSelectors(ctx context.Context, meanwhile func()) *Refu
 	second := svc.DeepCopy()
 	second.Name = "second"
 	if err := dryRun(ctx, services.Create, second)(); isObjectRejectedByPolicy(err) {
-		return &Refusal{Kind: "Service", Err: err, Fix: exemptionAdvice}
+		return &Refusal{Kind: "Service", Err: err, Fix: policyExemptionAdvice}
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func RefusedByPolicy(err error) bool {
 	return apierrors.IsForbidden(err) || strings.Contains(err.Error(), `admission webhook "`) || strings.Contains(err.Error(), "ValidatingAdmissionPolicy '")
 }
 
-const exemptionAdvice = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
+const policyExemptionAdvice = "exempt namespaces with the label " + candidate.RunLabel + " from that policy"
 
 // suggestFix tells the user how to get a rejected object admitted. Policy messages have no fixed format, so it matches keywords.
 func suggestFix(kind string, refusal error) string {
@@ -133,13 +133,13 @@ func suggestFix(kind string, refusal error) string {
 	case mentions("error looking up service account"):
 		return "check that the ServiceAccount controller is running"
 	case mentions("podsecurity", "hostnetwork", "security context constraint"):
-		return exemptionAdvice + " (on OpenShift, grant an SCC that allows hostNetwork)"
+		return policyExemptionAdvice + " (on OpenShift, grant an SCC that allows hostNetwork)"
 	case mentions("label"):
-		return "add the label with --object-label KEY=VALUE, or " + exemptionAdvice
+		return "add the label with --object-label KEY=VALUE, or " + policyExemptionAdvice
 	case kind == "Pod" && mentions("quota", "cpu", "memory", "limits"):
-		return "change the requests and limits with --pod-resources, or " + exemptionAdvice
+		return "change the requests and limits with --pod-resources, or " + policyExemptionAdvice
 	case kind == "Pod" && mentions("image", "registr"):
 		return "name an image that the policy allows with --base-image or --agent-image"
 	}
-	return exemptionAdvice + "; --namespace-label and --object-label add labels that it may look for"
+	return policyExemptionAdvice + "; --namespace-label and --object-label add labels that it may look for"
 }

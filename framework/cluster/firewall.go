@@ -66,7 +66,7 @@ func (c *Cluster) TryPaths(ctx context.Context) (blocked []string, err error) {
 }
 
 func (c *Cluster) newListenerPod(prefix, node string, hostNetwork bool, ports ...int) *pod {
-	p := &pod{cluster: c, readinessMode: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: prefix + shortNodeName(node)}, Node: node, HostNetwork: hostNetwork}}
+	p := &pod{cluster: c, readinessMode: readyAtStart, Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.sharedPodNamespace(), Name: prefix + shortNodeName(node)}, Node: node, HostNetwork: hostNetwork}}
 	for _, port := range slices.Compact(ports) {
 		p.Ports = append(p.Ports, candidate.PodPort{Protocol: corev1.ProtocolTCP, Number: port}, candidate.PodPort{Protocol: corev1.ProtocolUDP, Number: port})
 	}

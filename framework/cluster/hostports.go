@@ -21,15 +21,15 @@ import (
 // These are the numbers of host ports that a run tries for its agents' control servers and for its backends.
 const controlPortsToTry, backendPortsToTry = 96, 256
 
-// shardPorts returns this shard's part of a port range, at most limit ports. Shards are parts of a run that test the cluster concurrently.
-func (c *Cluster) shardPorts(all spec.PortRange, limit int) spec.PortRange {
+// portsOfThisShard returns this shard's part of a port range, at most limit ports. Shards are parts of a run that test the cluster concurrently.
+func (c *Cluster) portsOfThisShard(all spec.PortRange, limit int) spec.PortRange {
 	first, size := c.options.Shard.Share(all.Size())
 	return spec.PortRange{First: all.First + first, Last: all.First + first + max(1, min(size, limit)) - 1}
 }
 
 func (c *Cluster) nextHostPort() int {
 	control, _ := c.description.SplitHostPorts()
-	ports := cmp.Or(c.controlPorts, c.shardPorts(control, control.Size()))
+	ports := cmp.Or(c.controlPorts, c.portsOfThisShard(control, control.Size()))
 	return ports.First + int(c.hostPort.Add(1))%ports.Size()
 }
 
@@ -37,7 +37,7 @@ func (c *Cluster) nextHostPort() int {
 // ones that none of these nodes uses or blocks.
 func (c *Cluster) tryHostNetwork(ctx context.Context) error {
 	control, backends := c.description.SplitHostPorts()
-	control, backends = c.shardPorts(control, controlPortsToTry), c.shardPorts(backends, backendPortsToTry)
+	control, backends = c.portsOfThisShard(control, controlPortsToTry), c.portsOfThisShard(backends, backendPortsToTry)
 	nodes := c.nodes[:min(len(c.nodes), nodesForAllChecks)]
 	unusable := make([][]int, len(nodes))
 	var trials errgroup.Group
@@ -65,8 +65,8 @@ func (c *Cluster) startHostAgent(ctx context.Context, node string) (host *agent.
 	control, _ := c.description.SplitHostPorts()
 	for range 2 {
 		var p *pod
-		err = c.tryPod(ctx, fmt.Sprintf("nodes on TCP ports %s, or choose others with --host-ports", control), func(ctx context.Context) (_ *agent.Client, err error) {
-			if p, _, err = c.sharedPod(ctx, hostPod(node)); err == nil {
+		err = c.startAndCallAgent(ctx, fmt.Sprintf("nodes on TCP ports %s, or choose others with --host-ports", control), func(ctx context.Context) (_ *agent.Client, err error) {
+			if p, _, err = c.sharedPod(ctx, hostNetworkPod(node)); err == nil {
 				host = p.agent
 			}
 			return host, err
@@ -76,7 +76,7 @@ func (c *Cluster) startHostAgent(ctx context.Context, node string) (host *agent.
 		}
 		c.hostPort.Add(37) // skip well ahead, because neighboring ports are often reserved together
 		if p != nil {
-			c.discardShared(ctx, p)
+			c.discardSharedPod(ctx, p)
 		}
 	}
 	return host, err

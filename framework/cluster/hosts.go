@@ -16,9 +16,9 @@ import (
 // hosts holds the pods that all checks share: one in the host network of each node, the client pods, and the backend of the
 // canary Service. They start when they are first needed.
 type hosts struct {
-	mu        sync.Mutex
-	agents    map[string]*sharedPodStart // keyed by pod name
-	namespace sharedNamespace
+	mu         sync.Mutex
+	podsByName map[string]*sharedPodStart // keyed by pod name
+	namespace  sharedNamespace
 }
 
 // sharedPodStart is the result of starting a shared pod, which happens once.
@@ -28,13 +28,13 @@ type sharedPodStart struct {
 	err  error
 }
 
-func (c *Cluster) hostNamespace() string { return c.hosts.namespace.currentName(c, "hosts") }
+func (c *Cluster) sharedPodNamespace() string { return c.hosts.namespace.currentName(c, "hosts") }
 
 func (c *Cluster) hostNetworkAgent(ctx context.Context, node string) (*agent.Client, error) {
-	return c.sharedAgent(ctx, hostPod(node))
+	return c.sharedAgent(ctx, hostNetworkPod(node))
 }
 
-func hostPod(node string) candidate.Pod {
+func hostNetworkPod(node string) candidate.Pod {
 	return candidate.Pod{PodName: candidate.PodName{Name: "host-" + shortNodeName(node)}, Node: node, HostNetwork: true}
 }
 
@@ -54,19 +54,19 @@ func (c *Cluster) sharedAgent(ctx context.Context, want candidate.Pod) (*agent.C
 // sharedPod returns the shared pod named want.Name, and whether this call has started it.
 func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, isNew bool, _ error) {
 	c.hosts.mu.Lock()
-	if c.hosts.agents == nil {
-		c.hosts.agents = map[string]*sharedPodStart{}
+	if c.hosts.podsByName == nil {
+		c.hosts.podsByName = map[string]*sharedPodStart{}
 	}
-	s := c.hosts.agents[want.Name]
+	s := c.hosts.podsByName[want.Name]
 	if s == nil {
 		s = &sharedPodStart{}
-		c.hosts.agents[want.Name] = s
+		c.hosts.podsByName[want.Name] = s
 	}
 	c.hosts.mu.Unlock()
 	s.once.Do(func() {
-		isNew, want.Namespace = true, c.hostNamespace()
+		isNew, want.Namespace = true, c.sharedPodNamespace()
 		p := &pod{Pod: want, cluster: c, readinessMode: readyAtStart}
-		err := c.ensureHostNamespace(ctx)
+		err := c.ensureSharedPodNamespace(ctx)
 		if err == nil {
 			err = p.start(ctx)
 		}
@@ -74,7 +74,7 @@ func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, is
 		defer c.hosts.mu.Unlock()
 		if s.pod, s.err = p, err; err != nil {
 			_ = p.remove(ctx) // clean up the failed pod, so that the next caller can start it again
-			delete(c.hosts.agents, want.Name)
+			delete(c.hosts.podsByName, want.Name)
 		}
 	})
 	if s.err != nil {
@@ -83,25 +83,25 @@ func (c *Cluster) sharedPod(ctx context.Context, want candidate.Pod) (_ *pod, is
 	return s.pod, isNew, nil
 }
 
-// discardShared deletes a shared pod, unless another check has already replaced it.
-func (c *Cluster) discardShared(ctx context.Context, p *pod) {
+// discardSharedPod deletes a shared pod, unless another check has already replaced it.
+func (c *Cluster) discardSharedPod(ctx context.Context, p *pod) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
-	if s := c.hosts.agents[p.Name]; s != nil && s.pod == p {
+	if s := c.hosts.podsByName[p.Name]; s != nil && s.pod == p {
 		_ = p.remove(ctx) // frees the name for a replacement
-		delete(c.hosts.agents, p.Name)
+		delete(c.hosts.podsByName, p.Name)
 	}
 }
 
-// ensureHostNamespace creates the namespace of the shared pods. Its Pod Security label allows the host network.
-func (c *Cluster) ensureHostNamespace(ctx context.Context) error {
-	return c.hosts.namespace.ensure(ctx, c, c.trafficNamespace(c.hostNamespace()))
+// ensureSharedPodNamespace creates the namespace of the shared pods. Its Pod Security label allows the host network.
+func (c *Cluster) ensureSharedPodNamespace(ctx context.Context) error {
+	return c.hosts.namespace.ensure(ctx, c, c.newPodNamespaceObject(c.sharedPodNamespace()))
 }
 
 func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
-	for _, s := range c.hosts.agents {
+	for _, s := range c.hosts.podsByName {
 		if s.pod != nil {
 			agents = append(agents, s.pod.agent)
 		}
@@ -113,16 +113,16 @@ func (c *Cluster) sharedAgents() (agents []*agent.Client) {
 func (c *Cluster) forgetEvictedAgents(ctx context.Context) (evicted []candidate.PodName) {
 	c.hosts.mu.Lock()
 	defer c.hosts.mu.Unlock()
-	list, err := c.client.CoreV1().Pods(c.hostNamespace()).List(ctx, metav1.ListOptions{})
+	list, err := c.client.CoreV1().Pods(c.sharedPodNamespace()).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil
 	}
-	for key, s := range c.hosts.agents {
+	for key, s := range c.hosts.podsByName {
 		if s.pod != nil && !slices.ContainsFunc(list.Items, func(o corev1.Pod) bool {
 			return o.Name == s.pod.Name && o.DeletionTimestamp == nil && o.Status.Phase != corev1.PodFailed
 		}) {
 			_ = s.pod.remove(ctx) // frees the name for a replacement
-			delete(c.hosts.agents, key)
+			delete(c.hosts.podsByName, key)
 			evicted = append(evicted, s.pod.PodName)
 		}
 	}

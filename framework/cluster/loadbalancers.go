@@ -22,14 +22,14 @@ const loadBalancerDeletionTimeout = 5 * time.Minute
 // acquireSharedAccess waits until a check may run alongside others and create the given number of load balancers. release is idempotent.
 func (c *Cluster) acquireSharedAccess(ctx context.Context, loadBalancers int) (release func(), err error) {
 	if loadBalancers <= 0 {
-		return c.turn.share(ctx)
+		return c.turn.lockShared(ctx)
 	}
 	n := int64(min(loadBalancers, candidate.MaxLoadBalancers))
 	if err := c.loadBalancers.Acquire(ctx, n); err != nil {
 		return nil, fmt.Errorf("wait for the load balancers of other checks: %w", err)
 	}
 	c.awaitLoadBalancerDeletion(ctx)
-	releaseTurn, err := c.turn.share(ctx)
+	releaseTurn, err := c.turn.lockShared(ctx)
 	if err != nil {
 		c.loadBalancers.Release(n)
 		return nil, err

@@ -111,7 +111,7 @@ func (p *namespacePool) remove(ctx context.Context, c *Cluster) error {
 // two requests for every kind of resource (deleteAllContent in pkg/controller/namespace/deletion, v1.37.1), which costs the cluster more than most
 // API checks do.
 func (c *Cluster) lendNamespace(ctx context.Context, lease *controlPlane) error {
-	name, err := c.apiNamespaces.take(ctx, c, "api", c.plainNamespace)
+	name, err := c.apiNamespaces.take(ctx, c, "api", c.newNamespaceObject)
 	if err != nil {
 		return err
 	}

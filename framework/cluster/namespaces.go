@@ -19,15 +19,15 @@ import (
 
 var errCreateNamespace = errors.New("create namespace")
 
-func (c *Cluster) plainNamespace(name string) *corev1.Namespace {
+func (c *Cluster) newNamespaceObject(name string) *corev1.Namespace {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{candidate.RunLabel: c.runID}}}
 	c.options.Metadata.AddTo(ns)
 	return ns
 }
 
-// trafficNamespace returns a namespace for test pods. It is privileged by default, because some test pods use the host network.
-func (c *Cluster) trafficNamespace(name string) *corev1.Namespace {
-	ns := c.plainNamespace(name)
+// newPodNamespaceObject returns a namespace for test pods. It is privileged by default, because some test pods use the host network.
+func (c *Cluster) newPodNamespaceObject(name string) *corev1.Namespace {
+	ns := c.newNamespaceObject(name)
 	ns.Labels[candidate.PodSecurityLabel] = cmp.Or(ns.Labels[candidate.PodSecurityLabel], "privileged")
 	return ns
 }

@@ -18,7 +18,7 @@ import (
 func nodeAddresses(n *corev1.Node) (all []netip.Addr) {
 	for _, kind := range []corev1.NodeAddressType{corev1.NodeInternalIP, corev1.NodeExternalIP} {
 		for _, a := range n.Status.Addresses {
-			if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == kind && (kind == corev1.NodeInternalIP || !hasFamily(all, ip)) {
+			if ip, err := netip.ParseAddr(a.Address); err == nil && a.Type == kind && (kind == corev1.NodeInternalIP || !hasAddressInFamilyOf(all, ip)) {
 				all = append(all, ip)
 			}
 		}
@@ -26,14 +26,14 @@ func nodeAddresses(n *corev1.Node) (all []netip.Addr) {
 	return all
 }
 
-func hasFamily(addresses []netip.Addr, like netip.Addr) bool {
+func hasAddressInFamilyOf(addresses []netip.Addr, like netip.Addr) bool {
 	return slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == like.Is4() })
 }
 
 // missingIPFamily returns an IP family of the Services in which a node has no address, or "".
 func (c *Cluster) missingIPFamily(node candidate.Node) string {
 	for _, cidr := range c.cidrs {
-		if !hasFamily(node.Addresses, cidr.Addr()) {
+		if !hasAddressInFamilyOf(node.Addresses, cidr.Addr()) {
 			return familyName(cidr)
 		}
 	}

@@ -83,8 +83,8 @@ func TestAnAddressThatAPodHasIsNotUnassigned(t *testing.T) {
 
 func TestAnyNodeNameFitsIntoThatOfAPod(t *testing.T) {
 	long := strings.Repeat(strings.Repeat("n", 53)+".", 4) + strings.Repeat("n", 36)
-	a, b := hostPod(long+"a").Name, hostPod(long+"b").Name
-	if problems := validation.IsDNS1123Subdomain(a); len(problems) > 0 || a == b || hostPod("ip-10-0-0-1.internal").Name != "host-ip-10-0-0-1.internal" {
+	a, b := hostNetworkPod(long+"a").Name, hostNetworkPod(long+"b").Name
+	if problems := validation.IsDNS1123Subdomain(a); len(problems) > 0 || a == b || hostNetworkPod("ip-10-0-0-1.internal").Name != "host-ip-10-0-0-1.internal" {
 		t.Errorf("%s and %s: %v", a, b, problems)
 	}
 }

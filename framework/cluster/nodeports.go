@@ -25,7 +25,7 @@ func (c *Cluster) discoverNodePorts(ctx context.Context, client apiclient.Interf
 	reported, sample, err := c.probeNodePorts(ctx, client, corev1.NamespaceDefault)
 	if apierrors.IsForbidden(err) { // policies often protect the default namespace
 		var temporary sharedNamespace
-		if err = temporary.ensure(ctx, c, c.plainNamespace("conformance-"+c.runID+"-ports")); err == nil {
+		if err = temporary.ensure(ctx, c, c.newNamespaceObject("conformance-"+c.runID+"-ports")); err == nil {
 			reported, sample, err = c.probeNodePorts(ctx, client, temporary.name)
 		}
 		_ = temporary.remove(ctx, c) // if this fails, the namespace is reported as a leftover when the run ends

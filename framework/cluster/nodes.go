@@ -65,7 +65,7 @@ func (c *Cluster) selectNodes(list *corev1.NodeList) ([]candidate.Node, error) {
 	nodes := slices.DeleteFunc(usableNodes(list), isLeftOut)
 	c.excludeNodesByAddress(nodes)
 	nodes = slices.DeleteFunc(nodes, isLeftOut)
-	if c.deliversAgent() && len(nodes) > maxSourcePods {
+	if c.uploadsAgentBinary() && len(nodes) > maxSourcePods {
 		for _, n := range interleaveZones(nodes)[maxSourcePods:] {
 			s.excludeNode(n.Name, fmt.Sprintf("without --agent-image, a run uses at most %d nodes", maxSourcePods))
 		}

@@ -27,12 +27,12 @@ const serverProbeInterval = time.Second
 // serverWatch pauses a run while the API server is down, and ends the run if the server does not come back.
 type serverWatch struct {
 	probeGroup singleflight.Group
-	lost       chan struct{}
-	// outages is the set of times at which outages were noticed.
-	outages sync.Map
-	err     atomic.Pointer[error]
-	// stopped is canceled when the run ends.
-	stopped context.Context
+	serverLost chan struct{}
+	// outageTimes is the set of times at which outages were noticed.
+	outageTimes sync.Map
+	err         atomic.Pointer[error]
+	// runCtx is canceled when the run ends.
+	runCtx context.Context
 }
 
 // WatchCredentials returns a function that blocks until the API server rejects the credentials or has been down for
@@ -40,14 +40,14 @@ type serverWatch struct {
 // the server is down, and outages, node drains and deleted namespaces are detected. Call it before any check runs.
 func (c *Cluster) WatchCredentials() func(context.Context) error {
 	stopped, stop := context.WithCancel(context.Background())
-	c.server = &serverWatch{lost: make(chan struct{}), stopped: stopped}
+	c.server = &serverWatch{serverLost: make(chan struct{}), runCtx: stopped}
 	return func(ctx context.Context) error {
 		defer stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return nil
-			case <-c.server.lost:
+			case <-c.server.serverLost:
 				return *c.server.err.Load()
 			case <-time.After(serverProbeInterval):
 				c.server.probeGroup.DoChan("", c.probeServer)
@@ -59,7 +59,7 @@ func (c *Cluster) WatchCredentials() func(context.Context) error {
 // Outages returns how often the API server has gone down since WatchCredentials.
 func (c *Cluster) Outages() (n int) {
 	if c.server != nil {
-		for range c.server.outages.Range {
+		for range c.server.outageTimes.Range {
 			n++
 		}
 	}
@@ -68,7 +68,7 @@ func (c *Cluster) Outages() (n int) {
 
 // describeOutageAfter describes an outage that began within candidate.OutageDelay after t, or returns "" if there was none.
 func (w *serverWatch) describeOutageAfter(t time.Time) string {
-	for began := range w.outages.Range {
+	for began := range w.outageTimes.Range {
 		if delay := began.(time.Time).Sub(t); delay > -serverProbeInterval && delay < candidate.OutageDelay {
 			return "the API server went down"
 		}
@@ -108,8 +108,8 @@ func (c *Cluster) throughOutages(ctx context.Context, request func() error) erro
 func (c *Cluster) probeServer() (any, error) {
 	w := c.server
 	if w.err.Load() == nil {
-		if err := c.waitOutOutage(w.stopped); err != nil && w.stopped.Err() == nil && w.err.CompareAndSwap(nil, &err) {
-			close(w.lost)
+		if err := c.waitOutOutage(w.runCtx); err != nil && w.runCtx.Err() == nil && w.err.CompareAndSwap(nil, &err) {
+			close(w.serverLost)
 		}
 	}
 	return nil, nil
@@ -143,7 +143,7 @@ func (c *Cluster) waitOutOutage(ctx context.Context) error {
 		case time.Since(began) > OutageLimit:
 			return fmt.Errorf("it has been down for %s: %w; when it is back, repeat the command with --resume", OutageLimit, err)
 		case !down:
-			c.server.outages.Store(began, true)
+			c.server.outageTimes.Store(began, true)
 			down, path = true, "/readyz" // poll /readyz from now on: a starting server answers /version before it can authorize or allocate
 			c.recordDisturbance(&c.outages, "the API server does not answer; pausing for up to %s", OutageLimit)
 		}

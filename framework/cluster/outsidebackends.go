@@ -9,8 +9,8 @@ func (d *dataPlane) startOutside(ctx context.Context, p *pod) error {
 	if err := d.cluster.gatewayError(p.Node); err != nil {
 		return err
 	}
-	p.agent, p.lease = d.cluster.options.Outside.agent(), d.id
-	at, err := p.agent.Serve(ctx, p.lease, p.Node, p.PodName, p.Ports)
+	p.agent, p.outsideLeaseID = d.cluster.options.Outside.agent(), d.leaseID
+	at, err := p.agent.Serve(ctx, p.outsideLeaseID, p.Node, p.PodName, p.Ports)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (c *Cluster) Plan(traffic bool) string {
 	default:
 		line("traffic", "pods on %d nodes, some in the host network; kube-proxy: %s", len(c.nodes), cmp.Or(c.description.ProxyMode, c.kubeProxyNotDetectedText()))
 		line("stray packets", "DNS queries, and packets to unserved cluster IPs or to addresses reserved for tests, can leave through the nodes' default route")
-		if c.deliversAgent() {
+		if c.uploadsAgentBinary() {
 			line("test pods", "%s, with the agent delivered through the API server", c.image())
 		}
 		if c.freePods != nil {

@@ -117,7 +117,7 @@ func (p *pod) syncFromStoredPod(stored *corev1.Pod) error {
 	}
 	maps.DeleteFunc(kept, func(_ string, same bool) bool { return same })
 	if len(kept) > 0 {
-		return fmt.Errorf("admission changed %s of pod %s; %s", strings.Join(slices.Sorted(maps.Keys(kept)), " and "), p.PodName, exemptionAdvice)
+		return fmt.Errorf("admission changed %s of pod %s; %s", strings.Join(slices.Sorted(maps.Keys(kept)), " and "), p.PodName, policyExemptionAdvice)
 	}
 	p.WithoutServiceLinks = !ptr.Deref(spec.EnableServiceLinks, !p.WithoutServiceLinks)
 	p.Injected = slices.SortedFunc(maps.Values(variables), func(a, b corev1.EnvVar) int { return strings.Compare(a.Name, b.Name) })

@@ -45,13 +45,13 @@ type pod struct {
 	tunnel        *tunnel
 	readinessMode readinessMode
 	// A pooled pod is reused by later checks, unless it failed to start, or was terminated or killed. readinessChanged means that it may be unready.
-	lent                    bool
-	ended, readinessChanged atomic.Bool
-	// lease is set only for a backend outside the cluster, which has no Pod object. It is the ID under which the agent tracks the backend's check.
-	lease string
-	// servedPayload is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
-	servedPayload *delivery.Payload
-	source        *pod
+	pooled                        bool
+	notReusable, readinessChanged atomic.Bool
+	// outsideLeaseID is set only for a backend outside the cluster, which has no Pod object. It is the ID under which the agent tracks the backend's check.
+	outsideLeaseID string
+	// servedAgentBinary is the agent binary that this pod offers for download, if any. source is the pod from which this pod downloads it, if any.
+	servedAgentBinary *delivery.Payload
+	source            *pod
 	// terminating is set once the pod has been deleted with longGracePeriodSeconds.
 	terminating atomic.Bool
 }
@@ -113,7 +113,7 @@ func (p *pod) create(ctx context.Context) error {
 		return err
 	}
 	if p.readinessMode == readyByGate { // set the readiness gate now; the startup probe keeps the pod unready until its agent responds
-		if err := p.setGate(ctx, true); err != nil {
+		if err := p.setReadinessGate(ctx, true); err != nil {
 			return err
 		}
 	}
@@ -205,7 +205,7 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 		addRequiredProbes(&container, port)
 	}
 	declared := want.Ports
-	if want.lent {
+	if want.pooled {
 		declared = candidate.ReusablePorts()
 	}
 	for _, p := range declared {
@@ -216,7 +216,7 @@ func (c *Cluster) podObject(want *pod, port int, config string) *corev1.Pod {
 	}
 	links := !want.WithoutServiceLinks
 	labels := c.objectLabels()
-	if want.lent {
+	if want.pooled {
 		labels[pooledPodLabel] = "true"
 	}
 	maps.Copy(labels, want.Labels)
@@ -272,7 +272,7 @@ func (d *dataPlane) Terminate(ctx context.Context, name candidate.PodName) error
 	if err != nil {
 		return err
 	}
-	p.ended.Store(true)
+	p.notReusable.Store(true)
 	p.terminating.Store(true)
 	grace := int64(longGracePeriodSeconds)
 	err = candidate.Delete(ctx, d.cluster.client.CoreV1().Pods(name.Namespace), name.Name, metav1.DeleteOptions{GracePeriodSeconds: &grace})
@@ -288,13 +288,13 @@ func (d *dataPlane) Kill(ctx context.Context, name candidate.PodName) error {
 	if err != nil {
 		return err
 	}
-	p.ended.Store(true)
+	p.notReusable.Store(true)
 	return p.kill(ctx)
 }
 
 func (p *pod) kill(ctx context.Context) error {
-	if p.lease != "" {
-		return p.agent.KillHosted(ctx, p.lease, p.PodName)
+	if p.outsideLeaseID != "" {
+		return p.agent.KillHosted(ctx, p.outsideLeaseID, p.PodName)
 	}
 	return p.agent.Kill(ctx)
 }
@@ -312,7 +312,7 @@ func (d *dataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 
 // remove deletes the Pod object, even after an interrupt. The kubelet then stops its container.
 func (p *pod) remove(ctx context.Context) error {
-	if p.lease != "" { // a backend outside the cluster has no Pod object, and is stopped when its check ends
+	if p.outsideLeaseID != "" { // a backend outside the cluster has no Pod object, and is stopped when its check ends
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), candidate.InsistTimeout)

@@ -64,7 +64,7 @@ func startError(o *corev1.Pod) error {
 			w != nil && w.Reason == "CreateContainerConfigError" && strings.Contains(w.Message, "runAsNonRoot"):
 			return fmt.Errorf("its container does not start: %s: %s", w.Reason, w.Message)
 		case t != nil && t.ExitCode == delivery.ExitNoAgent:
-			return fmt.Errorf("%w: %s", errNoAgent, strings.Join(slices.Compact(strings.Split(strings.TrimSpace(t.Message), "\n")), "; "))
+			return fmt.Errorf("%w: %s", errAgentNotDelivered, strings.Join(slices.Compact(strings.Split(strings.TrimSpace(t.Message), "\n")), "; "))
 		case t != nil && t.ExitCode != 0:
 			return fmt.Errorf("it failed: exit code %d: %s", t.ExitCode, strings.TrimSpace(t.Message))
 		}

@@ -29,8 +29,8 @@ import (
 // With pods/proxy, the API server connects directly to the pod, which many firewalls forbid. Port forwarding goes through the kubelet instead, but
 // costs more. So port forwarding is used only for the nodes and networks where it works and pods/proxy does not.
 
-// route identifies a group of test pods that the API server reaches in the same way: those in one node's host network, or in its pod network.
-type route struct {
+// agentRoute identifies a group of test pods that the API server reaches in the same way: those in one node's host network, or in its pod network.
+type agentRoute struct {
 	node        string
 	hostNetwork bool
 }
@@ -43,14 +43,14 @@ func (c *Cluster) newAgentClient(p *pod, port int) *agent.Client {
 	t := &tunnel{cluster: c, pod: p.PodName, port: strconv.Itoa(port)}
 	p.tunnel = t
 	proxied, forwarded := c.proxiedAgentClient(p.PodName, port), newHTTPAgentClient(&http.Client{Transport: &http.Transport{DialContext: t.dial}}, "http://localhost", c.token)
-	if c.options.Fenced && p.servedPayload == nil { // keep connections open only on kind (Fenced), where no gateway drops idle connections
+	if c.options.Fenced && p.servedAgentBinary == nil { // keep connections open only on kind (Fenced), where no gateway drops idle connections
 		at := c.client.CoreV1().RESTClient().Post().Namespace(p.Namespace).Resource("pods").Name(p.Name + ":" + t.port).SubResource("proxy").URL()
 		return newUpgradingAgentClient(c.config, at.String(), c.token, proxied)
 	}
-	key, probe := route{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
+	key, probe := agentRoute{p.Node, p.HostNetwork}, func(ctx context.Context, a *agent.Client) error {
 		ctx, cancel := context.WithTimeout(ctx, firstRequestTimeout)
 		defer cancel()
-		if p.servedPayload == nil {
+		if p.servedAgentBinary == nil {
 			return a.End(ctx, "none")
 		}
 		_, err := a.Do(ctx, http.MethodPost, delivery.UploadPath, nil, nil)
@@ -91,9 +91,9 @@ type tunnel struct {
 	pod     candidate.PodName
 	port    string
 
-	mu       sync.Mutex
-	session  httpstream.Connection
-	requests int
+	mu            sync.Mutex
+	session       httpstream.Connection
+	lastRequestID int
 }
 
 func (t *tunnel) open(ctx context.Context) error {
@@ -161,13 +161,13 @@ func (t *tunnel) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	if err := t.open(ctx); err != nil {
 		return nil, err
 	}
-	t.requests++
+	t.lastRequestID++
 	session, streams := t.session, []httpstream.Stream{}
 	for _, kind := range []string{corev1.StreamTypeError, corev1.StreamTypeData} {
 		headers := http.Header{}
 		headers.Set(corev1.StreamType, kind)
 		headers.Set(corev1.PortHeader, t.port)
-		headers.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(t.requests))
+		headers.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(t.lastRequestID))
 		stream, err := session.CreateStream(headers)
 		if err != nil {
 			t.session = nil

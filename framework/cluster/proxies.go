@@ -58,37 +58,37 @@ type stoppedProxies struct {
 
 var _ candidate.NodeOwner = (*dataPlane)(nil)
 
-func errNodesNotOwned() error {
+func errCannotModifyNodes() error {
 	return candidate.UnavailableHere("--tier lab, or a new kind cluster with kube-proxy", "checks cannot modify these nodes or reconfigure their proxies")
 }
 
 // StopProxy implements candidate.NodeOwner. It works on a node reserved for this check and, if Options.Proxies is set, on any other node.
 func (d *dataPlane) StopProxy(ctx context.Context, node string) error {
-	if d.lent.has(node) {
+	if d.reservedNodes.isInUse(node) {
 		return d.cluster.options.Spares.Stop(ctx, node)
 	}
 	if d.cluster.options.Proxies == nil {
-		return errNodesNotOwned()
+		return errCannotModifyNodes()
 	}
-	d.stopped.mu.Lock()
-	defer d.stopped.mu.Unlock()
-	d.stopped.nodes = append(d.stopped.nodes, node)
+	d.stoppedProxies.mu.Lock()
+	defer d.stoppedProxies.mu.Unlock()
+	d.stoppedProxies.nodes = append(d.stoppedProxies.nodes, node)
 	return d.cluster.options.Proxies.Stop(ctx, node)
 }
 
 // StartProxy implements candidate.NodeOwner. Unless the node is reserved for this check, it ignores p, and the proxy keeps its configuration.
 func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.ProxyConfiguration) error {
-	if d.lent.has(node) {
+	if d.reservedNodes.isInUse(node) {
 		return d.cluster.options.Spares.Start(ctx, node, p)
 	}
 	if d.cluster.options.Proxies == nil {
-		return errNodesNotOwned()
+		return errCannotModifyNodes()
 	}
-	d.stopped.mu.Lock()
-	defer d.stopped.mu.Unlock()
+	d.stoppedProxies.mu.Lock()
+	defer d.stoppedProxies.mu.Unlock()
 	err := d.cluster.startProxy(ctx, node)
 	if err == nil {
-		d.stopped.nodes = slices.DeleteFunc(d.stopped.nodes, func(n string) bool { return n == node })
+		d.stoppedProxies.nodes = slices.DeleteFunc(d.stoppedProxies.nodes, func(n string) bool { return n == node })
 	}
 	return err
 }
@@ -97,12 +97,12 @@ func (d *dataPlane) StartProxy(ctx context.Context, node string, p candidate.Pro
 const restartTimeout = 3 * time.Minute
 
 func (d *dataPlane) restartStoppedProxies() {
-	d.stopped.mu.Lock()
-	defer d.stopped.mu.Unlock()
+	d.stoppedProxies.mu.Lock()
+	defer d.stoppedProxies.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), restartTimeout)
 	defer cancel()
-	for _, node := range d.stopped.nodes {
+	for _, node := range d.stoppedProxies.nodes {
 		_ = d.cluster.startProxy(ctx, node) // best effort: proxies are stopped only on disposable clusters
 	}
-	d.stopped.nodes = nil
+	d.stoppedProxies.nodes = nil
 }

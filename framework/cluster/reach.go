@@ -43,7 +43,7 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	trials.SetLimit(maxSourcePods)
 	for i, node := range c.nodes {
 		trials.Go(func() error {
-			errs[i] = c.tryNode(ctx, node.Name)
+			errs[i] = c.tryTestPodOn(ctx, node.Name)
 			return errs[i]
 		})
 	}
@@ -58,24 +58,24 @@ func (c *Cluster) TryAgent(ctx context.Context, hostNetwork bool) error {
 	if err := c.findDataPlane(ctx); err != nil || c.withoutDataPlane() == nil {
 		return err
 	}
-	if !c.deliversAgent() {
+	if !c.uploadsAgentBinary() {
 		return cmp.Or(errs...)
 	}
 	c.noTestPods = candidate.UnavailableHere("--agent-image", "%v", cmp.Or(errs...))
 	return c.noTestPods
 }
 
-// tryNode starts a test pod on a node, and deletes it again.
-func (c *Cluster) tryNode(ctx context.Context, node string) error {
-	if c.deliversAgent() { // compile the agent first, so that compiling does not count against the pod's start timeout
-		if _, err := c.payloadFor(ctx, node); err != nil {
+// tryTestPodOn starts a test pod on a node, and deletes it again.
+func (c *Cluster) tryTestPodOn(ctx context.Context, node string) error {
+	if c.uploadsAgentBinary() { // compile the agent first, so that compiling does not count against the pod's start timeout
+		if _, err := c.agentBinaryFor(ctx, node); err != nil {
 			return err
 		}
 	}
-	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.hostNamespace(), Name: "trial-" + shortNodeName(node)}, Node: node}, cluster: c, readinessMode: readyAtStart}
+	p := &pod{Pod: candidate.Pod{PodName: candidate.PodName{Namespace: c.sharedPodNamespace(), Name: "trial-" + shortNodeName(node)}, Node: node}, cluster: c, readinessMode: readyAtStart}
 	defer func() { _ = p.remove(ctx) }() // if this fails, deleting the namespace removes the pod
-	return c.tryPod(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
-		err := c.ensureHostNamespace(ctx)
+	return c.startAndCallAgent(ctx, fmt.Sprintf("pods on TCP port %d", controlPort), func(ctx context.Context) (*agent.Client, error) {
+		err := c.ensureSharedPodNamespace(ctx)
 		if err == nil {
 			err = p.start(ctx)
 		}
@@ -83,8 +83,8 @@ func (c *Cluster) tryNode(ctx context.Context, node string) error {
 	})
 }
 
-// tryPod starts an agent, calls it, and explains a failure. ports describes, for the error message, what the API server must reach.
-func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.Context) (*agent.Client, error)) error {
+// startAndCallAgent starts an agent, calls it, and explains a failure. ports describes, for the error message, what the API server must reach.
+func (c *Cluster) startAndCallAgent(ctx context.Context, ports string, start func(context.Context) (*agent.Client, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
 	defer cancel()
 	client, err := start(ctx)
@@ -99,7 +99,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 	switch {
 	case errors.Is(err, errUnreachable):
 		return fmt.Errorf("%w; %s", err, c.podAccessAdvice(ctx, ports))
-	case errors.Is(err, errNoAgent):
+	case errors.Is(err, errAgentNotDelivered):
 		return fmt.Errorf("%w; allow connections between namespaces with the label %s, or use --agent-image", err, candidate.RunLabel)
 	case candidate.IsUnavailable(err):
 		return err
@@ -107,7 +107,7 @@ func (c *Cluster) tryPod(ctx context.Context, ports string, start func(context.C
 		return fmt.Errorf("the cluster does not admit a namespace for test pods: %w; %s", err, suggestFix("Namespace", err))
 	case isAPIRejection(err):
 		return fmt.Errorf("the cluster does not admit a test pod: %w; %s", err, suggestFix("Pod", err))
-	case c.deliversAgent():
+	case c.uploadsAgentBinary():
 		return fmt.Errorf("a test pod does not start: %w; name a BusyBox image that the nodes can pull with --base-image, or use --agent-image (a registry that needs a login takes --image-pull-secret)", err)
 	}
 	return fmt.Errorf("a test pod does not start: %w; check that the nodes can pull --agent-image %s and run it (a registry that needs a login takes --image-pull-secret)", err, c.options.AgentImage)
@@ -149,7 +149,7 @@ func (c *Cluster) findDataPlane(ctx context.Context) error {
 	c.description = *c.apiOnly
 	c.description.Capabilities = slices.Clone(c.apiOnly.Capabilities)
 	err := c.discoverDataPlane(ctx)
-	if c.deliversAgent() && isAPIRejection(err) { // no agent image was given, so missing permissions only disable the traffic checks
+	if c.uploadsAgentBinary() && isAPIRejection(err) { // no agent image was given, so missing permissions only disable the traffic checks
 		c.description, c.noTestPods = *c.apiOnly, candidate.UnavailableHere("the permissions in fixtures/rbac.yaml", "%v", err)
 		return nil
 	}

@@ -69,7 +69,7 @@ func isReady(o *corev1.Pod) bool {
 	return slices.ContainsFunc(o.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
 }
 
-func (p *pod) setGate(ctx context.Context, ready bool) error {
+func (p *pod) setReadinessGate(ctx context.Context, ready bool) error {
 	status := corev1.ConditionFalse
 	if ready {
 		status = corev1.ConditionTrue
@@ -86,7 +86,7 @@ func (p *pod) setReady(ctx context.Context, ready bool) error {
 	p.readinessChanged.Store(true)
 	change := p.agent.Ready
 	if p.readinessMode == readyByGate {
-		change = p.setGate
+		change = p.setReadinessGate
 	}
 	if err := change(ctx, ready); err != nil {
 		return err

@@ -20,7 +20,7 @@ import (
 // a Service with externalTrafficPolicy Local, which preserves the source IP. If the backend sees an in-cluster IP instead, that policy is
 // broken. The function then returns the local IP of the client's socket, so that the checks of the policy can run and fail.
 func (c *Cluster) sourceIPsViaService(ctx context.Context, prober *traffic.Prober, port int) (sources []netip.Addr, err error) {
-	node, services := c.nodes[0], c.client.CoreV1().Services(c.hostNamespace())
+	node, services := c.nodes[0], c.client.CoreV1().Services(c.sharedPodNamespace())
 	p := c.newListenerPod("reach-", node.Name, false, canaryTargetPort)
 	p.Labels = map[string]string{"app": "reach"}
 	defer p.discard(ctx)

@@ -41,28 +41,28 @@ type SpareNodes interface {
 // spares is the pool of nodes that a check can reserve for itself. A check takes all the nodes that it needs at its start, so checks cannot deadlock.
 type spares struct {
 	SpareNodes
-	cluster    *Cluster
-	objects    map[string]*corev1.Node // the Node objects at the start of the run
-	lendLock   chan struct{}           // a lock that lets one check at a time take nodes from freeNodes
-	freeNodes  chan string
-	dirtyNodes sync.Map // the set of nodes that could not be reset
+	cluster       *Cluster
+	originalNodes map[string]*corev1.Node // the Node objects at the start of the run
+	lendLock      chan struct{}           // a lock that lets one check at a time take nodes from freeNodes
+	freeNodes     chan string
+	dirtyNodes    sync.Map // the set of nodes that could not be reset
 }
 
 // newSpares returns the pool of nodes that checks can reserve, or nil if the cluster has no such nodes.
 func newSpares(c *Cluster, list *corev1.NodeList, nodes SpareNodes) *spares {
-	s := &spares{SpareNodes: nodes, cluster: c, objects: map[string]*corev1.Node{}, lendLock: make(chan struct{}, 1)}
+	s := &spares{SpareNodes: nodes, cluster: c, originalNodes: map[string]*corev1.Node{}, lendLock: make(chan struct{}, 1)}
 	known := nodes.Secondary()
 	for i := range list.Items {
 		n := &list.Items[i]
 		if _, spare := known[n.Name]; spare { // the map lists every spare node, even one without secondary addresses
-			s.objects[n.Name] = n
+			s.originalNodes[n.Name] = n
 		}
 	}
-	if len(s.objects) == 0 {
+	if len(s.originalNodes) == 0 {
 		return nil
 	}
-	s.freeNodes = make(chan string, len(s.objects))
-	for _, name := range slices.Sorted(maps.Keys(s.objects)) {
+	s.freeNodes = make(chan string, len(s.originalNodes))
+	for _, name := range slices.Sorted(maps.Keys(s.originalNodes)) {
 		s.freeNodes <- name
 	}
 	return s
@@ -73,11 +73,11 @@ func (c *Cluster) SpareNodeCount() int {
 	if c.spares == nil {
 		return 0
 	}
-	return len(c.spares.objects)
+	return len(c.spares.originalNodes)
 }
 
-// lend waits until n nodes are free, or all nodes if there are fewer, and takes them.
-func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
+// reserve waits until n nodes are free, or all nodes if there are fewer, and takes them.
+func (s *spares) reserve(ctx context.Context, n int) (*nodeReservation, error) {
 	if s == nil || n == 0 {
 		return nil, nil
 	}
@@ -87,8 +87,8 @@ func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	l := &leasedSpareNodes{spares: s, usedNodes: map[string]bool{}}
-	for range min(n, len(s.objects)) {
+	l := &nodeReservation{spares: s, usedNodes: map[string]bool{}}
+	for range min(n, len(s.originalNodes)) {
 		select {
 		case name := <-s.freeNodes:
 			l.names = append(l.names, name)
@@ -100,8 +100,8 @@ func (s *spares) lend(ctx context.Context, n int) (*leasedSpareNodes, error) {
 	return l, nil
 }
 
-// leasedSpareNodes are the nodes that one check has reserved for itself. A nil pointer means none.
-type leasedSpareNodes struct {
+// nodeReservation are the nodes that one check has reserved for itself. A nil pointer means none.
+type nodeReservation struct {
 	spares *spares
 	names  []string
 
@@ -109,7 +109,7 @@ type leasedSpareNodes struct {
 	usedNodes map[string]bool
 }
 
-func (l *leasedSpareNodes) release() {
+func (l *nodeReservation) release() {
 	if l == nil {
 		return
 	}
@@ -118,9 +118,9 @@ func (l *leasedSpareNodes) release() {
 	}
 }
 
-func (l *leasedSpareNodes) next() (name string, err error) {
+func (l *nodeReservation) takeUnusedNode() (name string, err error) {
 	if l == nil {
-		return "", errNodesNotOwned()
+		return "", errCannotModifyNodes()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,10 +130,10 @@ func (l *leasedSpareNodes) next() (name string, err error) {
 			return name, nil
 		}
 	}
-	return "", candidate.UnavailableHere("--tier lab", "the cluster has only %d dedicated test nodes", len(l.spares.objects))
+	return "", candidate.UnavailableHere("--tier lab", "the cluster has only %d dedicated test nodes", len(l.spares.originalNodes))
 }
 
-func (l *leasedSpareNodes) has(name string) bool {
+func (l *nodeReservation) isInUse(name string) bool {
 	if l == nil {
 		return false
 	}
@@ -142,13 +142,13 @@ func (l *leasedSpareNodes) has(name string) bool {
 	return l.usedNodes[name]
 }
 
-func (l *leasedSpareNodes) reset(ctx context.Context) {
+func (l *nodeReservation) reset(ctx context.Context) {
 	if l == nil {
 		return
 	}
 	var done sync.WaitGroup
 	for name := range l.usedNodes {
-		original := l.spares.objects[name]
+		original := l.spares.originalNodes[name]
 		done.Go(func() {
 			_ = l.spares.cluster.restoreNode(ctx, original, original.Labels[corev1.LabelTopologyZone]) // an error is harmless, because AddNode restores the node again
 			if l.spares.Reset(ctx, name) != nil {
@@ -161,7 +161,7 @@ func (l *leasedSpareNodes) reset(ctx context.Context) {
 
 // AddNode implements candidate.NodeOwner. It creates no node: it prepares the next unused one of the nodes reserved for this check.
 func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy candidate.ProxyConfiguration) (candidate.Node, error) {
-	name, err := d.lent.next()
+	name, err := d.reservedNodes.takeUnusedNode()
 	if err != nil {
 		return candidate.Node{}, err
 	}
@@ -172,7 +172,7 @@ func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy cand
 		}
 		spares.dirtyNodes.Delete(name)
 	}
-	if err := d.cluster.restoreNode(ctx, spares.objects[name], want.Zone); err != nil {
+	if err := d.cluster.restoreNode(ctx, spares.originalNodes[name], want.Zone); err != nil {
 		return candidate.Node{}, err
 	}
 	if !proxy.Absent {
@@ -184,7 +184,7 @@ func (d *dataPlane) AddNode(ctx context.Context, want candidate.Node, proxy cand
 			return candidate.Node{}, fmt.Errorf("kube-proxy on %s: %w", name, err)
 		}
 	}
-	return candidate.Node{Name: name, Zone: want.Zone, Addresses: nodeAddresses(spares.objects[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
+	return candidate.Node{Name: name, Zone: want.Zone, Addresses: nodeAddresses(spares.originalNodes[name]), SecondaryAddresses: spares.Secondary()[name]}, nil
 }
 
 // restoreNode gives a Node object the labels and taints that it had when the run began, but puts it in the given zone.
@@ -214,16 +214,16 @@ func (c *Cluster) restoreNode(ctx context.Context, original *corev1.Node, zone s
 
 // ProxyState implements candidate.NodeOwner.
 func (d *dataPlane) ProxyState(ctx context.Context, node string) (candidate.ProxyState, error) {
-	if !d.lent.has(node) {
-		return candidate.ProxyState{}, errNodesNotOwned()
+	if !d.reservedNodes.isInUse(node) {
+		return candidate.ProxyState{}, errCannotModifyNodes()
 	}
 	return d.cluster.options.Spares.State(ctx, node)
 }
 
 // Interfere implements candidate.NodeOwner.
 func (d *dataPlane) Interfere(ctx context.Context, node string, what candidate.Interference) error {
-	if !d.lent.has(node) {
-		return errNodesNotOwned()
+	if !d.reservedNodes.isInUse(node) {
+		return errCannotModifyNodes()
 	}
 	return d.cluster.options.Spares.Interfere(ctx, node, what)
 }

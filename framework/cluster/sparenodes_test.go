@@ -89,11 +89,11 @@ func TestASpareNodeIsOfOneCheck(t *testing.T) {
 	if len(c.nodes) != 1 || c.nodes[0].Name != "shared" {
 		t.Fatalf("checks share %v", c.nodes)
 	}
-	lent, err := c.spares.lend(t.Context(), 2) // more nodes than the cluster has
+	lent, err := c.spares.reserve(t.Context(), 2) // more nodes than the cluster has
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &dataPlane{controlPlane: controlPlane{cluster: c}, lent: lent}
+	d := &dataPlane{controlPlane: controlPlane{cluster: c}, reservedNodes: lent}
 	if err := d.StopProxy(t.Context(), "spare"); !candidate.IsUnavailable(err) {
 		t.Errorf("a node that the check has not added: %v", err)
 	}
@@ -141,13 +141,13 @@ func TestANodeThatWasNotResetIsNoFurtherChecks(t *testing.T) {
 	nodes.resetErr = errors.New("the engine is gone")
 	use := func() error {
 		t.Helper()
-		lent, err := c.spares.lend(t.Context(), 1)
+		lent, err := c.spares.reserve(t.Context(), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer lent.release()
 		defer lent.reset(t.Context())
-		_, err = (&dataPlane{controlPlane: controlPlane{cluster: c}, lent: lent}).AddNode(t.Context(), candidate.Node{Zone: "zone-a"}, candidate.ProxyConfiguration{Absent: true})
+		_, err = (&dataPlane{controlPlane: controlPlane{cluster: c}, reservedNodes: lent}).AddNode(t.Context(), candidate.Node{Zone: "zone-a"}, candidate.ProxyConfiguration{Absent: true})
 		return err
 	}
 	if err := use(); err != nil {
@@ -170,7 +170,7 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 	var wait sync.WaitGroup
 	for i := range 40 {
 		wait.Go(func() {
-			lent, err := c.spares.lend(ctx, 1+i%2)
+			lent, err := c.spares.reserve(ctx, 1+i%2)
 			if err != nil {
 				t.Errorf("lease %d: %v", i, err)
 				return
@@ -183,9 +183,9 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 	}
 	wait.Wait()
 	ended, end := context.WithCancelCause(t.Context())
-	held, _ := c.spares.lend(ctx, 1)
+	held, _ := c.spares.reserve(ctx, 1)
 	end(errors.New("the run has ended"))
-	if _, err := c.spares.lend(ended, 2); err == nil || err.Error() != "the run has ended" {
+	if _, err := c.spares.reserve(ended, 2); err == nil || err.Error() != "the run has ended" {
 		t.Errorf("a lease that waits at the end of the run: %v", err)
 	}
 	held.release()
@@ -193,7 +193,7 @@ func TestLeasesDoNotWaitForEachOther(t *testing.T) {
 		t.Errorf("%d nodes are free", len(c.spares.freeNodes))
 	}
 	var none *spares
-	if lent, err := none.lend(ctx, 1); lent != nil || err != nil {
+	if lent, err := none.reserve(ctx, 1); lent != nil || err != nil {
 		t.Errorf("a cluster without spare nodes lends %v, %v", lent, err)
 	}
 }

@@ -16,8 +16,8 @@ type turn struct {
 	changed          chan struct{} // closed when the state changes; nil while nobody waits
 }
 
-// take waits until the first callback returns true, and then calls the second. Both are called with the mutex held.
-func (t *turn) take(ctx context.Context, allowed func() bool, taken func()) error {
+// waitThenAcquire waits until the first callback returns true, and then calls the second. Both are called with the mutex held.
+func (t *turn) waitThenAcquire(ctx context.Context, allowed func() bool, taken func()) error {
 	for {
 		t.mu.Lock()
 		if allowed() {
@@ -38,8 +38,8 @@ func (t *turn) take(ctx context.Context, allowed func() bool, taken func()) erro
 	}
 }
 
-// change updates the state, and wakes all waiters.
-func (t *turn) change(update func()) {
+// updateAndNotify updates the state, and wakes all waiters.
+func (t *turn) updateAndNotify(update func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	update()
@@ -49,15 +49,15 @@ func (t *turn) change(update func()) {
 	}
 }
 
-// share takes the lock in shared mode. release may be called more than once.
-func (t *turn) share(ctx context.Context) (release func(), err error) {
-	err = t.take(ctx, func() bool { return !t.exclusive && t.exclusiveWaiters == 0 }, func() { t.sharedHolders++ })
-	return sync.OnceFunc(func() { t.change(func() { t.sharedHolders-- }) }), err
+// lockShared takes the lock in shared mode. release may be called more than once.
+func (t *turn) lockShared(ctx context.Context) (release func(), err error) {
+	err = t.waitThenAcquire(ctx, func() bool { return !t.exclusive && t.exclusiveWaiters == 0 }, func() { t.sharedHolders++ })
+	return sync.OnceFunc(func() { t.updateAndNotify(func() { t.sharedHolders-- }) }), err
 }
 
 func (t *turn) lockExclusive(ctx context.Context) (release func(), err error) {
-	t.change(func() { t.exclusiveWaiters++ })
-	err = t.take(ctx, func() bool { return !t.exclusive && t.sharedHolders == 0 }, func() { t.exclusive = true })
-	t.change(func() { t.exclusiveWaiters-- })
-	return sync.OnceFunc(func() { t.change(func() { t.exclusive = false }) }), err
+	t.updateAndNotify(func() { t.exclusiveWaiters++ })
+	err = t.waitThenAcquire(ctx, func() bool { return !t.exclusive && t.sharedHolders == 0 }, func() { t.exclusive = true })
+	t.updateAndNotify(func() { t.exclusiveWaiters-- })
+	return sync.OnceFunc(func() { t.updateAndNotify(func() { t.exclusive = false }) }), err
 }

@@ -157,7 +157,7 @@ func TestServersHaveWhatTheClusterHasNot(t *testing.T) {
 func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var turns turn
-		first, err := turns.share(t.Context())
+		first, err := turns.lockShared(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -169,7 +169,7 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		}()
 		synctest.Wait()
 		go func() {
-			release, _ := turns.share(t.Context())
+			release, _ := turns.lockShared(t.Context())
 			order = append(order, "shared")
 			release()
 		}()
@@ -185,12 +185,12 @@ func TestWhoWaitsForTheClusterAloneComesBeforeLaterOnes(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		release, _ := turns.share(t.Context())
+		release, _ := turns.lockShared(t.Context())
 		if _, err := turns.lockExclusive(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v", err)
 		}
 		release()
-		again, err := turns.share(t.Context()) // the waiter that timed out no longer blocks others
+		again, err := turns.lockShared(t.Context()) // the waiter that timed out no longer blocks others
 		if err != nil {
 			t.Fatal(err)
 		}

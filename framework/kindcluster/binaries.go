@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/nodeprocess"
 )
 
-func (k *Kind) nodesRunning(component string) ([]nodes.Node, error) {
+func (k *Kind) nodesForComponent(component string) ([]nodes.Node, error) {
 	all, err := k.nodes()
 	if err != nil || component == nodebinaries.Proxy {
 		return all, err
@@ -29,7 +29,7 @@ func (k *Kind) installBinaries(ctx context.Context, binaries []nodebinaries.Bina
 	defer cancel()
 	var installing errgroup.Group
 	for _, b := range binaries {
-		all, err := k.nodesRunning(b.Name)
+		all, err := k.nodesForComponent(b.Name)
 		if err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ if test -n "$pid" && sum=$(sha256sum /proc/$pid/exe); then printf sha256:%.64s "
 // verifyBinaries returns an error unless each binary is running on every node that should run its component.
 func (k *Kind) verifyBinaries(ctx context.Context, binaries []nodebinaries.Binary) error {
 	for _, b := range binaries {
-		all, err := k.nodesRunning(b.Name)
+		all, err := k.nodesForComponent(b.Name)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func BinaryDigests(ctx context.Context, cluster string) (map[string][]string, er
 	var hashing errgroup.Group
 	var mu sync.Mutex
 	for _, component := range []string{nodebinaries.APIServer, nodebinaries.ControllerManager, nodebinaries.Proxy} {
-		all, err := k.nodesRunning(component)
+		all, err := k.nodesForComponent(component)
 		hashing.Go(func() error {
 			if err != nil {
 				return err

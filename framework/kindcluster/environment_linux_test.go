@@ -66,7 +66,7 @@ func TestInterferenceWithoutIPVSAdm(t *testing.T) {
 		grep        string // the script of the fake grep; exit status 0 simulates that IPVS has virtual servers
 		unavailable bool
 	}{{candidate.FlushRules, "exit 1", false}, {candidate.FlushRules, "exit 0", true}, {candidate.DropRealServers, "exit 1", true}} {
-		s := &Spares{nodes: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": c.grep})}}
+		s := &Spares{shellsByNode: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": c.grep})}}
 		if err := s.Interfere(t.Context(), "node", c.what); candidate.IsUnavailable(err) != c.unavailable || !c.unavailable && err != nil {
 			t.Errorf("%+v: got %v", c, err)
 		}
@@ -171,7 +171,7 @@ func TestTunnelCarriesDataAndPropagatesClose(t *testing.T) {
 
 func TestDisconnectFailsIfTheConnectionSurvives(t *testing.T) {
 	for grep, survives := range map[string]bool{"exit 0": true, "exit 1": false} {
-		s := &Spares{nodes: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
+		s := &Spares{shellsByNode: map[string]*shellPool{"node": newFakeShellPool(t, map[string]string{"grep": grep, "ss": "", "nft": "", "sleep": "true"})}}
 		if err := s.Interfere(t.Context(), "node", candidate.Disconnect); (err != nil) != survives {
 			t.Errorf("the connection survives: %t; got %v", survives, err)
 		}

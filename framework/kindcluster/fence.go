@@ -87,7 +87,7 @@ func fenceScript(ranges []netip.Prefix) string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "for limit in %s; do sysctl $limit 2>/dev/null || true; done | tr -d ' '\n", icmpLimitSysctls)
 	fmt.Fprintf(&s, "for limit in %s; do sysctl -w $limit=0 >/dev/null 2>&1 || true; done\n", icmpLimitSysctls)
-	s.WriteString(addWitnessAddressesScript())
+	s.WriteString(addReachabilityIPsScript())
 	s.WriteString("nft delete table inet conformance 2>/dev/null || true\nnft -f - <<END\ntable inet conformance {\n\tchain fence {\n")
 	unassigned := slices.Concat(ranges, testNetworks)
 	addRules := func(ranges []netip.Prefix, verdict string) {
@@ -108,9 +108,9 @@ func fenceScript(ranges []netip.Prefix) string {
 	return s.String()
 }
 
-// addWitnessAddressesScript returns a script that adds to a node's loopback interface the addresses with which external clients test that they can
+// addReachabilityIPsScript returns a script that adds to a node's loopback interface the addresses with which external clients test that they can
 // reach it (candidate.Witness). It prints those that it added, and ignores errors: the node may already have them, or have only one IP family.
-func addWitnessAddressesScript() string {
+func addReachabilityIPsScript() string {
 	const add = "if ip addr add %[1]s dev lo 2>/dev/null; then echo %[1]s; fi\n"
 	return fmt.Sprintf(add, candidate.Witness(false)) + fmt.Sprintf(add, candidate.Witness(true))
 }

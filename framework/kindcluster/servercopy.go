@@ -19,7 +19,7 @@ func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
 	if s.version, err = s.clusterServerVersion(ctx); err != nil {
 		return fmt.Errorf("read the version of the cluster's API server: %w", err)
 	}
-	if s.apiServerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.APIServer); err != nil {
+	if s.apiServerSnapshot, err = s.snapshotProcess(ctx, nodebinaries.APIServer); err != nil {
 		return err
 	}
 	if err := s.readFlags(s.apiServerSnapshot.Args); err != nil {
@@ -28,7 +28,7 @@ func (s *Servers) inspectClusterServer(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *Servers) takeSnapshot(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
+func (s *Servers) snapshotProcess(ctx context.Context, component string) (*nodeprocess.Snapshot, error) {
 	return nodeprocess.Take(ctx, s.runScript, component, snapshotDir+s.runPrefix+component)
 }
 
@@ -36,7 +36,7 @@ func (s *Servers) snapshotControllerManager(ctx context.Context) (_ *nodeprocess
 	s.controllerManagerMu.Lock()
 	defer s.controllerManagerMu.Unlock()
 	if s.controllerManagerSnapshot == nil {
-		s.controllerManagerSnapshot, err = s.takeSnapshot(ctx, nodebinaries.ControllerManager)
+		s.controllerManagerSnapshot, err = s.snapshotProcess(ctx, nodebinaries.ControllerManager)
 	}
 	return s.controllerManagerSnapshot, err
 }

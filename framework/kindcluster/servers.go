@@ -63,7 +63,7 @@ const (
 // OpenServers returns the Servers of a kind cluster, and removes the extra API servers that a killed run left behind. Kubeconfigs go to dir.
 func OpenServers(ctx context.Context, cluster, run, dir string) (*Servers, error) {
 	k := NewKind(cluster, "")
-	planes, err := k.nodesRunning(nodebinaries.APIServer)
+	planes, err := k.nodesForComponent(nodebinaries.APIServer)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +222,7 @@ func (s *Servers) logTail(ctx context.Context, name string) string {
 
 // extraServer is an additional API server that checks lease. It implements apiservers.Server.
 type extraServer struct {
-	owner           *Servers
+	servers         *Servers
 	ranges          apiservers.Ranges
 	port            int64
 	containerPrefix string
@@ -244,7 +244,7 @@ func (s *Servers) start(ctx context.Context, r apiservers.Ranges) (*extraServer,
 // startWithEtcdPrefix starts a server on the given etcd prefix, to share another server's data. If prefix is empty, it picks a new prefix.
 func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, prefix string, gates map[string]bool) (*extraServer, error) {
 	port := s.lastPort.Add(1)
-	v := &extraServer{owner: s, ranges: r, port: port, containerPrefix: fmt.Sprintf("%s%d", s.runPrefix, port), etcdPrefix: prefix, featureGates: gates}
+	v := &extraServer{servers: s, ranges: r, port: port, containerPrefix: fmt.Sprintf("%s%d", s.runPrefix, port), etcdPrefix: prefix, featureGates: gates}
 	if v.etcdPrefix == "" {
 		v.etcdPrefix = "/" + v.containerPrefix
 	}
@@ -261,8 +261,8 @@ func (s *Servers) startWithEtcdPrefix(ctx context.Context, r apiservers.Ranges, 
 
 // advertiseAddress returns the address for the endpoints of the "kubernetes" Service. It must be in the IP family of the primary Service CIDR.
 func (v *extraServer) advertiseAddress() string {
-	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.owner.address.Is4() {
-		return v.owner.address.String()
+	if primary := v.ranges.Primary.Addr(); primary.Is4() == v.servers.address.Is4() {
+		return v.servers.address.String()
 	} else if primary.Is6() {
 		return "2001:db8::1" // a placeholder from the documentation range (RFC 3849)
 	}
@@ -276,14 +276,14 @@ func (v *extraServer) launch(ctx context.Context) error {
 	v.container = fmt.Sprintf("%s-%d", v.containerPrefix, v.startCount)
 	container, ranges := v.container, v.ranges
 	v.mu.Unlock()
-	command := slices.Concat(withoutSlowFeatures(v.owner.inheritedFlags, v.owner.version), []string{
+	command := slices.Concat(withoutSlowFeatures(v.servers.inheritedFlags, v.servers.version), []string{
 		"--advertise-address=" + v.advertiseAddress(), fmt.Sprintf("--secure-port=%d", v.port), "--etcd-prefix=" + v.etcdPrefix,
 		"--service-cluster-ip-range=" + ranges.String(), "--service-node-port-range=" + ranges.NodePorts.String(),
-	}, apiservers.GateFlags(v.owner.version.Minor, v.featureGates, v.owner.inheritedFlags))
-	if err := v.owner.startContainer(ctx, container, v.owner.apiServerSnapshot, command); err != nil {
+	}, apiservers.GateFlags(v.servers.version.Minor, v.featureGates, v.servers.inheritedFlags))
+	if err := v.servers.startContainer(ctx, container, v.servers.apiServerSnapshot, command); err != nil {
 		return err
 	}
-	return v.owner.waitForContainer(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.owner.hasServiceCIDRAPI) })
+	return v.servers.waitForContainer(ctx, container, func(ctx context.Context) error { return v.client.Usable(ctx, v.servers.hasServiceCIDRAPI) })
 }
 
 var errFeatureGatesRejected = errors.New("the server rejected the feature gates")
@@ -325,7 +325,7 @@ func (v *extraServer) Alive() error {
 
 // Reset implements apiservers.Server.
 func (v *extraServer) Reset(ctx context.Context) error {
-	return v.client.Reset(ctx, v.owner.hasServiceCIDRAPI)
+	return v.client.Reset(ctx, v.servers.hasServiceCIDRAPI)
 }
 
 func (v *extraServer) killContainer(ctx context.Context) error {
@@ -335,7 +335,7 @@ func (v *extraServer) killContainer(ctx context.Context) error {
 	if container == "" {
 		return nil
 	}
-	_, err := v.owner.runScript(ctx, removeContainerScript(container))
+	_, err := v.servers.runScript(ctx, removeContainerScript(container))
 	return err
 }
 
@@ -368,22 +368,22 @@ func (v *extraServer) restart(ctx context.Context) error {
 func (v *extraServer) startServiceCIDRController(ctx context.Context) (string, error) {
 	name := v.containerPrefix + "-controller"
 	file := logDir + "/" + name + ".kubeconfig"
-	kubeconfig, err := kubeconfigWithServer(v.owner.adminKubeconfig, fmt.Sprintf("https://127.0.0.1:%d", v.port))
+	kubeconfig, err := kubeconfigWithServer(v.servers.adminKubeconfig, fmt.Sprintf("https://127.0.0.1:%d", v.port))
 	if err != nil {
 		return "", err
 	}
-	if _, err := v.owner.runScript(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
+	if _, err := v.servers.runScript(ctx, removeContainerScript(name)+"cat >"+file+" <<'END'\n"+string(kubeconfig)+"\nEND\n"); err != nil {
 		return "", err
 	}
-	manager, err := v.owner.snapshotControllerManager(ctx)
+	manager, err := v.servers.snapshotControllerManager(ctx)
 	if err != nil {
 		return "", err
 	}
-	err = v.owner.startContainer(ctx, name, manager, append(argsBeforeFlags(manager.Args),
+	err = v.servers.startContainer(ctx, name, manager, append(argsBeforeFlags(manager.Args),
 		"--kubeconfig="+file, "--controllers=service-cidr-controller", "--leader-elect=false", "--secure-port=0",
 	), nodeprocess.Mount{HostPath: logDir, ContainerPath: logDir})
 	if err == nil {
-		err = v.owner.waitForContainer(ctx, name, v.client.DefaultRangeHeld)
+		err = v.servers.waitForContainer(ctx, name, v.client.DefaultRangeHeld)
 	}
 	if err != nil {
 		return "", fmt.Errorf("start the ServiceCIDR controller: %w", err)
@@ -432,7 +432,7 @@ func (l *serverLease) Restart(ctx context.Context, serviceCIDRs ...netip.Prefix)
 		return errors.New("restarting a control plane requires an exclusive lease")
 	}
 	if len(serviceCIDRs) > 0 {
-		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, apiServerVersion{l.server.owner.version})
+		r, err := apiservers.ParseRanges(candidate.Request{ServiceCIDRs: serviceCIDRs, NodePorts: l.ranges.NodePorts.String()}, apiServerVersion{l.server.servers.version})
 		if err != nil {
 			return err
 		}
@@ -449,9 +449,9 @@ func (l *serverLease) AnotherServer(ctx context.Context, gates map[string]bool) 
 	if !l.exclusive {
 		return candidate.Access{}, errors.New("adding an API server requires an exclusive lease")
 	}
-	v, err := l.server.owner.startWithEtcdPrefix(ctx, l.ranges, l.server.etcdPrefix, gates)
+	v, err := l.server.servers.startWithEtcdPrefix(ctx, l.ranges, l.server.etcdPrefix, gates)
 	if errors.Is(err, errFeatureGatesRejected) {
-		return candidate.Access{}, apiservers.GatesRejected(l.server.owner.version.String(), gates)
+		return candidate.Access{}, apiservers.GatesRejected(l.server.servers.version.String(), gates)
 	}
 	if err != nil {
 		return candidate.Access{}, err
@@ -474,7 +474,7 @@ func (l *serverLease) Alive(ctx context.Context) error {
 			v.mu.Lock()
 			container := v.container
 			v.mu.Unlock()
-			return fmt.Errorf("the check's API server is not responding: %w; its log ends with: %s", err, v.owner.logTail(ctx, container))
+			return fmt.Errorf("the check's API server is not responding: %w; its log ends with: %s", err, v.servers.logTail(ctx, container))
 		}
 	}
 	return nil
@@ -484,7 +484,7 @@ func (l *serverLease) Alive(ctx context.Context) error {
 func (l *serverLease) Release() {
 	if l.controllerContainer != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), containerRemovalTimeout)
-		_, _ = l.server.owner.runScript(ctx, removeContainerScript(l.controllerContainer)) // Servers.Close removes any leftovers
+		_, _ = l.server.servers.runScript(ctx, removeContainerScript(l.controllerContainer)) // Servers.Close removes any leftovers
 		cancel()
 	}
 	l.mu.Lock()

@@ -37,7 +37,7 @@ func TestServersHaveTheFlagsOfTheClusterButForRangesAndPort(t *testing.T) {
 func TestTheAdvertisedAddressIsOfTheFamilyOfTheRange(t *testing.T) {
 	node := netip.MustParseAddr("172.18.0.2")
 	for cidr, want := range map[string]string{"10.96.0.0/24": "172.18.0.2", "fd00:10:96::/112": "2001:db8::1"} {
-		v := &extraServer{owner: &Servers{address: node}, ranges: apiservers.Ranges{Primary: netip.MustParsePrefix(cidr)}}
+		v := &extraServer{servers: &Servers{address: node}, ranges: apiservers.Ranges{Primary: netip.MustParsePrefix(cidr)}}
 		if got := v.advertiseAddress(); got != want {
 			t.Errorf("%s: %s, want %s", cidr, got, want)
 		}

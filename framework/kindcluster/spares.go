@@ -23,7 +23,7 @@ import (
 // Spares manages the spare worker nodes (candidate.SpareLabel), on which a check starts and controls kube-proxy. That proxy has the
 // binary, configuration and permissions of the cluster's kube-proxy, whose DaemonSet skips these nodes. Spares is safe for concurrent use.
 type Spares struct {
-	nodes             map[string]*shellPool
+	shellsByNode      map[string]*shellPool
 	secondaryIPs      map[string][]netip.Addr
 	config            []byte // the configuration file of the cluster's kube-proxy
 	mode              string
@@ -94,7 +94,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 	if err := addFallbackRoutes(ctx, all, spare, pods); err != nil {
 		return nil, err
 	}
-	s := &Spares{nodes: map[string]*shellPool{}}
+	s := &Spares{shellsByNode: map[string]*shellPool{}}
 	if err := s.loadProxyConfig(plane[0], onPlane); err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func OpenSpares(ctx context.Context, cluster string) (*Spares, error) {
 		return nil, fmt.Errorf("prepare the spare nodes: %w", err)
 	}
 	for i, n := range spare {
-		s.nodes[n.String()] = &shellPool{node: n}
+		s.shellsByNode[n.String()] = &shellPool{node: n}
 		s.hasIPVS, s.hasIPSet = strings.Contains(output[i], "ipvs\n"), strings.Contains(output[i], "ipset\n")
 	}
 	if s.secondaryIPs, err = k.addSecondaryAddresses(ctx, spare); err != nil {
@@ -265,9 +265,9 @@ table inet conformance-api {
 END
 `
 
-	aliveFunctionScript = `alive() { pid=$(cat ` + spareDir + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareDir + `/kube-proxy; }
+	defineProxyAliveScript = `alive() { pid=$(cat ` + spareDir + `/pid 2>/dev/null) && test "$(readlink /proc/$pid/exe)" = ` + spareDir + `/kube-proxy; }
 `
-	stopProxyScript = aliveFunctionScript + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
+	stopProxyScript = defineProxyAliveScript + `if alive; then kill -KILL $pid || ! alive; while alive; do sleep 0.02; done; fi
 rm -f ` + spareDir + `/pid
 `
 	// awaitProxyPodGoneScript waits until the DaemonSet's pod is gone, saves other programs' iptables rules, and prints whether IPVS and ipset exist.
@@ -328,7 +328,7 @@ func (s *Spares) Secondary() map[string][]netip.Addr { return s.secondaryIPs }
 func (s *Spares) IPVS() bool { return s.mode == candidate.IPVS && s.hasIPVS && s.hasIPSet }
 
 func (s *Spares) runScript(ctx context.Context, node, script string) (string, error) {
-	n := s.nodes[node]
+	n := s.shellsByNode[node]
 	if n == nil {
 		return "", errors.New("unknown spare node " + node)
 	}
@@ -372,7 +372,7 @@ func (s *Spares) Start(ctx context.Context, node string, p candidate.ProxyConfig
 // startProxyScript returns a script that starts kube-proxy in the background, and waits until the process has executed the kube-proxy binary or has
 // exited. Before the exec, the shell function `alive` would wrongly report that the proxy has exited.
 func startProxyScript(flags []string) string {
-	return aliveFunctionScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
+	return defineProxyAliveScript + fmt.Sprintf(`PATH=%[1]s/bin:$PATH setsid %[1]s/kube-proxy --config=%[1]s/config.yaml --v=2 %[2]s >%[1]s/proxy.log 2>&1 </dev/null &
 echo $! >%[1]s/pid
 while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
 `, spareDir, shellescape.QuoteCommand(flags))
@@ -382,7 +382,7 @@ while ! alive && test -e /proc/$!/exe; do sleep 0.02; done
 func (s *Spares) Synchronised(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, firstSyncTimeout, fmt.Errorf("its health endpoint did not return 200 within %s", firstSyncTimeout))
 	defer cancel()
-	_, err := s.runScript(ctx, node, aliveFunctionScript+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareDir))
+	_, err := s.runScript(ctx, node, defineProxyAliveScript+fmt.Sprintf("until curl -sf --noproxy '*' -o /dev/null http://127.0.0.1:%d/healthz; do alive || { echo 'it has exited; its log ends with:' >&2; tail -n 3 %s/proxy.log >&2; exit 1; }; sleep 0.25; done\n", candidate.ProxyHealthPort, spareDir))
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
@@ -397,7 +397,7 @@ func (s *Spares) Stop(ctx context.Context, node string) error {
 
 // State returns whether the proxy is running, and the end of its log.
 func (s *Spares) State(ctx context.Context, node string) (candidate.ProxyState, error) {
-	output, err := s.runScript(ctx, node, aliveFunctionScript+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareDir+"/proxy.log 2>/dev/null || true\n")
+	output, err := s.runScript(ctx, node, defineProxyAliveScript+"if alive; then echo yes; else echo no; fi\ntail -n 5 "+spareDir+"/proxy.log 2>/dev/null || true\n")
 	running, log, _ := strings.Cut(output, "\n")
 	return candidate.ProxyState{Running: running == "yes", Log: log}, err
 }

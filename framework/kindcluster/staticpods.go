@@ -52,7 +52,7 @@ if test $age -le $(($(date +%s) - $(stat -c %Z $manifest))); then printf yes; fi
 // applyAndAwaitStaticPods calls editManifests, and waits until the kubelet has restarted the components whose manifests
 // changed. Until then the cluster looks ready, but still runs the image's components.
 func (k *Kind) applyAndAwaitStaticPods(ctx context.Context, editManifests func() error) error {
-	planes, err := k.nodesRunning(nodebinaries.APIServer)
+	planes, err := k.nodesForComponent(nodebinaries.APIServer)
 	if err != nil {
 		return err
 	}

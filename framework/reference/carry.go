@@ -40,7 +40,7 @@ func (d *dataPlane) deliver(f *flow, p *candidate.Probe) candidate.Outcome {
 	}
 	c := payloadTransfer{
 		protocol: p.Protocol, payloadSize: p.Payload, kind: f.decision.Kind, ipv6: p.To.Addr().Is6(), fragmentsReversed: p.Reversed,
-		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.node, isFromOutsideToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
+		viaService: f.decision.Answer == proxy.Forward, crossesNodes: f.backend.host != f.proxyNode, isFromOutsideToBalancer: f.decision.Kind == proxy.LoadBalancer && p.From.Gateway != "",
 		backendHasSmallMTU: f.backend.Narrow, clientHasSmallMTU: p.From.Gateway != "" && p.From.Address == candidate.NarrowAddress,
 	}
 	if sender := d.pods[p.From.Pod]; sender != nil {

@@ -288,18 +288,18 @@ var packetFaults = []faultEdit{
 	}},
 	{rulebook.Fault("udp-flow-older-than-proxy-stale", "A UDP flow that started before a proxy restart stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), func(b *book) {
-		reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.node.Starts() })
+		reroutesUDPFlow.In(b).Replace(func(f *flow, _ bool) bool { return f == nil || f.proxyStartCount == f.proxyNode.Starts() })
 	}},
 	{rulebook.Fault("restart-cuts-further-slices", "On startup, the proxy breaks the connections to all but the first endpoint that it sees for a Service.",
 		spec.ProxyRestartKeepsTraffic), func(b *book) {
 		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
-			return f.decision.Answer != proxy.Forward || f.proxyStartCount == f.node.Starts() || f.node.IsFirst(f.decision, ipv6)
+			return f.decision.Answer != proxy.Forward || f.proxyStartCount == f.proxyNode.Starts() || f.proxyNode.IsFirst(f.decision, ipv6)
 		})
 	}},
 	{rulebook.Fault("only-terminating-pod-loses-connections", "Established connections break when the only Pod of a Service starts to terminate.",
 		spec.ProxyTerminatingConnectionsKept), func(b *book) {
 		keepsConnection.In(b).Replace(func(f *flow, ipv6 bool) bool {
-			endpoints := f.node.EndpointsOf(f.decision, ipv6)
+			endpoints := f.proxyNode.EndpointsOf(f.decision, ipv6)
 			return len(endpoints) != 1 || !endpoints[0].Terminating
 		})
 	}},

@@ -168,9 +168,9 @@ func (w *world) translatesAtConnect(from *sender) bool {
 
 // sourceAfterTunnel returns the source address that f's backend sees. A simulated VXLAN tunnel, if enabled, masquerades some traffic between nodes.
 func (w *world) sourceAfterTunnel(f *flow, from *sender) netip.AddrPort {
-	if !w.variants.Has(masqueradingTunnelVariant) || f.backend.host == f.node || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.podsByAddress[f.source.Addr()] != nil {
+	if !w.variants.Has(masqueradingTunnelVariant) || f.backend.host == f.proxyNode || f.backend.HostNetwork || f.backend.Outside || from.pod != nil && w.podsByAddress[f.source.Addr()] != nil {
 		return f.source
 	}
-	addresses := podAddresses(f.node.index, 0)
+	addresses := podAddresses(f.proxyNode.index, 0)
 	return netip.AddrPortFrom(addresses[f.source.Addr().BitLen()/128], f.source.Port())
 }

@@ -30,7 +30,7 @@ type flow struct {
 	connectionEpoch int // the backend's connectionEpoch when the flow began; the connection breaks when they differ
 	backendAddress  netip.AddrPort
 	decision        proxy.Decision // decision.Answer is proxy.Pass if the client addressed the backend directly
-	node            *host
+	proxyNode       *host
 	source          netip.AddrPort
 	broken          bool
 	proxyStartCount int  // how many times the node's proxy had started when the flow began
@@ -179,7 +179,7 @@ func (d *dataPlane) sendOneRequest(p *candidate.Probe, from *sender) candidate.O
 func (d *dataPlane) sourcePortConflicts(k flowKey) bool {
 	book := d.world.book
 	if was := d.flowsBySourcePort[k]; was != nil && !forgetsClosedConnections.In(book).Do() {
-		return !was.node.KeepsFlow(was.decision, k.to.Addr().Is6())
+		return !was.proxyNode.KeepsFlow(was.decision, k.to.Addr().Is6())
 	}
 	for other := range d.flowsBySourcePort {
 		if other.from == k.from && other.protocol == k.protocol && other.sourcePort == k.sourcePort && other.to != k.to && !sharedSourcePortAllowed.In(book).Do() {
@@ -205,7 +205,7 @@ func (d *dataPlane) sendOnFlow(f *flow, p *candidate.Probe) (candidate.Outcome, 
 		return d.deliver(f, p), true
 	}
 	pinned := f.decision.Answer == proxy.Forward && isUDPSocketPinned.In(d.world.book).Do(p)
-	if f.decision.Answer == proxy.Forward && !pinned && !f.node.KeepsFlow(f.decision, p.To.Addr().Is6()) && reroutesUDPFlow.In(d.world.book).Do(f, f.neverIdle) {
+	if f.decision.Answer == proxy.Forward && !pinned && !f.proxyNode.KeepsFlow(f.decision, p.To.Addr().Is6()) && reroutesUDPFlow.In(d.world.book).Do(f, f.neverIdle) {
 		return candidate.Outcome{}, false
 	}
 	if backend, exists := d.world.backendAt(f.backendAddress, p.Protocol); backend != f.backend {
@@ -251,7 +251,7 @@ func (d *dataPlane) openFlow(f *flow, p *candidate.Probe, from *sender, source n
 	if decision.Answer != proxy.Pass && d.needsDisabledFeature(from, decision.To.Addr(), source.Addr()) {
 		return candidate.Outcome{Result: candidate.Dropped}, false
 	}
-	*f = flow{node: node, decision: decision, source: source, backendAddress: p.To, proxyStartCount: node.Starts()}
+	*f = flow{proxyNode: node, decision: decision, source: source, backendAddress: p.To, proxyStartCount: node.Starts()}
 	switch decision.Answer {
 	case proxy.Refuse:
 		return candidate.Outcome{Result: candidate.Refused}, false

@@ -69,9 +69,9 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 	if err != nil {
 		return nil, nil, err
 	}
-	u := baselineUpdate{matcher: r.newMatcher(), file: file, narrowWideEntries: narrow, notes: file.Warnings}
+	u := baselineUpdate{expectationMatcher: r.newMatcher(), file: file, narrowWideEntries: narrow, notes: file.Warnings}
 	u.baselineRun = file.Run
-	u.run = u.runToRecord()
+	u.runToWrite = u.runToRecord()
 	u.findBugs()
 	u.attributeInconclusive(unknown)
 	u.rewriteEntries()
@@ -89,11 +89,11 @@ func (r *Report) updateBaseline(name string, data []byte, narrow bool) (text []b
 }
 
 type baselineUpdate struct {
-	*matcher
+	*expectationMatcher
 	narrowWideEntries bool
 	file              *baselineFile
-	// run is the selection and seed to write to the updated file. It may be nil.
-	run *Experiment
+	// runToWrite is the selection and seed to write to the updated file. It may be nil.
+	runToWrite *Experiment
 	// bugs[i] is the bug that entry i of the file describes, or zero if this run did not hit that bug. Newly found bugs follow the file's entries.
 	bugs    []bug.Bug
 	entries []baselineEntry
@@ -114,7 +114,7 @@ func (u *baselineUpdate) findBugs() {
 		}
 	}
 	kept := slices.DeleteFunc(slices.Clone(u.file.Deviations), func(x Expectation) bool { return x.hasLegacyFormat() })
-	u.bugs = append(u.bugs, u.entriesFor(u.uncoveredFailures(kept, u.file.Extends != ""))...)
+	u.bugs = append(u.bugs, u.bugsCovering(u.uncoveredFailures(kept, u.file.Extends != ""))...)
 }
 
 // attributeInconclusive adds each inconclusive requirement to the Blocks list of the bug that most likely made a precondition of its check fail.
@@ -168,14 +168,14 @@ func (u *baselineUpdate) rewriteEntries() {
 				u.addNote("known failures are not shrunk, so a run without --expectations may give simpler entries")
 			}
 			for k, b := range u.narrowerBugs(u.bugs[i], width.failures) {
-				u.add(entry.withBug(b, k == 0))
+				u.addOrMergeEntry(entry.withBug(b, k == 0))
 				u.addNote("narrowed: %s: %s", b.Requirement, b.Describe())
 			}
 			continue
 		case len(successors) > 0:
 			converted++
 			for k, b := range successors {
-				u.add(entry.withBug(b, k == 0))
+				u.addOrMergeEntry(entry.withBug(b, k == 0))
 			}
 			continue
 		case u.bugs[i].Typed() && u.bugs[i] != x.bug():
@@ -208,9 +208,9 @@ func (u *baselineUpdate) rewriteEntries() {
 		entry := newBaselineEntry(b)
 		if u.exceedsRecordedRun() {
 			entry.markIntermittent()
-			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.run)
+			u.addNote("the file's run (%s) does not include this one, so it cannot show a fix of the added entries; they are `intermittent`", u.runToWrite)
 		}
-		added := u.add(entry)
+		added := u.addOrMergeEntry(entry)
 		if added && u.file.existed {
 			u.addNote("added: %s: %s", b.Requirement, b.Describe())
 		}
@@ -233,8 +233,8 @@ func (u *baselineUpdate) replacementBugs(e baselineEntry, covered []failure, tes
 	return all
 }
 
-// add appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, add merges them and returns false.
-func (u *baselineUpdate) add(e baselineEntry) bool {
+// addOrMergeEntry appends e and returns true. If e can be merged with an entry for the same bug without losing user edits, add merges them and returns false.
+func (u *baselineUpdate) addOrMergeEntry(e baselineEntry) bool {
 	for i, other := range u.entries {
 		if other.bug() != e.bug() || other.Check != "" || other.excludes(&u.Candidate) != "" {
 			continue

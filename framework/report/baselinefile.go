@@ -67,12 +67,12 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 		}
 	}
 	text = yamlfile.EditList(f.originalText, "deviations", replaced, byPlace[newEntryIndex])
-	if f.verify(text, entries) == nil {
+	if f.verifyParsesTo(text, entries) == nil {
 		return text, false, nil
 	}
 	f.deviationsNode.Kind, f.deviationsNode.Tag, f.deviationsNode.Style, f.deviationsNode.Value, f.deviationsNode.Content = yaml.SequenceNode, "", 0, "", nodes
 	if text, err = yamlfile.Encode(&f.document); err == nil {
-		err = f.verify(text, entries)
+		err = f.verifyParsesTo(text, entries)
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("%w; if the file has YAML anchors, write their values out and try again", err)
@@ -80,8 +80,8 @@ func (f *baselineFile) encode(entries []baselineEntry) (text []byte, reformatted
 	return text, true, nil
 }
 
-// verify returns an error unless text parses to exactly these entries, in any order.
-func (f *baselineFile) verify(text []byte, entries []baselineEntry) error {
+// verifyParsesTo returns an error unless text parses to exactly these entries, in any order.
+func (f *baselineFile) verifyParsesTo(text []byte, entries []baselineEntry) error {
 	read, err := parseExpectations("the updated file", text)
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func (run *Run) BaselineWarning() string {
 	}
 	add(len(b.Untried) > 0, counted(len(b.Untried), "more check"))
 	add(own.sampleSizeRank() > b.sampleSizeRank(), "larger samples")
-	add(!b.includesClaim(own), "a wider claim")
+	add(!b.includesProfilesAndFeatures(own), "a wider claim")
 	add(own.ServiceCIDRs != b.ServiceCIDRs, "other Service CIDRs")
 	add(own.Seed != b.Seed, "another seed")
 	if len(more) == 0 {
@@ -90,7 +90,7 @@ func (r *Report) SinceBaseline() (regressed, untried []spec.ID) {
 	return r.splitRegressions(failures, func(f failure) bool { return r.Selection.Baseline.triedCasesOf(f, job) })
 }
 
-func (r *Report) baselineItems() (items []summaryItem) {
+func (r *Report) regressionSummaryItems() (items []summaryItem) {
 	regressed, untried := r.SinceBaseline()
 	if len(regressed) > 0 {
 		items = append(items, summaryItem{Text: verbatim("regression, in cases that the baseline's run tried too"), IDs: regressed})
@@ -129,26 +129,26 @@ func (u *baselineUpdate) runToRecord() *Experiment {
 
 // exceedsRecordedRun reports whether this run tested cases that u.run, the run to be recorded in the expectations file, does not test.
 func (u *baselineUpdate) exceedsRecordedRun() bool {
-	return u.run != nil && !u.run.includes(u.experiment())
+	return u.runToWrite != nil && !u.runToWrite.includes(u.experiment())
 }
 
 // recordRun returns the text of the file with its run field set to u.run.
 func (u *baselineUpdate) recordRun(text []byte) []byte {
-	if u.run == nil || u.file.Run != nil && *u.file.Run == *u.run {
+	if u.runToWrite == nil || u.file.Run != nil && *u.file.Run == *u.runToWrite {
 		return text
 	}
 	var document yaml.Node
-	_ = yaml.Unmarshal(asJSON(u.run), &document) // parse the JSON as YAML, which keeps the order of the fields
+	_ = yaml.Unmarshal(asJSON(u.runToWrite), &document) // parse the JSON as YAML, which keeps the order of the fields
 	applyPlainYAMLStyle(document.Content[0])
 	edited := yamlfile.SetMember(text, "run", document.Content[0], "deviations")
 	before, _ := parseExpectations("", text) // cannot fail: baselineFile.encode has already parsed this text
-	before.Run = u.run
+	before.Run = u.runToWrite
 	if after, err := parseExpectations("", edited); err != nil || after.Digest() != before.Digest() {
-		u.addNote("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.run))
+		u.addNote("the layout of the file allows no edit of its run; set it yourself: run: %s", asJSON(u.runToWrite))
 		return text
 	}
 	if u.file.existed {
-		u.addNote("recorded the run: %s", u.run)
+		u.addNote("recorded the run: %s", u.runToWrite)
 	}
 	return edited
 }

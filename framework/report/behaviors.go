@@ -46,7 +46,7 @@ var settingsByBehavior = map[string][]serviceSetting{
 // behaviorGroups returns the verdict of each spec.Behavior (a group of requirements, such as traffic policies). A failed MUST outside the group also fails it
 // if the failure occurs only with the behavior turned on, or if the API server wrongly rejected a create as a conflict.
 func (r *Report) behaviorGroups() []verdict.Group {
-	v := r.decide(r.catalogue())
+	v := r.computeVerdicts(r.catalogue())
 	failures := map[spec.ID][]check.Outcome{}
 	for i := range r.Checks {
 		for k, o := range r.outcomes(&r.Checks[i]) {

@@ -109,6 +109,6 @@ func (run Run) forResults(results []check.Result) Run {
 			entries[i] = alone
 		}
 	}
-	run.Expectations.Deviations = append(m.impliedEntries(&run), entries...)
+	run.Expectations.Deviations = append(m.widenedLegacyEntries(&run), entries...)
 	return run
 }

@@ -59,7 +59,7 @@ func TestYAMLTellsUntestedUnclaimedAndFailedFeaturesApart(t *testing.T) {
 		result(spec.ProxyNodePortReachable, "a", check.Conformant), result(spec.ProxyExternalIPReachable, "a", check.NonConformant),
 		result(spec.ProxyAffinityClientIP, "a", check.Unknown), result(spec.ProxyDualStackPolicies, "a", check.NotApplicable),
 	})
-	var got summaryReport
+	var got yamlReport
 	data, err := r.YAML()
 	if err != nil || yaml.Unmarshal(data, &got) != nil {
 		t.Fatalf("%v\n%s", err, data)

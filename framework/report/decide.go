@@ -12,8 +12,8 @@ import (
 
 // This file connects a report to package verdict, which computes all verdicts.
 
-// decide computes all verdicts from the check results and the known deviations stored with them, using the current rules.
-func (r *Report) decide(catalogue *spec.Catalogue) *verdict.Verdicts {
+// computeVerdicts computes all verdicts from the check results and the known deviations stored with them, using the current rules.
+func (r *Report) computeVerdicts(catalogue *spec.Catalogue) *verdict.Verdicts {
 	records := make([]verdict.Record, len(r.Checks))
 	for i := range r.Checks {
 		records[i] = r.Checks[i].toRecord(r.Checks[i].Deviations())
@@ -41,11 +41,11 @@ func (x *Expectation) deviation() verdict.Deviation {
 
 func (r *Report) claim(catalogue *spec.Catalogue) verdict.Claim {
 	claim := verdict.Claim{
-		Unserved: r.Candidate.Unserved, Missing: r.missingEvidence(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
+		Unserved: r.Candidate.Unserved, Missing: r.missingForFullPass(catalogue), CoversDistribution: r.Selection.covers(catalogue, spec.ProfileDistribution),
 		Unfinished: r.NotRun > 0 || r.Interrupted || len(r.Ended) > 0, UnexpectedPass: len(r.UnexpectedPasses) > 0,
 	}
 	if s := r.Selection; s != nil {
-		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.refusedClaims()) > 0
+		claim.Profiles, claim.Features, claim.Partial = s.Profiles, s.Features, s.Partial() || len(r.featuresRejectedByAdmission()) > 0
 	}
 	for profile, capability := range essentialCapabilityByProfile {
 		if !r.Candidate.Has(capability) {
@@ -124,7 +124,7 @@ func (c *CheckVerdict) storeDecisions(decisions []verdict.Decision, deviations [
 
 // conclude derives the verdicts, counts and exit code from the check results.
 func (r *Report) conclude(catalogue *spec.Catalogue) {
-	v := r.decide(catalogue)
+	v := r.computeVerdicts(catalogue)
 	r.Objections, r.StoredExitCode = v.Objections, &v.ExitCode
 	for i := range r.Checks {
 		r.Checks[i].storeDecisions(v.Outcomes[i], r.Checks[i].Deviations())
@@ -157,7 +157,7 @@ func (r *Report) storeVerdicts(v *verdict.Verdicts) {
 		r.Profiles = append(r.Profiles, p)
 	}
 	slices.SortFunc(r.Profiles, func(a, b ProfileVerdict) int { return spec.CompareProfiles(a.Profile, b.Profile) })
-	r.findRoots()
+	r.findRootCauses()
 }
 
 func requirementVerdict(q *verdict.Requirement) RequirementVerdict {

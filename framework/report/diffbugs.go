@@ -16,10 +16,10 @@ import (
 func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
 	d := bugDiff{changes, old.newMatcher(), now.newMatcher()}
 	if now.format().NoPasses { // this format lacks passed cases and detailed settings, so ignore the passed cases of both reports
-		d.old.evidence = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
+		d.old.passedCases = func() *bug.Evidence { return bug.NewEvidence(d.old.passedIDs, nil, nil) }
 	}
 	if !old.format().NoFacts && !now.format().NoFacts {
-		d.addNewBugs()
+		d.markRegressions()
 		d.addFixedBugs()
 	}
 	d.withdrawUntestedFixes()
@@ -30,7 +30,7 @@ func attributeChangesToBugs(changes []Change, old, now *Report) []Change {
 
 type bugDiff struct {
 	changes  []Change
-	old, now *matcher
+	old, now *expectationMatcher
 }
 
 func (d *bugDiff) changeOf(id spec.ID) *Change {
@@ -54,9 +54,9 @@ func hasFailureOf(failures []failure, id spec.ID) bool {
 	return slices.ContainsFunc(failures, func(f failure) bool { return f.Requirement == id })
 }
 
-// addNewBugs marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not cover it. Any other failure is an old
+// markRegressions marks a failure as a regression if a baseline (a list of accepted bugs) made from the old report would not cover it. Any other failure is an old
 // bug, even if it is now reported under a requirement that passed before.
-func (d *bugDiff) addNewBugs() {
+func (d *bugDiff) markRegressions() {
 	failures, newFailures := d.now.failures(), d.now.uncoveredFailures(d.old.acceptedDeviations(), false)
 	was, is := d.old.ByID(), d.now.ResultsByID()
 	for i := range d.changes {
@@ -80,7 +80,7 @@ func (d *bugDiff) addNewBugs() {
 // addFixedBugs records a bug as fixed if the new report does not show the bug, and all of the bug's failed cases ran again and passed.
 func (d *bugDiff) addFixedBugs() {
 	failures := d.old.failures()
-	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotCleared(f, d.old) == "" })
+	open := slices.DeleteFunc(slices.Clone(failures), func(f failure) bool { return d.now.whyNotProvenFixed(f, d.old) == "" })
 	open = append(open, d.now.failures()...)
 	fixed := slices.DeleteFunc(d.old.bugsOf(failures), func(b bug.Bug) bool {
 		return slices.ContainsFunc(open, func(f failure) bool { return f.showsBug(b) })
@@ -101,7 +101,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 	for i := range d.changes {
 		c := &d.changes[i]
 		unfixedCause := func(f failure) bool {
-			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotCleared(f, d.old) != ""
+			return slices.Contains(was[c.Requirement].BlockedBy, f.Requirement) && d.now.whyNotProvenFixed(f, d.old) != ""
 		}
 		if c.Kind == Fix && !hasFailureOf(failures, c.Requirement) && slices.ContainsFunc(failures, unfixedCause) { // not a fix: the requirement was only blocked before
 			c.Kind = New
@@ -112,7 +112,7 @@ func (d *bugDiff) withdrawUntestedFixes() {
 		if c == nil || c.Kind != Fix || c.Bug != "" || len(d.now.passedIDs) == 0 {
 			continue
 		}
-		if why := d.now.whyNotCleared(f, d.old); why != "" {
+		if why := d.now.whyNotProvenFixed(f, d.old); why != "" {
 			c.Kind, c.Why = Gone, "no fix is shown: "+why
 		} else if k := slices.IndexFunc(bugs, f.showsBug); k >= 0 && slices.ContainsFunc(remaining, func(g failure) bool { return g.showsBug(bugs[k]) }) {
 			c.Kind, c.Why = Relisted, ""

@@ -13,9 +13,9 @@ import (
 	"github.com/service-conformance/conformance/internal/util/yamlfile"
 )
 
-// currentFormat is the value of the format field in new expectations files. Files without the field predate the checks that compare API writes with a model of
+// currentExpectationsFormat is the value of the format field in new expectations files. Files without the field predate the checks that compare API writes with a model of
 // the API server.
-const currentFormat = 2
+const currentExpectationsFormat = 2
 
 // ReadExpectations reads and validates an expectations file.
 func ReadExpectations(file string) (Expectations, error) {
@@ -40,8 +40,8 @@ func parseExpectations(name string, data []byte) (e Expectations, err error) {
 	ignored(e.BuiltIn, "builtIn", "`extends: built-in`")
 	e = Expectations{Deviations: e.Deviations, Extends: e.Extends, Format: e.Format, Run: e.Run, Warnings: warnings} // a file is never built in, even if it is a copy of a built-in list
 	var problems []error
-	if e.Format != 0 && e.Format != currentFormat {
-		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, e.Format, currentFormat))
+	if e.Format != 0 && e.Format != currentExpectationsFormat {
+		problems = append(problems, fmt.Errorf("%s: format is %d; use %d, or upgrade this program if a later release wrote the file", name, e.Format, currentExpectationsFormat))
 	}
 	if e.Extends != "" && e.Extends != extendsBuiltIn {
 		problems = append(problems, fmt.Errorf("%s: extends is %q; use %q, or omit it", name, e.Extends, extendsBuiltIn))

@@ -12,17 +12,17 @@ import (
 	"github.com/service-conformance/conformance/internal/result/verdict"
 )
 
-// matcher matches the entries of an expectations file (a list of accepted bugs) against the results of a run, for notes, baseline updates and report diffs. It
+// expectationMatcher matches the entries of an expectations file (a list of accepted bugs) against the results of a run, for notes, baseline updates and report diffs. It
 // matches cases with verdict.Deviation.Covers, so it always agrees with the verdict.
-type matcher struct {
+type expectationMatcher struct {
 	*Report
 	// outcomes holds the failed and inconclusive outcomes.
 	outcomes []failure
 	// brokenRequirements[i] lists the requirements that the cases of outcomes[i] violate.
 	brokenRequirements [][]spec.ID
 	passedIDs          map[spec.ID]bool
-	// evidence returns the requirements and cases that passed in the run. Reports below revision 6 record only the requirements.
-	evidence func() *bug.Evidence
+	// passedCases returns the requirements and cases that passed in the run. Reports below revision 6 record only the requirements.
+	passedCases func() *bug.Evidence
 	// baselineRun is the run from which the user's expectations file was generated, or nil.
 	baselineRun *Experiment
 	// passedOnCIDRs maps a requirement to the Service CIDRs where it fully passed, and unfinishedChecks to the checks that left it undecided.
@@ -33,8 +33,8 @@ type matcher struct {
 	missingChecks func() []check.Declaration
 }
 
-func (r *Report) newMatcher() *matcher {
-	m := &matcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), passedIDs: r.passedRequirements()}
+func (r *Report) newMatcher() *expectationMatcher {
+	m := &expectationMatcher{Report: r, outcomes: r.outcomesIn(verdict.Violated, verdict.Inconclusive), passedIDs: r.passedRequirements()}
 	for _, f := range m.outcomes {
 		ids := []spec.ID{f.Requirement}
 		for _, c := range f.cases {
@@ -42,7 +42,7 @@ func (r *Report) newMatcher() *matcher {
 		}
 		m.brokenRequirements = append(m.brokenRequirements, union(ids))
 	}
-	m.evidence = sync.OnceValue(func() *bug.Evidence {
+	m.passedCases = sync.OnceValue(func() *bug.Evidence {
 		var passes []bug.Pass
 		var failed []bug.Facts
 		for i := range r.Checks {
@@ -91,13 +91,13 @@ func (r *Report) checksWithoutResult() []check.Declaration {
 }
 
 // mayCover returns false if expectations entry x certainly covers no case of m.outcomes[i]. This cheap test speeds up long expectations files.
-func (m *matcher) mayCover(x *Expectation, i int) bool {
+func (m *expectationMatcher) mayCover(x *Expectation, i int) bool {
 	f := &m.outcomes[i]
 	anyName := x.isTextBased() || f.SetUp || f.State != verdict.Violated || x.Observed.Has(bug.PreviousService) || x.NamesFeatureOf(f.Requirement)
 	return (anyName || slices.ContainsFunc(m.brokenRequirements[i], x.bug().Names)) && x.mayApplyTo(f.check.found(), &m.Candidate)
 }
 
-func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
+func (m *expectationMatcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 	d := x.deviation()
 	for i, f := range m.outcomes {
 		if m.mayCover(x, i) && slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return d.Covers(f.Outcome, c) }) {
@@ -109,7 +109,7 @@ func (m *matcher) outcomesCoveredBy(x *Expectation) (all []failure) {
 
 // uncoveredFailures returns the failures, reduced to the cases that no given expectations entry covers. If builtIn is set, the cases that a
 // built-in known deviation covers are removed too.
-func (m *matcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []failure) {
+func (m *expectationMatcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []failure) {
 	for k, f := range m.outcomes {
 		if f.State != verdict.Violated {
 			continue
@@ -128,16 +128,16 @@ func (m *matcher) uncoveredFailures(entries []Expectation, builtIn bool) (all []
 	return all
 }
 
-// entriesFor groups the failures into bugs, one for each entry that an expectations file needs in order to cover them.
-func (m *matcher) entriesFor(failures []failure) []bug.Bug {
+// bugsCovering groups the failures into bugs, one for each entry that an expectations file needs in order to cover them.
+func (m *expectationMatcher) bugsCovering(failures []failure) []bug.Bug {
 	if len(failures) == 0 {
 		return nil
 	}
-	return bug.Entries(toBugFailures(failures), m.evidence())
+	return bug.Entries(toBugFailures(failures), m.passedCases())
 }
 
 // acceptedDeviations returns the known deviations that the run used, plus those that a baseline update would add.
-func (m *matcher) acceptedDeviations() (entries []Expectation) {
+func (m *expectationMatcher) acceptedDeviations() (entries []Expectation) {
 	for i := range m.Checks {
 		for _, x := range m.Checks[i].Deviations() {
 			if !slices.Contains(entries, *x) {
@@ -145,14 +145,14 @@ func (m *matcher) acceptedDeviations() (entries []Expectation) {
 			}
 		}
 	}
-	for _, b := range m.entriesFor(m.uncoveredFailures(entries, true)) {
+	for _, b := range m.bugsCovering(m.uncoveredFailures(entries, true)) {
 		entries = append(entries, Expectation{Requirement: b.Requirement, Pattern: b.Pattern, Own: true})
 	}
 	return entries
 }
 
 // ranChecksOf reports whether at least one of the checks that expectations entry x refers to passed or failed.
-func (m *matcher) ranChecksOf(x *Expectation) bool {
+func (m *expectationMatcher) ranChecksOf(x *Expectation) bool {
 	named := spec.Glob(cmp.Or(x.Check, "*"))
 	return x.excludes(&m.Candidate) == "" && slices.ContainsFunc(m.Checks, func(c CheckVerdict) bool {
 		return (x.Check != "" || slices.ContainsFunc(c.Requirements, x.bug().Names)) && c.passedOrFailed() && c.Verdict != check.Unknown && spec.MatchesCheck(named, c.Check)
@@ -172,7 +172,7 @@ func (b entryBreadth) isFarTooWide() bool {
 	return b.passedCount >= 10 && b.passedCount > 2*b.failedCount
 }
 
-func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
+func (m *expectationMatcher) breadthOf(x *Expectation) (b entryBreadth) {
 	if !x.Own || x.hasLegacyFormat() || x.Intermittent || x.Check != "" {
 		return b
 	}
@@ -188,14 +188,14 @@ func (m *matcher) breadthOf(x *Expectation) (b entryBreadth) {
 	}
 	b.failedCount = len(kinds)
 	if b.failedCount > 0 {
-		b.passedCount = m.evidence().Passing(p)
+		b.passedCount = m.passedCases().Passing(p)
 	}
 	return b
 }
 
 // narrowerBugs splits the bug of an overly wide expectations entry into bugs that cover the same failures, but no case that passed.
-func (m *matcher) narrowerBugs(wide bug.Bug, failures []failure) []bug.Bug {
-	all := m.entriesFor(failures)
+func (m *expectationMatcher) narrowerBugs(wide bug.Bug, failures []failure) []bug.Bug {
+	all := m.bugsCovering(failures)
 	for i := range all {
 		b := &all[i]
 		b.When.Add(wide.When)

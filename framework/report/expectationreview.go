@@ -17,7 +17,7 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 		r.ExpectationsFormat = list.Format
 		return
 	}
-	r.noteOtherBugs(run)
+	r.noteSymptomMismatches(run)
 	r.noteFailuresOfSkippedRequirements()
 	m := r.newMatcher()
 	for i, verdicts := range covered {
@@ -54,15 +54,15 @@ func (r *Report) reviewExpectations(run *Run, covered [][]check.Verdict) {
 
 // passIsUnexpected reports whether the passing checks of expectations entry x should count as an unexpected pass. Normally the run must have retested x's
 // cases. An old text-based entry needs no full retest, except with --quick, because CI jobs written for earlier releases rely on that.
-func (m *matcher) passIsUnexpected(x *Expectation) bool {
+func (m *expectationMatcher) passIsUnexpected(x *Expectation) bool {
 	if x.isTextBased() && (m.Selection == nil || !m.Selection.Quick) {
 		return true
 	}
 	return m.retestedCasesOf(x) && len(m.passedOnCIDRs()[x.Requirement]) > 0
 }
 
-// noteOtherBugs adds a note for each requirement that has a known deviation but failed in a way that the deviation does not cover.
-func (r *Report) noteOtherBugs(run *Run) {
+// noteSymptomMismatches adds a note for each requirement that has a known deviation but failed in a way that the deviation does not cover.
+func (r *Report) noteSymptomMismatches(run *Run) {
 	reported := map[spec.ID]bool{}
 	for _, f := range r.failures() {
 		entries := run.deviationsOf(f.check.found())

@@ -75,11 +75,11 @@ func (e Experiment) generatesCasesOf(other Experiment) bool {
 
 // includes reports whether e tests every case that the other experiment tests.
 func (e Experiment) includes(other Experiment) bool {
-	return e.generatesCasesOf(other) && (!e.Quick || other.Quick || other.Smoke) && e.includesClaim(other) &&
+	return e.generatesCasesOf(other) && (!e.Quick || other.Quick || other.Smoke) && e.includesProfilesAndFeatures(other) &&
 		selectsAll(e.Suites, other.Suites) && selectsAll(e.Focus, other.Focus) && containsAll(other.Skip, e.Skip)
 }
 
-func (e Experiment) includesClaim(other Experiment) bool {
+func (e Experiment) includesProfilesAndFeatures(other Experiment) bool {
 	return selectsAll(e.Profiles, other.Profiles) && selectsAll(e.Features, other.Features)
 }
 

@@ -109,7 +109,7 @@ func (t *failureTable) fillClientRows(cases []verdict.Case) {
 		k, cells := kindOf(c), []tableCell{{Text: shortenNames(observationText(&c.Expected))}, {observationText(&c.Observed), !c.Met}}
 		switch {
 		case alike[k] < minClientsToMerge || !c.Met && k.observed == "": // without a recorded kind of wrong result, as in old reports, rows cannot merge
-			t.add(c.Client, cells)
+			t.addRowIfNew(c.Client, cells)
 		case !shown[k]:
 			shown[k] = true
 			t.Rows = append(t.Rows, append([]tableCell{{Text: fmt.Sprintf("%s (1 of %d alike)", clientLabel(&k.client), alike[k])}}, cells...))
@@ -131,8 +131,8 @@ func truncateKeepingWrong[T any](items []T, limit int, wrong func(T) bool) []T {
 	return items[:min(len(items), limit)]
 }
 
-// add appends a row for the client, unless a client of the same kind on the same node already has an equal row.
-func (t *failureTable) add(client verdict.Place, cells []tableCell) {
+// addRowIfNew appends a row for the client, unless a client of the same kind on the same node already has an equal row.
+func (t *failureTable) addRowIfNew(client verdict.Place, cells []tableCell) {
 	label := clientLabel(&client)
 	client.Detail = ""
 	if !slices.ContainsFunc(t.Rows, func(row []tableCell) bool { return row[0].Text == clientLabel(&client) && slices.Equal(row[1:], cells) }) {
@@ -206,7 +206,7 @@ func (t *failureTable) fillMatrix(cases []verdict.Case, clients, destinations []
 			cells = append(cells, c.cells[k])
 		}
 		if slices.ContainsFunc(cells, func(c tableCell) bool { return c.Text != "-" }) {
-			t.add(client, cells)
+			t.addRowIfNew(client, cells)
 		}
 	}
 	return total

@@ -81,7 +81,7 @@ type pageFailure struct {
 	Title   string
 }
 
-func pageFailures(views []failureView) (all []pageFailure) {
+func newPageFailures(views []failureView) (all []pageFailure) {
 	for _, v := range views[:min(len(views), maxListedFailures)] {
 		if v.Table != nil {
 			v.Findings = slices.Concat(v.Table.Legend, v.Findings)
@@ -166,7 +166,7 @@ func (r *Report) HTML() ([]byte, error) {
 	if r.isPassedQuickRun() {
 		v.Class = cssClassByVerdict[check.Conformant]
 	}
-	v.Failures, v.CIDRs = pageFailures(r.failureViews()), r.cidrPictures()
+	v.Failures, v.CIDRs = newPageFailures(r.failureViews()), r.cidrPictures()
 	if len(v.CIDRs) > maxExpandedCIDRs {
 		v.CIDRs, v.MoreCIDRs = v.CIDRs[:maxExpandedCIDRs], v.CIDRs[maxExpandedCIDRs:]
 	}
@@ -211,7 +211,7 @@ func (r *Report) checkView(c *CheckVerdict, id spec.ID) checkView {
 	}
 	x.Times = formatConvergenceTimes(c.Convergence)
 	if c.Failure != nil {
-		x.Failures, x.Also = pageFailures(c.failureViews()), c.alsoUnknown(c.Requirements...)
+		x.Failures, x.Also = newPageFailures(c.failureViews()), c.alsoUnknown(c.Requirements...)
 	}
 	x.Bands = cidrPicturesOf(c)
 	return x

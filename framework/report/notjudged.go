@@ -59,9 +59,9 @@ func (r *Report) missingRequirements(catalogue *spec.Catalogue) []spec.ID {
 	})
 }
 
-// missingEvidence returns the requirements whose missing check results prevent a full pass. A --quick run deliberately skips checks that only
+// missingForFullPass returns the requirements whose missing check results prevent a full pass. A --quick run deliberately skips checks that only
 // add more examples, so those do not count.
-func (r *Report) missingEvidence(catalogue *spec.Catalogue) []spec.ID {
+func (r *Report) missingForFullPass(catalogue *spec.Catalogue) []spec.ID {
 	return slices.DeleteFunc(r.missingRequirements(catalogue), func(id spec.ID) bool { return r.Selection.Quick && !slices.Contains(r.Missing, id) })
 }
 

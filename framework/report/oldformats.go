@@ -93,7 +93,7 @@ func (r *Report) Outdated() (lines []string) {
 	if !r.format().NoSymptoms {
 		return nil
 	}
-	today, stored := r.decide(r.catalogue()), r.ByID()
+	today, stored := r.computeVerdicts(r.catalogue()), r.ByID()
 	compare := func(what string, then check.Verdict, now verdict.Verdict) {
 		if then == check.Conformant && now != verdict.Passed || then == InPart && now.ExitCode() != ExitConformant {
 			word := qualifiedResult(check.Verdict(now)).String()
@@ -248,8 +248,8 @@ func (x Expectation) inCurrentFormat(b bug.Bug, check string) Expectation {
 	return x
 }
 
-// impliedEntries returns extra expectations entries, so that an old-format entry also covers its bug in checks that the entry does not list.
-func (m *matcher) impliedEntries(run *Run) (implied []Expectation) {
+// widenedLegacyEntries returns extra expectations entries, so that an old-format entry also covers its bug in checks that the entry does not list.
+func (m *expectationMatcher) widenedLegacyEntries(run *Run) (implied []Expectation) {
 	var matches []legacy.Match[Expectation]
 	for _, x := range run.Expectations.Deviations {
 		if x.Own && x.hasLegacyFormat() && !x.Inconclusive && !x.expired(run.Started) && x.excludes(&m.Candidate) == "" {
@@ -274,7 +274,7 @@ func (l *Live) Provisional(c *CheckVerdict) bool {
 func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
 	for _, o := range result.Recorded() {
 		for _, c := range o.Observations {
-			i := slices.IndexFunc(run.Expectations.Deviations, func(x Expectation) bool { return !x.expired(run.Started) && x.coversRenamed(run, result, &o, &c) })
+			i := slices.IndexFunc(run.Expectations.Deviations, func(x Expectation) bool { return !x.expired(run.Started) && x.coversUnderFormerID(run, result, &o, &c) })
 			if i >= 0 {
 				renamed = append(renamed, new(run.Expectations.Deviations[i].inCurrentFormat(bug.Bug{Requirement: o.Requirement, Pattern: c.Facts.Pattern()}, "")))
 			}
@@ -283,20 +283,20 @@ func (run *Run) renamedEntries(result *check.Result) (renamed []*Expectation) {
 	return renamed
 }
 
-func (x *Expectation) coversRenamed(run *Run, result *check.Result, o *check.Outcome, c *verdict.Case) bool {
+func (x *Expectation) coversUnderFormerID(run *Run, result *check.Result, o *check.Outcome, c *verdict.Case) bool {
 	if c.Met || !x.Own || x.Inconclusive || !x.bug().Reaches(o.Requirement) || x.excludes(&run.Candidate) != "" {
 		return false
 	}
 	describes := x.Matches(c.Facts) && x.appliesTo(result.Check, &run.Candidate)
-	return x.toLegacy().CoversRenamed(legacy.Failure{Outcome: o, Result: result}, c, describes, run.Expectations.Format >= currentFormat)
+	return x.toLegacy().CoversRenamed(legacy.Failure{Outcome: o, Result: result}, c, describes, run.Expectations.Format >= currentExpectationsFormat)
 }
 
-// showsUnderFormerName reports whether expectations entry x covers a failure that earlier releases reported under x's requirement.
-func (m *matcher) showsUnderFormerName(x *Expectation) bool {
+// failsUnderFormerID reports whether expectations entry x covers a failure that earlier releases reported under x's requirement.
+func (m *expectationMatcher) failsUnderFormerID(x *Expectation) bool {
 	run := &Run{Candidate: m.Candidate}
 	return slices.ContainsFunc(m.outcomes, func(f failure) bool {
 		return slices.ContainsFunc(f.Observations, func(c verdict.Case) bool {
-			return x.Matches(c.Facts) && x.coversRenamed(run, &f.check.Result, f.Outcome, &c)
+			return x.Matches(c.Facts) && x.coversUnderFormerID(run, &f.check.Result, f.Outcome, &c)
 		})
 	})
 }

@@ -45,8 +45,8 @@ func (r *Report) ProfileStandings() []ProfileVerdict {
 	return all
 }
 
-// refusedClaims returns the explicitly claimed features that admission control rejects.
-func (r *Report) refusedClaims() (all []spec.Profile) {
+// featuresRejectedByAdmission returns the explicitly claimed features that admission control rejects.
+func (r *Report) featuresRejectedByAdmission() (all []spec.Profile) {
 	if r.Candidate.Admission == nil || r.format().NoFacts {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (r *Report) UntestedClaims() (all []spec.Profile) {
 			all = append(all, p.Profile)
 		}
 	}
-	for _, p := range r.refusedClaims() {
+	for _, p := range r.featuresRejectedByAdmission() {
 		if !slices.Contains(all, p) {
 			all = append(all, p)
 		}

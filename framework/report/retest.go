@@ -56,7 +56,7 @@ func (c *CheckVerdict) rerunFocus() []string {
 const notRepeatedReason = "the check did not run, or ended before that case"
 
 // whyNotTried explains why check result c did not retest the cases of failure f, or returns "" if it did. failedRun is the run that found f.
-func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) string {
+func (m *expectationMatcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) string {
 	if c == nil || !c.passedOrFailed() {
 		return notRepeatedReason
 	}
@@ -82,7 +82,7 @@ func (m *matcher) whyNotTried(c *CheckVerdict, f failure, failedRun Experiment) 
 }
 
 // passedInFull reports whether requirement id passed on more than a small sample, and has no failures other than known deviations.
-func (m *matcher) passedInFull(id spec.ID, cidr string) bool {
+func (m *expectationMatcher) passedInFull(id spec.ID, cidr string) bool {
 	return !slices.ContainsFunc(m.outcomes, func(f failure) bool {
 		return f.Requirement == id && f.State == verdict.Violated && f.knownDeviation() == nil
 	}) &&
@@ -90,7 +90,7 @@ func (m *matcher) passedInFull(id spec.ID, cidr string) bool {
 }
 
 // resultOfSameCheck returns this run's result for the check that produced f in the other run, or nil.
-func (m *matcher) resultOfSameCheck(f failure, other *matcher) *CheckVerdict {
+func (m *expectationMatcher) resultOfSameCheck(f failure, other *expectationMatcher) *CheckVerdict {
 	name := catalogues.StableName(other.Catalogue, f.check.Check)
 	results := m.resultsByCheck()[name]
 	if i := slices.IndexFunc(results, func(c *CheckVerdict) bool { return c.ServiceCIDR == f.check.ServiceCIDR }); i >= 0 {
@@ -103,11 +103,11 @@ func (m *matcher) resultOfSameCheck(f failure, other *matcher) *CheckVerdict {
 	return nil
 }
 
-// whyNotCleared explains why this run does not prove that failure f of the other run is fixed. It returns "" if f's cases ran again and passed.
-func (m *matcher) whyNotCleared(f failure, other *matcher) string {
+// whyNotProvenFixed explains why this run does not prove that failure f of the other run is fixed. It returns "" if f's cases ran again and passed.
+func (m *expectationMatcher) whyNotProvenFixed(f failure, other *expectationMatcher) string {
 	c := m.resultOfSameCheck(f, other)
 	switch {
-	case c == nil && m.clearedByDedicatedChecks(f, other):
+	case c == nil && m.provenFixedByDedicatedChecks(f, other):
 		return ""
 	case c != nil && c.found().Violates(f.Requirement):
 		return "the check still fails"
@@ -115,16 +115,16 @@ func (m *matcher) whyNotCleared(f failure, other *matcher) string {
 	return m.whyNotTried(c, f, other.experiment())
 }
 
-// clearedByDedicatedChecks reports whether failure f, which an unrelated check found by chance, is shown to be fixed. A run with --focus may
+// provenFixedByDedicatedChecks reports whether failure f, which an unrelated check found by chance, is shown to be fixed. A run with --focus may
 // not repeat that check. So it is enough that the checks dedicated to f's requirement failed in the other run, and now pass in full.
-func (m *matcher) clearedByDedicatedChecks(f failure, other *matcher) bool {
+func (m *expectationMatcher) provenFixedByDedicatedChecks(f failure, other *expectationMatcher) bool {
 	if !f.foundByChance() || f.check.Requirements[0] == f.Requirement || !m.passedInFull(f.Requirement, f.check.ServiceCIDR) {
 		return false
 	}
 	own := slices.DeleteFunc(slices.Clone(other.outcomes), func(g failure) bool {
 		return g.Requirement != f.Requirement || g.State != verdict.Violated || g.Incidental
 	})
-	return len(own) > 0 && !slices.ContainsFunc(own, func(g failure) bool { return m.whyNotCleared(g, other) != "" })
+	return len(own) > 0 && !slices.ContainsFunc(own, func(g failure) bool { return m.whyNotProvenFixed(g, other) != "" })
 }
 
 // splitRegressions splits the failed requirements into regressions, whose bug an earlier run would have found, and those that it did not test for.
@@ -145,7 +145,7 @@ func (r *Report) splitRegressions(failures []failure, tried func(failure) bool) 
 
 // retestedCasesOf reports whether this run tried the cases that expectations entry x covers. If the expectations file records the run that it
 // was made from, this run must repeat that run's cases. Otherwise it must run every check that can fail the entry's requirement.
-func (m *matcher) retestedCasesOf(x *Expectation) bool {
+func (m *expectationMatcher) retestedCasesOf(x *Expectation) bool {
 	concerned := func(name string) bool { return x.appliesTo(name, &m.Candidate) }
 	if slices.ContainsFunc(m.unfinishedChecks()[x.Requirement], concerned) {
 		return false
@@ -172,9 +172,9 @@ func (m *matcher) retestedCasesOf(x *Expectation) bool {
 
 // bugIsFixed reports whether the run shows that the bug of expectations entry x is fixed. It returns false while a similar failure remains, because one bug can
 // have several entries, and a randomized check may have hit the bug through the cases of another entry.
-func (m *matcher) bugIsFixed(x *Expectation) bool {
+func (m *expectationMatcher) bugIsFixed(x *Expectation) bool {
 	if !m.passedIDs[x.Requirement] || len(m.passedOnCIDRs()[x.Requirement]) == 0 || x.excludes(&m.Candidate) != "" ||
-		len(m.outcomesCoveredBy(x)) > 0 || m.showsUnderFormerName(x) || !m.retestedCasesOf(x) {
+		len(m.outcomesCoveredBy(x)) > 0 || m.failsUnderFormerID(x) || !m.retestedCasesOf(x) {
 		return false
 	}
 	for i, f := range m.outcomes {
@@ -183,7 +183,7 @@ func (m *matcher) bugIsFixed(x *Expectation) bool {
 		}
 		named := slices.ContainsFunc(m.brokenRequirements[i], x.bug().Names)
 		sameResult := slices.ContainsFunc(f.cases, func(c bug.Facts) bool { return c.From != "" && x.Observed.Has(c.Observed) })
-		if named && sameResult || (named || sameResult && f.Incidental) && m.evidence().Passing(x.Pattern) == 0 {
+		if named && sameResult || (named || sameResult && f.Incidental) && m.passedCases().Passing(x.Pattern) == 0 {
 			return false
 		}
 	}

@@ -123,7 +123,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 		i := slices.IndexFunc(later.Checks, func(c CheckVerdict) bool { return c.Check == old.Check && (once || c.ServiceCIDR == old.ServiceCIDR) })
 		why := "the later run did not decide it on the same Service CIDR"
 		if i < 0 {
-			r.Checks = append(r.Checks, m.withoutClearedFailures(old, first))
+			r.Checks = append(r.Checks, m.withoutFixedFailures(old, first))
 		} else {
 			why = m.whyNotReplaced(&old, &later.Checks[i], earlier.experiment(), later.isRerunOf(earlier))
 			if why == "" {
@@ -141,7 +141,7 @@ func (r *Report) mergeChecks(earlier, later *Report) {
 
 // whyNotReplaced explains why the later result c does not replace the earlier result, or returns "" if it does. Only a run with the same seed
 // can clear a failure, even one that seems independent of the seed. The rule is strict because the merged report determines an exit code.
-func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
+func (m *expectationMatcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun bool) string {
 	switch {
 	case c.Effect == check.NonConformant:
 	case old.Failure != nil && old.Seed != m.Seed:
@@ -158,9 +158,9 @@ func (m *matcher) whyNotReplaced(old, c *CheckVerdict, found Experiment, rerun b
 	return ""
 }
 
-// withoutClearedFailures returns the earlier result of a check that this run did not repeat, without its failures if they are now fixed. They
+// withoutFixedFailures returns the earlier result of a check that this run did not repeat, without its failures if they are now fixed. They
 // count as fixed if the check ran to its end and found them all by chance, and the checks dedicated to those requirements have since passed.
-func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) CheckVerdict {
+func (m *expectationMatcher) withoutFixedFailures(old CheckVerdict, first *expectationMatcher) CheckVerdict {
 	if old.Failure == nil || old.KnownDeviation != nil || old.Seed != m.Seed {
 		return old
 	}
@@ -168,7 +168,7 @@ func (m *matcher) withoutClearedFailures(old CheckVerdict, first *matcher) Check
 	c.Requirements, c.Attempts = slices.Clone(c.Requirements), nil
 	for _, o := range old.found().Recorded() {
 		switch f := (failure{Outcome: &o, check: &old, cases: o.Facts(false)}); {
-		case o.State == verdict.Violated && m.clearedByDedicatedChecks(f, first):
+		case o.State == verdict.Violated && m.provenFixedByDedicatedChecks(f, first):
 			c.Requirements = slices.DeleteFunc(c.Requirements, func(id spec.ID) bool { return id == o.Requirement })
 		case o.State == verdict.Violated, o.State == verdict.NotReached:
 			return old

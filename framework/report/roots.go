@@ -92,8 +92,8 @@ func (c *CheckVerdict) found() *check.Result {
 
 var weightByLevel = map[spec.Level]int{spec.May: 1, spec.Should: 2, spec.Must: 3}
 
-// findRoots sets r.Roots (the root causes of the failures) and each requirement's BlockedBy. The requirements' verdicts must already be set.
-func (r *Report) findRoots() {
+// findRootCauses sets r.Roots (the root causes of the failures) and each requirement's BlockedBy. The requirements' verdicts must already be set.
+func (r *Report) findRootCauses() {
 	by := map[spec.ID][]spec.ID{}
 	for _, x := range r.Checks {
 		for id, roots := range x.BlockedBy {
@@ -119,7 +119,7 @@ func (r *Report) findRoots() {
 	slices.SortStableFunc(r.Roots, func(a, b Root) int { return cmp.Compare(b.Blocks, a.Blocks) })
 }
 
-const maxShownRoots = 5
+const maxShownRootCauses = 5
 
 // RootsLine names the root causes of the run's failures in one line. It returns "" if there is no unexpected failure.
 func (r *Report) RootsLine() string {
@@ -127,7 +127,7 @@ func (r *Report) RootsLine() string {
 		return ""
 	}
 	var names []string
-	for _, x := range r.Roots[:min(len(r.Roots), maxShownRoots)] {
+	for _, x := range r.Roots[:min(len(r.Roots), maxShownRootCauses)] {
 		name := string(x.Requirement)
 		if x.Blocks > 0 && len(r.Roots) > 1 {
 			name += fmt.Sprintf(" (blocks %d)", x.Blocks)

@@ -118,7 +118,7 @@ func TestADistantFailureBlocksOnlyTheSameResult(t *testing.T) {
 			t.Errorf("through a requirement that is %s: got %s, want %s", between, got, want)
 		}
 		r.Revision = 5
-		if got := r.decide(c).Outcomes[2][0].Verdict; got != verdict.Blocked {
+		if got := r.computeVerdicts(c).Outcomes[2][0].Verdict; got != verdict.Blocked {
 			t.Errorf("a report of revision 5 changed to %s", got)
 		}
 	}

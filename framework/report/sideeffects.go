@@ -21,9 +21,9 @@ func (r *Report) failsItsBehavior(q *verdict.Requirement, v *verdict.Verdicts) b
 		return slices.ContainsFunc(r.failures(), func(f failure) bool { return f.Requirement == q.ID && f.Reason == verdict.Crashed })
 	case r.failsOnlyIndirectly(q.ID):
 		return false
-	case q.ID == spec.AllocBandOffsetFormula && r.provesOffsetWrong(), q.Verdict != verdict.Blocked:
+	case q.ID == spec.AllocBandOffsetFormula && r.provesBandBoundaryWrong(), q.Verdict != verdict.Blocked:
 		return true
-	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesOffsetWrong(): // a wrong band offset also fails the band order checks
+	case spec.BehaviorOf(q.ID) == spec.BehaviorOf(spec.AllocUpperBandFirst) && r.provesBandBoundaryWrong(): // a wrong band offset also fails the band order checks
 		return false
 	}
 	return !slices.ContainsFunc(v.Requirements, func(base *verdict.Requirement) bool {
@@ -62,8 +62,8 @@ func isEvidenceAgainst(behavior string, c bug.Facts) bool {
 	return true
 }
 
-// provesOffsetWrong reports whether a check saw the upper band of a Service CIDR allocated first, but with the wrong boundary between the bands.
-func (r *Report) provesOffsetWrong() bool {
+// provesBandBoundaryWrong reports whether a check saw the upper band of a Service CIDR allocated first, but with the wrong boundary between the bands.
+func (r *Report) provesBandBoundaryWrong() bool {
 	return slices.ContainsFunc(r.failures(), func(f failure) bool {
 		return f.Requirement == spec.AllocBandOffsetFormula && f.knownDeviation() == nil &&
 			!slices.ContainsFunc(f.check.Outcomes, func(o check.Outcome) bool {

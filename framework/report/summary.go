@@ -68,7 +68,7 @@ func truncateItems(n int, items []summaryItem) []summaryItem {
 // summary returns the non-empty rows that every format shows after the verdict and the behaviors.
 func (r *Report) summary() []summaryRow {
 	var leaks []summaryItem
-	notes := r.baselineItems()
+	notes := r.regressionSummaryItems()
 	for _, note := range r.ExpectationNotes {
 		notes = append(notes, summaryItem{Text: verbatim(note)})
 	}
@@ -80,7 +80,7 @@ func (r *Report) summary() []summaryRow {
 		{"inconclusive", "unknown", r.inconclusiveItems()},
 		{"retried", "unknown", truncateItems(maxSummaryItems, r.retryItems())},
 		{"known-deviation", "known", r.knownDeviationItems()},
-		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.restrictedItems(), r.outOfScopeItems())},
+		{"not-tested", "unjudged", slices.Concat(r.untestedItems(), r.admissionRestrictionItems(), r.outOfScopeItems())},
 		{"not-applicable", "na", r.notApplicableItems()},
 		{"of-requirements", "", r.countItems()},
 		{"of-profiles", "", r.profileItems()},
@@ -214,7 +214,7 @@ func (r *Report) profileItems() (items []summaryItem) {
 		var names []words.Phrase
 		for _, p := range r.ProfileStandings() {
 			if p.Verdict == v && (v == check.NonConformant || r.Selection.names(string(p.Profile))) {
-				names = append(names, r.profileWithLimits(&p))
+				names = append(names, r.profileNameWithCaveat(&p))
 			}
 		}
 		if names != nil {
@@ -224,8 +224,8 @@ func (r *Report) profileItems() (items []summaryItem) {
 	return items
 }
 
-// profileWithLimits returns a profile's name. For an optional profile that passed, it appends a remark on what was not tested.
-func (r *Report) profileWithLimits(p *ProfileVerdict) words.Phrase {
+// profileNameWithCaveat returns a profile's name. For an optional profile that passed, it appends a remark on what was not tested.
+func (r *Report) profileNameWithCaveat(p *ProfileVerdict) words.Phrase {
 	name, tested := verbatim(string(p.Profile)), p.Requirements.Conformant+p.Requirements.NonConformant
 	switch {
 	case p.Verdict != check.Conformant || !spec.IsOptional(string(p.Profile)):

@@ -64,8 +64,8 @@ func (r *Report) untestedItems() (items []summaryItem) {
 	return truncateItems(maxSummaryItems, items)
 }
 
-// restrictedItems returns a summary item that lists what the cluster's admission control forbids, or nil.
-func (r *Report) restrictedItems() []summaryItem {
+// admissionRestrictionItems returns a summary item that lists what the cluster's admission control forbids, or nil.
+func (r *Report) admissionRestrictionItems() []summaryItem {
 	a := cmp.Or(r.Candidate.Admission, &candidate.Admission{})
 	all := slices.Sorted(maps.Keys(a.Refused))
 	for _, x := range slices.Sorted(maps.Keys(a.Restrictions)) {
@@ -101,7 +101,7 @@ func (r *Report) untestedGroups() (all []*untestedGroup) {
 	}
 	for i := range r.Checks {
 		for _, o := range r.Checks[i].Omitted {
-			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // leave out the paths that the cluster forbids; see restrictedItems
+			if r.Checks[i].passedOrFailed() && o.TestedBy != check.ByUnrestricted { // leave out the paths that the cluster forbids; see admissionRestrictionItems
 				group(o.TestedBy, o.Reason).checkCountByPath[o.Path]++
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/spec"
 )
 
-// summaryReport is report.yaml. It follows the layout of Gateway API conformance reports, which reviewers already know.
-type summaryReport struct {
+// yamlReport is report.yaml. It follows the layout of Gateway API conformance reports, which reviewers already know.
+type yamlReport struct {
 	APIVersion       string            `json:"apiVersion"`
 	Kind             string            `json:"kind"`
 	Date             string            `json:"date"`
@@ -111,8 +111,8 @@ func (s *profileResult) add(v *RequirementVerdict) {
 	}
 }
 
-// conclude sets Result to "failure" if a MUST failed, "partial" if a MUST is inconclusive or untested or none passed, and otherwise "success".
-func (s *profileResult) conclude() {
+// setResult sets Result to "failure" if a MUST failed, "partial" if a MUST is inconclusive or untested or none passed, and otherwise "success".
+func (s *profileResult) setResult() {
 	switch {
 	case s.Statistics.Failed > 0:
 		s.Result = "failure"
@@ -127,7 +127,7 @@ func (s *profileResult) conclude() {
 // a core result for its MUST requirements. Optional features form the extended result of the core profile.
 func (r *Report) YAML() ([]byte, error) {
 	c, o, catalogue := &r.Candidate, r.Overview(), r.catalogue()
-	out := summaryReport{
+	out := yamlReport{
 		APIVersion: "conformance.service-conformance.github.io/v1", Kind: "ConformanceReport", Date: r.Started.Format(time.RFC3339), SuiteVersion: r.SuiteVersion,
 		Catalogue: r.Catalogue, CatalogueVersion: o.Catalogue, Subject: o.Subject, Scope: o.Scope, Verdict: o.Verdict, Sentence: r.Sentence(),
 		Judged: testedEnvironment{
@@ -189,7 +189,7 @@ func (r *Report) YAML() ([]byte, error) {
 	slices.SortFunc(out.Profiles, func(a, b profileEntry) int { return spec.CompareProfiles(spec.Profile(a.Name), spec.Profile(b.Name)) })
 	for i := range out.Profiles {
 		entry := &out.Profiles[i]
-		entry.Core.conclude()
+		entry.Core.setResult()
 		incomplete := func(p ProfileVerdict) bool {
 			return string(p.Profile) == entry.Name && p.Verdict != check.Conformant
 		}
@@ -202,13 +202,13 @@ func (r *Report) YAML() ([]byte, error) {
 			features.addFeature(p, verdicts[p])
 		}
 	}
-	features.conclude()
+	features.setResult()
 	if features.Result == "success" && slices.ContainsFunc(standings, func(p ProfileVerdict) bool { return spec.IsOptional(string(p.Profile)) && p.Verdict == InPart }) {
 		features.Result = "partial"
 	}
 	if len(out.Profiles) == 0 || out.Profiles[0].Name != string(spec.ProfileCore) {
 		core := profileEntry{Name: string(spec.ProfileCore)}
-		core.Core.conclude()
+		core.Core.setResult()
 		out.Profiles = append([]profileEntry{core}, out.Profiles...)
 	}
 	out.Profiles[0].Extended = features

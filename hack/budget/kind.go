@@ -112,7 +112,7 @@ func (m *kindModel) DataPlane(ctx context.Context, q candidate.DataPlaneRequest)
 	if err != nil {
 		return nil, err
 	}
-	return &kindLease{plane.(kindDataPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]backendPool{}, map[string]int{}}, nil
+	return &countingDataPlane{plane.(kindDataPlane), m, q.LendNamespace || q.LendIfDNSUncached, map[candidate.PodName]backendPool{}, map[string]int{}}, nil
 }
 
 // kindDataPlane combines the interfaces that a data plane on kind implements.
@@ -122,8 +122,8 @@ type kindDataPlane interface {
 	candidate.ControllerOwner
 }
 
-// kindLease wraps the data plane that one check uses, and counts in model the pods that the check would start on kind.
-type kindLease struct {
+// countingDataPlane wraps the data plane that one check uses, and counts in model the pods that the check would start on kind.
+type countingDataPlane struct {
 	kindDataPlane
 	model               *kindModel
 	usesPooledNamespace bool
@@ -131,7 +131,7 @@ type kindLease struct {
 	clientsByNode       map[string]int // number of client pods that the check uses, keyed by node
 }
 
-func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Pod, error) {
+func (l *countingDataPlane) StartPod(ctx context.Context, p candidate.Pod) (candidate.Pod, error) {
 	m := l.model
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -156,7 +156,7 @@ func (l *kindLease) StartPod(ctx context.Context, p candidate.Pod) (candidate.Po
 	return l.kindDataPlane.StartPod(ctx, p)
 }
 
-func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
+func (l *countingDataPlane) LendPod(ctx context.Context, node string, ports []candidate.PodPort) (candidate.Pod, error) {
 	p, err := l.kindDataPlane.LendPod(ctx, node, ports)
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
@@ -166,7 +166,7 @@ func (l *kindLease) LendPod(ctx context.Context, node string, ports []candidate.
 
 // countSharedClient records that the current check uses one more client pod on kindNode. Checks reuse client pods, so a new pod is counted only if
 // no earlier check needed as many on that node. referenceNode is the name of kindNode in the reference implementation. The caller holds l.model.mu.
-func (l *kindLease) countSharedClient(cause, kindNode, referenceNode string) {
+func (l *countingDataPlane) countSharedClient(cause, kindNode, referenceNode string) {
 	l.clientsByNode[referenceNode]++
 	if l.clientsByNode[referenceNode] > l.model.clientsByNode[kindNode] {
 		l.model.clientsByNode[kindNode]++
@@ -175,7 +175,7 @@ func (l *kindLease) countSharedClient(cause, kindNode, referenceNode string) {
 }
 
 // takeFromPool reuses an idle backend of the pool, or else counts a new pod. The caller holds l.model.mu.
-func (l *kindLease) takeFromPool(name candidate.PodName, from backendPool) {
+func (l *countingDataPlane) takeFromPool(name candidate.PodName, from backendPool) {
 	l.pooledBackends[name] = from
 	if l.model.idleBackendCounts[from] > 0 {
 		l.model.idleBackendCounts[from]--
@@ -185,7 +185,7 @@ func (l *kindLease) takeFromPool(name candidate.PodName, from backendPool) {
 }
 
 // dropFromPool records that a check has stopped or deleted a pooled backend, so that Release does not return the backend to its pool.
-func (l *kindLease) dropFromPool(name candidate.PodName) {
+func (l *countingDataPlane) dropFromPool(name candidate.PodName) {
 	l.model.mu.Lock()
 	defer l.model.mu.Unlock()
 	if _, pooled := l.pooledBackends[name]; pooled {
@@ -195,17 +195,17 @@ func (l *kindLease) dropFromPool(name candidate.PodName) {
 	}
 }
 
-func (l *kindLease) Terminate(ctx context.Context, name candidate.PodName) error {
+func (l *countingDataPlane) Terminate(ctx context.Context, name candidate.PodName) error {
 	l.dropFromPool(name)
 	return l.kindDataPlane.Terminate(ctx, name)
 }
 
-func (l *kindLease) Kill(ctx context.Context, name candidate.PodName) error {
+func (l *countingDataPlane) Kill(ctx context.Context, name candidate.PodName) error {
 	l.dropFromPool(name)
 	return l.kindDataPlane.Kill(ctx, name)
 }
 
-func (l *kindLease) Remove(ctx context.Context, name candidate.PodName) error {
+func (l *countingDataPlane) Remove(ctx context.Context, name candidate.PodName) error {
 	l.dropFromPool(name)
 	l.model.mu.Lock()
 	l.model.liveBackends--
@@ -213,7 +213,7 @@ func (l *kindLease) Remove(ctx context.Context, name candidate.PodName) error {
 	return l.kindDataPlane.Remove(ctx, name)
 }
 
-func (l *kindLease) Release() {
+func (l *countingDataPlane) Release() {
 	for _, to := range l.pooledBackends {
 		l.model.idleBackendCounts[to]++
 	}

@@ -69,7 +69,7 @@ func (v *scriptVerifier) run(ctx context.Context, names []string, sample, parall
 			mu.Lock()
 			defer mu.Unlock()
 			counts[result]++
-			if result != outcomeProven && ctx.Err() == nil {
+			if result != outcomeReproducesFault && ctx.Err() == nil {
 				fmt.Printf("%s: %s: %s\n", f.Name, result, detail)
 			}
 		})
@@ -100,10 +100,10 @@ func selectFaults(names []string, sampleSize int, seed uint64) ([]*fault.Fault, 
 // checkTotals prints the totals. If all faults were tried, it enforces minScriptShare and minProvenShare. A sample of faults is too small for
 // those thresholds, so only half of the sampled faults must be reproduced.
 func checkTotals(counts map[outcome]int, faults int, all, dryRun bool) error {
-	scripts := counts[outcomeProven] + counts[outcomeMissedFault] + counts[outcomeFalsePositive]
+	scripts := counts[outcomeReproducesFault] + counts[outcomeMissedFault] + counts[outcomeFalsePositive]
 	fmt.Printf("%d faults, %d with a script", faults, scripts)
 	if !dryRun {
-		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[outcomeProven], counts[outcomeMissedFault], counts[outcomeFalsePositive])
+		fmt.Printf(": %d proven, %d miss the fault, %d fail on a correct server", counts[outcomeReproducesFault], counts[outcomeMissedFault], counts[outcomeFalsePositive])
 	}
 	fmt.Println()
 	switch {
@@ -113,9 +113,9 @@ func checkTotals(counts map[outcome]int, faults int, all, dryRun bool) error {
 		return errors.New("a script must never fail on a correct server")
 	case all && float64(scripts) < minScriptShare*float64(faults):
 		return fmt.Errorf("fewer than %.0f%% of the faults have a script", 100*minScriptShare)
-	case all && float64(counts[outcomeProven]) < minProvenShare*float64(scripts):
+	case all && float64(counts[outcomeReproducesFault]) < minProvenShare*float64(scripts):
 		return fmt.Errorf("fewer than %.0f%% of the scripts show their fault", 100*minProvenShare)
-	case 2*counts[outcomeProven] < faults:
+	case 2*counts[outcomeReproducesFault] < faults:
 		return errors.New("fewer than half of the faults have a script that shows them")
 	}
 	return nil

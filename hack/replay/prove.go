@@ -29,11 +29,11 @@ type scriptVerifier struct {
 type outcome string
 
 const (
-	outcomeProven        outcome = "proven"
-	outcomeNoScript      outcome = "no script"
-	outcomeMissedFault   outcome = "misses the fault"
-	outcomeFalsePositive outcome = "fails on a correct server"
-	outcomeHarnessError  outcome = "error"
+	outcomeReproducesFault outcome = "proven"
+	outcomeNoScript        outcome = "no script"
+	outcomeMissedFault     outcome = "misses the fault"
+	outcomeFalsePositive   outcome = "fails on a correct server"
+	outcomeHarnessError    outcome = "error"
 )
 
 const timeoutPerFault = 5 * time.Minute
@@ -53,7 +53,7 @@ func (v *scriptVerifier) verifyScript(ctx context.Context, f *fault.Fault) (resu
 		return outcomeHarnessError, err.Error()
 	}
 	if v.dryRun {
-		return outcomeProven, ""
+		return outcomeReproducesFault, ""
 	}
 	for _, try := range []struct {
 		flags     []string
@@ -68,7 +68,7 @@ func (v *scriptVerifier) verifyScript(ctx context.Context, f *fault.Fault) (resu
 			return try.otherwise, fmt.Sprintf("exit %d: %s", code, output)
 		}
 	}
-	return outcomeProven, ""
+	return outcomeReproducesFault, ""
 }
 
 // generateScript runs the checks of the requirements that f breaks, and returns the reproducer script of the first requirement that has one. If none

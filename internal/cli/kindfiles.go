@@ -92,7 +92,7 @@ func (t *kindTier) clusterOptionsFor(file kindcluster.File) (o kindcluster.Optio
 
 // clustersFromKindConfig returns the cluster that --kind-config describes, or a copy of that cluster for each --service-cidr.
 func (t *kindTier) clustersFromKindConfig(f *runFlags) (clusters []kindcluster.Options, err error) {
-	data, err := t.readFile(t.kindConfigFile)
+	data, err := t.readAndKeepFile(t.kindConfigFile)
 	var o kindcluster.Options
 	if err == nil {
 		o, err = kindcluster.FromConfig(t.kindConfigFile, data, t.nodeImage)
@@ -137,7 +137,7 @@ func (t *kindTier) clustersFromFiles(f *runFlags) (clusters []kindcluster.Option
 
 // clusterFromFile reads a --kind-cluster file, which is either in this project's format or in kind's.
 func (t *kindTier) clusterFromFile(path string) (o kindcluster.Options, err error) {
-	data, err := t.readFile(path)
+	data, err := t.readAndKeepFile(path)
 	if err != nil {
 		return o, err
 	}
@@ -151,8 +151,8 @@ func (t *kindTier) clusterFromFile(path string) (o kindcluster.Options, err erro
 	return t.clusterOptionsFor(file)
 }
 
-// readFile reads path, or standard input for "-". It keeps the content for addConfigFilesToBundle, because a pipe cannot be read twice.
-func (t *kindTier) readFile(path string) (data []byte, err error) {
+// readAndKeepFile reads path, or standard input for "-". It keeps the content for addConfigFilesToBundle, because a pipe cannot be read twice.
+func (t *kindTier) readAndKeepFile(path string) (data []byte, err error) {
 	file := io.NopCloser(os.Stdin)
 	if path != "-" {
 		file, err = os.Open(path)

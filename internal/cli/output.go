@@ -65,7 +65,7 @@ func writeSite(dir string, files map[string][]byte) error {
 	return nil
 }
 
-func setOldReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
+func moveOldReportAside(dir string) error { return (&pipeline.Output{ReportDir: dir}).SetAside() }
 
 func isDirectory(name string) bool {
 	info, err := os.Stat(name)

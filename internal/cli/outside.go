@@ -72,7 +72,7 @@ func (f *outsideFlags) run(ctx context.Context, out io.Writer) (err error) {
 	if listen.IsValid() && len(f.cidrs) == 0 {
 		return f.serve(ctx, out, listen, nil)
 	}
-	plan, err := f.plan(ctx)
+	plan, err := f.planClientRoutes(ctx)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (f *outsideFlags) serve(ctx context.Context, out io.Writer, listenAddr neti
 	return nil
 }
 
-func (f *outsideFlags) plan(ctx context.Context) (*outside.Plan, error) {
+func (f *outsideFlags) planClientRoutes(ctx context.Context) (*outside.Plan, error) {
 	var cidrs []netip.Prefix
 	for _, text := range f.cidrs {
 		cidr, err := netip.ParsePrefix(text)

@@ -48,7 +48,7 @@ The partial results of a killed run can be rendered too.
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			renderers, err := parseFormats(formats)
+			renderers, err := renderersForFormats(formats)
 			if err != nil {
 				return err
 			}
@@ -89,7 +89,7 @@ The partial results of a killed run can be rendered too.
 	return cmd
 }
 
-func parseFormats(formats []string) (renderers []report.Face, err error) {
+func renderersForFormats(formats []string) (renderers []report.Face, err error) {
 	if len(formats) == 0 {
 		return report.Faces, nil
 	}

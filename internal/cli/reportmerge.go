@@ -46,13 +46,13 @@ with the same seed, and is shown as a retry. Merged runs are at best conformant 
 			for _, path := range args {
 				r, err := readReport(path)
 				if err != nil {
-					return usage("%w", errors.Join(err, setOldReportAside(out)))
+					return usage("%w", errors.Join(err, moveOldReportAside(out)))
 				}
 				shards = append(shards, report.ShardReport{Path: path, Report: r})
 			}
 			merged, err := mergeReports(shards)
 			if err != nil {
-				return usage("%w", errors.Join(err, setOldReportAside(out)))
+				return usage("%w", errors.Join(err, moveOldReportAside(out)))
 			}
 			if c.RequireComplete {
 				merged = merged.RequiringComplete()

@@ -17,8 +17,8 @@ import (
 // batchMember is one of several scenarios that run side by side. They all move to their next state together, so one wait for the proxies serves all.
 type batchMember struct {
 	scenario.Scenario
-	// placement writes the scenario's API objects, and knows their names, addresses and ports.
-	placement *scenario.Placement
+	// scenarioObjects writes the scenario's API objects, and knows their names, addresses and ports.
+	scenarioObjects *scenario.Applier
 	// isControl marks a plain Service whose only purpose is to show that the proxies have caught up.
 	isControl bool
 	// lastBackendByProbe maps each probe to the number of the backend that last answered it.
@@ -84,7 +84,7 @@ func (m *batchMember) describeDeletion(index int) string {
 
 func (tb *testbed) newMember(s scenario.Scenario, isControl bool) *batchMember {
 	tb.usedSlotCount++
-	return &batchMember{Scenario: s, placement: tb.env.Place(tb.usedSlotCount, s), isControl: isControl, lastBackendByProbe: map[scenario.Probe]int{}, sessionPins: map[scenario.Probe]sessionPin{}}
+	return &batchMember{Scenario: s, scenarioObjects: tb.env.Place(tb.usedSlotCount, s), isControl: isControl, lastBackendByProbe: map[scenario.Probe]int{}, sessionPins: map[scenario.Probe]sessionPin{}}
 }
 
 // maxPortAttempts is the maximum number of runs of a scenario whose chosen node port keeps being taken by another Service.
@@ -122,7 +122,7 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 	if controlEveryState && slices.ContainsFunc(batch, func(m *batchMember) bool { return len(m.States) > 1 && !m.States[1].Epilogue }) {
 		batch = append(batch, st.newMember(coverage.PlainIn(st.controlFamilies, true), true))
 	}
-	st.runStates(ctx, batch, true, func(what string, trials []trial) []check.Observation {
+	st.runStates(ctx, batch, true, func(what string, trials []probeTrial) []check.Observation {
 		return st.awaitAndTestTimeouts(ctx, what, trials)
 	})
 	return batch
@@ -130,13 +130,13 @@ func (st *Stage) runBatch(ctx context.Context, scenarios []scenario.Scenario, co
 
 // awaitTrials resends the probes until all have their expected outcome. It gives up after a quarter of the
 // timeout if each probe that still fails shows a known deviation or repeats an earlier failure.
-func (st *Stage) awaitTrials(ctx context.Context, what string, trials []trial) []check.Observation {
+func (st *Stage) awaitTrials(ctx context.Context, what string, trials []probeTrial) []check.Observation {
 	ginkgo.GinkgoHelper()
 	failed := st.alreadyFailedMusts()
-	repeats := func(t *trial, id spec.ID) bool {
+	repeats := func(t *probeTrial, id spec.ID) bool {
 		return !t.isControl && failed.requirementRepeatedBy(t.probe, id) != ""
 	}
-	if !slices.ContainsFunc(trials, func(t trial) bool {
+	if !slices.ContainsFunc(trials, func(t probeTrial) bool {
 		return slices.ContainsFunc(t.requirements, func(id spec.ID) bool { return t.isKnownToBreak(id) || repeats(&t, id) })
 	}) {
 		return st.net.Await(ctx, what, st.convergenceTimeout, casesOf(trials)...)
@@ -149,7 +149,7 @@ func (st *Stage) awaitTrials(ctx context.Context, what string, trials []trial) [
 
 // runStates takes a batch through its states, and then deletes its objects. countsInResults is false for auxiliary
 // runs, such as attempts to shrink a failed scenario. The callback observe sends the probes of each state.
-func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInResults bool, observe func(what string, trials []trial) []check.Observation) {
+func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInResults bool, observe func(what string, trials []probeTrial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	for index := 0; ; index++ {
 		active := slices.DeleteFunc(slices.Clone(batch), func(m *batchMember) bool { return !m.continuesTo(index) })
@@ -157,19 +157,19 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			break
 		}
 		if idle := slices.MaxFunc(active, func(a, b *batchMember) int { return cmp.Compare(a.IdleBefore(index), b.IdleBefore(index)) }).IdleBefore(index); idle > 0 {
-			st.bystanders.endBatch() // stop probing unrelated open connections, because they need not survive the idle period
+			st.unrelatedTraffic.endBatch() // stop probing unrelated open connections, because they need not survive the idle period
 			st.net.Pass(ctx, idle)
 		}
 		write := func() {
 			for _, m := range active {
 				// A rejection is tolerated if the state requests a specific cluster IP, because another API client may have taken that IP.
 				state := &m.States[index]
-				accepted, lostNodePort := st.applyState(ctx, m.placement, index, countsInResults && !st.isDiagnosing && !state.Epilogue && !state.Contends())
+				accepted, lostNodePort := st.applyState(ctx, m.scenarioObjects, index, countsInResults && !st.isDiagnosing && !state.Epilogue && !state.Contends())
 				m.rejected, m.lostNodePort = !accepted, lostNodePort
 				if m.rejected && countsInResults {
 					st.tally.skippedProbes += max(1, len(state.Probes))
 				} else if countsInResults {
-					st.tally.handOverCount += histories.HandOvers(m.Scenario, index)
+					st.tally.ipHandoverCount += histories.HandOvers(m.Scenario, index)
 				}
 			}
 		}
@@ -190,10 +190,10 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 		}
 		// Probes with a fixed source port go second, because nodes may keep conntrack state from an attempt made before the change.
 		for _, flows := range []bool{false, true} {
-			trials := st.buildTrials(batch, active, index, flows, countsInResults)
+			trials := st.buildProbeTrials(batch, active, index, flows, countsInResults)
 			if len(trials) > 0 || !flows { // call observe even if the state has no probes, because it may have to wait for the proxies
 				seen := observe(what, trials)
-				st.followSessions(trials, seen, func(again []trial) []check.Observation { return observe(what, again) })
+				st.followSessions(trials, seen, func(again []probeTrial) []check.Observation { return observe(what, again) })
 				for i, o := range seen {
 					st.recordObservation(ctx, &trials[i], o, index, countsInResults)
 				}
@@ -204,9 +204,9 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 		}
 		if countsInResults {
 			if index == 0 {
-				st.bystanders.watchService(ctx, batch[slices.IndexFunc(batch, func(m *batchMember) bool { return m.isControl })])
+				st.unrelatedTraffic.addUnchangedServiceProbes(ctx, batch[slices.IndexFunc(batch, func(m *batchMember) bool { return m.isControl })])
 			}
-			st.bystanders.probeAll(ctx, what, func() []string { return st.describeServices(active, index) })
+			st.unrelatedTraffic.probeAll(ctx, what, func() []string { return st.describeServices(active, index) })
 		}
 		// The race has shown itself. Stop here, because each further failure would wait for the full timeout.
 		if countsInResults && st.provokesRaces && slices.ContainsFunc(active, (*batchMember).failedIPHandover) {
@@ -219,8 +219,8 @@ func (st *Stage) runStates(ctx context.Context, batch []*batchMember, countsInRe
 			}
 		}
 	}
-	st.bystanders.endBatch()
+	st.unrelatedTraffic.endBatch()
 	for _, m := range batch {
-		check.Must(m.placement.Remove(ctx))
+		check.Must(m.scenarioObjects.Remove(ctx))
 	}
 }

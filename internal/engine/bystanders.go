@@ -22,19 +22,19 @@ import (
 // resent at once, so only a single, transient loss stays within the budget.
 const maxLostRequests = 1
 
-// bystander is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
-type bystander struct {
+// unrelatedProbe is a probe of unrelated traffic, which no scenario should affect. It succeeded at first, and must keep succeeding.
+type unrelatedProbe struct {
 	description string
 	probe       candidate.Probe
 	pod         candidate.PodName // the pod that must answer
 }
 
-// bystanders verifies that the scenarios do not disrupt traffic to unrelated pods and Services. Reports call
+// unrelatedTrafficMonitor verifies that the scenarios do not disrupt traffic to unrelated pods and Services. Reports call
 // that traffic "bystanders". The methods of a nil value do nothing.
-type bystanders struct {
+type unrelatedTrafficMonitor struct {
 	net *check.Network
 	// These hold the probes to repeat until the check ends, and those to repeat until the current batch of scenarios ends.
-	probedUntilCheckEnds, probedUntilBatchEnds []bystander
+	probedUntilCheckEnds, probedUntilBatchEnds []unrelatedProbe
 	testsSourcePortReuse                       bool
 	sentCount                                  int
 	lossMessages                               []string
@@ -43,7 +43,7 @@ type bystanders struct {
 }
 
 // filterAnswered sends each of the given probes once, and returns the probes that the expected pod answered.
-func (b *bystanders) filterAnswered(ctx context.Context, candidates []bystander) (all []bystander) {
+func (b *unrelatedTrafficMonitor) filterAnswered(ctx context.Context, candidates []unrelatedProbe) (all []unrelatedProbe) {
 	ginkgo.GinkgoHelper()
 	outcomes := b.send(ctx, candidates)
 	for i, c := range candidates {
@@ -54,7 +54,7 @@ func (b *bystanders) filterAnswered(ctx context.Context, candidates []bystander)
 	return all
 }
 
-func (b *bystanders) send(ctx context.Context, all []bystander) [][]candidate.Outcome {
+func (b *unrelatedTrafficMonitor) send(ctx context.Context, all []unrelatedProbe) [][]candidate.Outcome {
 	ginkgo.GinkgoHelper()
 	if len(all) == 0 {
 		return nil
@@ -66,47 +66,47 @@ func (b *bystanders) send(ctx context.Context, all []bystander) [][]candidate.Ou
 	return b.net.Send(ctx, probes...)
 }
 
-func (by *bystander) answeredByExpectedPod(o *candidate.Outcome) bool {
+func (by *unrelatedProbe) answeredByExpectedPod(o *candidate.Outcome) bool {
 	return o.Result == candidate.Answered && o.Pod == by.pod
 }
 
-// watchPods adds probes that connect from the client straight to each pod, in each IP family. Those that work now are repeated until the check ends.
-func (b *bystanders) watchPods(ctx context.Context, what string, from candidate.Client, port int, pods ...candidate.Pod) {
+// addDirectPodProbes adds probes that connect from the client straight to each pod, in each IP family. Those that work now are repeated until the check ends.
+func (b *unrelatedTrafficMonitor) addDirectPodProbes(ctx context.Context, what string, from candidate.Client, port int, pods ...candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return
 	}
-	var all []bystander
+	var all []unrelatedProbe
 	for _, pod := range pods {
 		for _, family := range []corev1.IPFamily{corev1.IPv4Protocol, corev1.IPv6Protocol} {
 			if a := check.AddressOf(pod.Addresses, family); a.IsValid() && b.net.CIDROf(family).IsValid() {
-				all = append(all, bystander{what, candidate.Probe{From: from, To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP}, pod.PodName})
+				all = append(all, unrelatedProbe{what, candidate.Probe{From: from, To: netip.AddrPortFrom(a, uint16(port)), Protocol: corev1.ProtocolTCP}, pod.PodName})
 			}
 		}
 	}
 	b.probedUntilCheckEnds = append(b.probedUntilCheckEnds, b.filterAnswered(ctx, all)...)
 }
 
-// watchService adds probes to the Service of m, which does not change, until the batch ends. Each client makes new connections, and keeps one open.
-func (b *bystanders) watchService(ctx context.Context, m *batchMember) {
+// addUnchangedServiceProbes adds probes to the Service of m, which does not change, until the batch ends. Each client makes new connections, and keeps one open.
+func (b *unrelatedTrafficMonitor) addUnchangedServiceProbes(ctx context.Context, m *batchMember) {
 	ginkgo.GinkgoHelper()
 	if b == nil || m.stopped || m.rejected {
 		return
 	}
-	var all []bystander
+	var all []unrelatedProbe
 	for _, p := range m.States[0].Probes {
-		if probe, ok := m.placement.Probe(p); ok {
-			pod := m.placement.Backend(0, m.lastBackendByProbe[p]).PodName
-			all = append(all, bystander{"a new connection to an unchanged Service", probe, pod})
-			probe.Connection = fmt.Sprintf("bystander of %s", m.placement.DNSName(0))
-			all = append(all, bystander{"an established connection to an unchanged Service", probe, pod})
+		if probe, ok := m.scenarioObjects.Probe(p); ok {
+			pod := m.scenarioObjects.Backend(0, m.lastBackendByProbe[p]).PodName
+			all = append(all, unrelatedProbe{"a new connection to an unchanged Service", probe, pod})
+			probe.Connection = fmt.Sprintf("bystander of %s", m.scenarioObjects.DNSName(0))
+			all = append(all, unrelatedProbe{"an established connection to an unchanged Service", probe, pod})
 		}
 	}
 	b.probedUntilBatchEnds = b.filterAnswered(ctx, all)
 }
 
 // probeAll repeats every probe of unrelated traffic. At the first lost request, it records the Services that have just changed as likely causes.
-func (b *bystanders) probeAll(ctx context.Context, after string, changed func() []string) {
+func (b *unrelatedTrafficMonitor) probeAll(ctx context.Context, after string, changed func() []string) {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return
@@ -118,26 +118,26 @@ func (b *bystanders) probeAll(ctx context.Context, after string, changed func() 
 }
 
 // probeFromSameSourcePort connects to a backend directly, from the source port that has just reached that backend through a Service.
-func (b *bystanders) probeFromSameSourcePort(ctx context.Context, t *trial, o *candidate.Outcome, pod candidate.Pod) {
+func (b *unrelatedTrafficMonitor) probeFromSameSourcePort(ctx context.Context, t *probeTrial, o *candidate.Outcome, pod candidate.Pod) {
 	ginkgo.GinkgoHelper()
 	if b == nil || !b.testsSourcePortReuse || t.probe.From.External() && !b.net.Has(spec.RoutedClient) {
 		return
 	}
 	to := netip.AddrPortFrom(pod.Addresses[slices.IndexFunc(pod.Addresses, func(a netip.Addr) bool { return a.Is4() == t.To.Addr().Is4() })], uint16(o.PodPort))
 	what := fmt.Sprintf("a direct connection from the source port of an earlier one to the %s", t.probe.To)
-	for _, direct := range b.filterAnswered(ctx, []bystander{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
+	for _, direct := range b.filterAnswered(ctx, []unrelatedProbe{{what, candidate.Probe{From: t.From, To: to, Protocol: corev1.ProtocolTCP}, pod.PodName}}) {
 		direct.probe.SourcePort = t.SourcePort
-		b.probeAndRecordLosses(ctx, "a client connects through a Service", []bystander{direct})
+		b.probeAndRecordLosses(ctx, "a client connects through a Service", []unrelatedProbe{direct})
 	}
 }
 
-func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all []bystander) {
+func (b *unrelatedTrafficMonitor) probeAndRecordLosses(ctx context.Context, after string, all []unrelatedProbe) {
 	ginkgo.GinkgoHelper()
 	for i := range all {
 		all[i].probe.Timeout = check.LossTimeout
 	}
 	for len(all) > 0 && len(b.lossMessages) <= maxLostRequests {
-		var again []bystander
+		var again []unrelatedProbe
 		for i, outcomes := range b.send(ctx, all) {
 			if by, o := all[i], &outcomes[0]; !by.answeredByExpectedPod(o) {
 				b.lossMessages = append(b.lossMessages, strings.TrimSpace(fmt.Sprintf("after %s: %s, from the %s to %s: %s %s", after, by.description, by.probe.From, by.probe.To, o.Result, o.Pod.Name)))
@@ -153,14 +153,14 @@ func (b *bystanders) probeAndRecordLosses(ctx context.Context, after string, all
 }
 
 // endBatch drops the probes to the unchanged Service, which is deleted with the current batch of scenarios.
-func (b *bystanders) endBatch() {
+func (b *unrelatedTrafficMonitor) endBatch() {
 	if b != nil {
 		b.probedUntilBatchEnds = nil
 	}
 }
 
 // findings records the number of lost requests, and returns a finding if that number exceeds maxLostRequests.
-func (b *bystanders) findings(ctx context.Context) []check.Finding {
+func (b *unrelatedTrafficMonitor) findings(ctx context.Context) []check.Finding {
 	ginkgo.GinkgoHelper()
 	if b == nil {
 		return nil
@@ -178,15 +178,15 @@ func (b *bystanders) findings(ctx context.Context) []check.Finding {
 	}}
 }
 
-// startBystanders starts watching unrelated traffic: to a pod and, if WatchAllBystanders was called, to a host-network process.
-func (st *Stage) startBystanders(ctx context.Context) {
+// monitorUnrelatedTraffic starts watching unrelated traffic: to a pod and, if WatchAllBystanders was called, to a host-network process.
+func (st *Stage) monitorUnrelatedTraffic(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	if st.wrapBatchWrites != nil || st.env.Node != nil || st.env.AwaitIngress != nil || !st.net.CanTest(spec.ProxyOtherTrafficUnaffected) {
 		return
 	}
-	st.bystanders = &bystanders{net: st.net, testsSourcePortReuse: st.watchesAllBystanders}
-	st.bystanders.watchPods(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
-	if !st.watchesAllBystanders || st.hasRestriction(candidate.NoHostNetwork) {
+	st.unrelatedTraffic = &unrelatedTrafficMonitor{net: st.net, testsSourcePortReuse: st.probesAllUnrelatedTraffic}
+	st.unrelatedTraffic.addDirectPodProbes(ctx, "a direct connection to a pod", st.env.ClientPods[1], scenario.BackendPort, st.env.Backends[0])
+	if !st.probesAllUnrelatedTraffic || st.hasRestriction(candidate.NoHostNetwork) {
 		return
 	}
 	program, port := kit.HostBackend(ctx, st.net, "program", st.env.Nodes[0].Name)
@@ -196,6 +196,6 @@ func (st *Stage) startBystanders(ctx context.Context) {
 		clients = append(clients, check.Outside(st.env.Nodes[0].Name))
 	}
 	for _, from := range clients {
-		st.bystanders.watchPods(ctx, "a connection to another port of a node", from, port, program)
+		st.unrelatedTraffic.addDirectPodProbes(ctx, "a connection to another port of a node", from, port, program)
 	}
 }

@@ -182,6 +182,6 @@ func factsAfterEdits(t *testing.T, edits []string) bug.Facts {
 		sent.SourcePort = 1
 	}
 	facts := cluster.Route(&sent, from, to).Facts
-	facts.When.Add((&trial{batchMember: &batchMember{Scenario: *s}, probe: p}).hiddenSettings(len(s.States) - 1))
+	facts.When.Add((&probeTrial{batchMember: &batchMember{Scenario: *s}, probe: p}).hiddenSettings(len(s.States) - 1))
 	return facts
 }

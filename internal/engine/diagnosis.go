@@ -24,8 +24,8 @@ type diagnosis struct {
 	triggers []verdict.Trigger // the settings that provoke each failure shrunk so far
 }
 
-// cause is a failure to report, together with the other failed probes that probably come from the same bug.
-type cause struct {
+// failureCause is a failure to report, together with the other failed probes that probably come from the same bug.
+type failureCause struct {
 	// finding is the failure after it was shrunk and assigned to a requirement. originalFinding is the failure as it was first seen.
 	finding
 	originalFinding finding
@@ -35,7 +35,7 @@ type cause struct {
 }
 
 // explains reports whether c accounts for f, so that f needs no diagnosis. inHistory means that every Service of a scenario is under test.
-func (c *cause) explains(f *finding, inHistory bool) bool {
+func (c *failureCause) explains(f *finding, inHistory bool) bool {
 	first := &c.originalFinding
 	switch {
 	case c.requirementLevel() < f.requirementLevel() || f.isKnownDeviation():
@@ -47,36 +47,36 @@ func (c *cause) explains(f *finding, inHistory bool) bool {
 	case f.isControl:
 		return lastProbe(f.scenario).Family == 6
 	}
-	sameStep := inHistory && first.placement == f.placement && len(first.scenario.States) == len(f.scenario.States)
+	sameStep := inHistory && first.scenarioObjects == f.scenarioObjects && len(first.scenario.States) == len(f.scenario.States)
 	losesSessionsAnyway := c.dependsOnPinnedBackend && first.requirement == spec.ProxyAffinityClientIP && f.requirement == spec.ProxyAffinityBackendAdded
 	return bug.Same(first.requirement, f.requirement, first.phaseIndex() < f.phaseIndex() || sameStep || losesSessionsAnyway)
 }
 
 // isControlOf reports whether c is the failure of a control: a plain Service that must work for the probe of f to be meaningful.
-func (c *cause) isControlOf(f *finding) bool {
+func (c *failureCause) isControlOf(f *finding) bool {
 	return c.isControl && (c.requirement != spec.ProxyDualStackAddresses || slices.Contains(featuresOf(f.scenario), spec.FeatureDualStack))
 }
 
 // invalidates reports whether f merely repeats a known deviation of the control Service c, and so says nothing about the Service under test.
-func (c *cause) invalidates(f *finding) bool {
+func (c *failureCause) invalidates(f *finding) bool {
 	return c.knownDeviation && c.isControlOf(f) && c.reportedCase.Facts.Observed == f.reportedCase.Facts.Observed
 }
 
 // groupByCause assigns each failed probe to a cause. It calls shrinkAndAssign for the probes that no earlier cause explains.
-func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*cause) {
+func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (finding, bool)) (causes []*failureCause) {
 	for done, f := range all {
 		check.Progress(done, len(all), "failures diagnosed")
-		i := slices.IndexFunc(causes, func(c *cause) bool { return c.explains(&f, inHistory) })
+		i := slices.IndexFunc(causes, func(c *failureCause) bool { return c.explains(&f, inHistory) })
 		if i < 0 {
 			named, hasRequirement := shrinkAndAssign(f)
 			if !hasRequirement {
 				check.Record("only an external IP deviates from "+string(f.requirement), "%s", named.message)
 				continue
 			}
-			if k := slices.IndexFunc(causes, func(c *cause) bool { return c.knownDeviation && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
+			if k := slices.IndexFunc(causes, func(c *failureCause) bool { return c.knownDeviation && c.explains(&named, inHistory) }); k >= 0 && named.reduction == naming.PassesAlone {
 				named.requirement = causes[k].requirement
 			}
-			i, causes = len(causes), append(causes, &cause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
+			i, causes = len(causes), append(causes, &failureCause{finding: named, originalFinding: f, knownDeviation: named.isKnownDeviation()})
 		}
 		if c := causes[i]; f.reportedCase.Facts != c.reportedCase.Facts && !c.invalidates(&f) {
 			c.explainedProbes = bug.Add(c.explainedProbes, f.reportedCase.Facts)
@@ -86,17 +86,17 @@ func groupByCause(all []finding, inHistory bool, shrinkAndAssign func(finding) (
 }
 
 // absorbs reports whether the later cause should be merged into c, because the later cause breaks the same requirement as c or is a side effect of c.
-func (c *cause) absorbs(later *cause) bool {
+func (c *failureCause) absorbs(later *failureCause) bool {
 	sideEffect := !c.knownDeviation && (c.requirement == later.earlierFailedRequirement || later.reduction == naming.PassesAlone)
 	// Keep the later cause separate if its requirement has a known deviation, because the report compares each failure with that deviation's symptom.
 	return c.knownDeviation == later.knownDeviation && !check.KnownInAnyForm(later.requirement) && bug.Same(c.requirement, later.requirement, sideEffect)
 }
 
 // mergeCauses leaves one cause for each bug, with the known deviations last.
-func mergeCauses(causes []*cause) (merged []*cause) {
+func mergeCauses(causes []*failureCause) (merged []*failureCause) {
 	for _, knownDeviation := range []bool{false, true} {
 		for _, c := range causes {
-			switch i := slices.IndexFunc(merged, func(m *cause) bool { return m.absorbs(c) }); {
+			switch i := slices.IndexFunc(merged, func(m *failureCause) bool { return m.absorbs(c) }); {
 			case c.knownDeviation != knownDeviation:
 			case i < 0:
 				merged = append(merged, c)
@@ -114,7 +114,7 @@ func mergeCauses(causes []*cause) (merged []*cause) {
 func (st *Stage) diagnose(ctx context.Context, all []finding) (reported []check.Finding) {
 	ginkgo.GinkgoHelper()
 	check.Record("failed probes", "%d", len(all))
-	st.bystanders = nil
+	st.unrelatedTraffic = nil
 	d, canSync := &diagnosis{Stage: st}, st.plainServicesWork(ctx, all)
 	st.isDiagnosing, st.testsSessionTimeouts = true, false
 	for i := range all {

@@ -32,11 +32,11 @@ func TestDiagnosisGroupsProbesAndKeepsTheFactsOfEach(t *testing.T) {
 			f.reportedCase.Facts.From = "pod" // imitate shrinking, which may change the facts of a finding
 			return f, true
 		}))
-		if !slices.EqualFunc(causes, c.want, func(c *cause, id spec.ID) bool { return c.requirement == id }) {
+		if !slices.EqualFunc(causes, c.want, func(c *failureCause, id spec.ID) bool { return c.requirement == id }) {
 			t.Errorf("%s: %d causes, want %v", name, len(causes), c.want)
 		}
 		for i, f := range c.probes {
-			if !slices.ContainsFunc(causes, func(c *cause) bool {
+			if !slices.ContainsFunc(causes, func(c *failureCause) bool {
 				return slices.Contains(c.explainedProbes, f.reportedCase.Facts) && c.requirementLevel() >= f.requirementLevel()
 			}) {
 				t.Errorf("%s: probe %d is lost", name, i)
@@ -51,7 +51,7 @@ func TestAKnownFailureOfAControlExplainsNoOtherResult(t *testing.T) {
 		f.reportedCase.Facts.Observed = observed
 		return f
 	}
-	controlCause := cause{finding: probe(bug.NoAnswer), knownDeviation: true}
+	controlCause := failureCause{finding: probe(bug.NoAnswer), knownDeviation: true}
 	controlCause.isControl = true
 	for observed, want := range map[string]bool{bug.NoAnswer: true, bug.AffinityLost: false, bug.RemoteEndpoint: false} {
 		if got := controlCause.explains(new(probe(observed)), false); got != want {

@@ -24,7 +24,7 @@ func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scena
 	if len(scenarios) > 1 || slices.ContainsFunc(scenarios[0].States, func(state scenario.State) bool { return state.Services[0].Selector != "" }) {
 		tb.startBackends(ctx, scenarios)
 	}
-	var placements []*scenario.Placement
+	var placements []*scenario.Applier
 	for slot, s := range scenarios {
 		placements = append(placements, tb.env.Place(slot, s))
 	}
@@ -49,7 +49,7 @@ func (tb *testbed) Resolve(ctx context.Context, field string, scenarios ...scena
 	}
 }
 
-func expectedRecords(p *scenario.Placement, t candidate.RecordType, r oracle.Records) check.RecordsWant {
+func expectedRecords(p *scenario.Applier, t candidate.RecordType, r oracle.Records) check.RecordsWant {
 	family := corev1.IPv4Protocol
 	if t == candidate.AAAA {
 		family = corev1.IPv6Protocol

@@ -29,12 +29,12 @@ func NewTimingStage(net *check.Network) *Stage {
 }
 
 // awaitAndTestTimeouts is like awaitTrials, but also fails the probes whose affinity session expires too early or never.
-func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials []trial) []check.Observation {
+func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials []probeTrial) []check.Observation {
 	ginkgo.GinkgoHelper()
-	if st.usesSingleBatch && slices.ContainsFunc(trials, func(t trial) bool { return !t.isControl }) {
+	if st.usesSingleBatch && slices.ContainsFunc(trials, func(t probeTrial) bool { return !t.isControl }) {
 		// Wait for the proxies before probing: polling this many probes is costly, and a session begun before an update may keep its old timeout.
 		st.awaitProxySync(ctx, st.controlFamilies)
-		if slices.ContainsFunc(trials, func(t trial) bool { return t.session != nil || t.expected.Session.Lasts }) {
+		if slices.ContainsFunc(trials, func(t probeTrial) bool { return t.session != nil || t.expected.Session.Lasts }) {
 			// Wait again: the first sync shows only that the proxies have begun to apply the change, and no probe can tell when a Service was re-created.
 			st.awaitProxySync(ctx, st.controlFamilies)
 		}
@@ -54,7 +54,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	if len(all) == 0 {
 		return seen
 	}
-	st.bystanders.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
+	st.unrelatedTraffic.endBatch() // stop probing unrelated open connections, because they need not survive the idle periods
 	w := sessions.Watch{Now: func() time.Duration { return st.net.Now().Sub(start) }, Sleep: func(d time.Duration) { st.net.Pass(ctx, d) }, Random: st.net.Rand()}
 	w.Connect = func(due []int) (backends []string) {
 		check.Progress(int(min(w.Now(), sessions.Budget).Seconds()), int(sessions.Budget.Seconds()), "s of watching sessions")
@@ -71,7 +71,7 @@ func (st *Stage) awaitAndTestTimeouts(ctx context.Context, what string, trials [
 	w.Run(all)
 	failed, held, expired := false, map[time.Duration]int{}, map[time.Duration]int{}
 	var doubtful []int // indexes of the probes to repeat, to rule out that their path has no affinity at all or has stopped answering
-	var again []trial
+	var again []probeTrial
 	for k, s := range all {
 		i := watched[k]
 		held[s.Timeout] += s.Held
@@ -120,7 +120,7 @@ func (st *Stage) sessionOf(m *batchMember, v *scenario.Service, p scenario.Probe
 }
 
 // recordTimeoutFailure rewrites o to report that session s expired too early, or did not expire.
-func (tb *testbed) recordTimeoutFailure(t *trial, s *sessions.Session, o *check.Observation) {
+func (tb *testbed) recordTimeoutFailure(t *probeTrial, s *sessions.Session, o *check.Observation) {
 	c, idle := &o.Case, s.Idle.Round(100*time.Millisecond)
 	c.Met, c.Waited, c.Observed.Results = false, 0, nil
 	if s.Stuck {
@@ -168,7 +168,7 @@ func (d *diagnosis) retestWithoutAffinity(ctx context.Context, all []finding) []
 			break
 		}
 		all = append(slices.DeleteFunc(all, func(f finding) bool {
-			return kept(f) && f.placement == stuck.placement && lastProbe(f.scenario).To == lastProbe(stuck.scenario).To
+			return kept(f) && f.scenarioObjects == stuck.scenarioObjects && lastProbe(f.scenario).To == lastProbe(stuck.scenario).To
 		}), found[0])
 	}
 	return all

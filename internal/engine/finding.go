@@ -24,8 +24,8 @@ type finding struct {
 	isControl   bool // the probe went to a plain Service that only shows whether the proxies have caught up
 	// reportedCase is the probe's result.
 	reportedCase verdict.Case
-	// placement holds the object names, addresses and ports that the scenario ran with.
-	placement       *scenario.Placement
+	// scenarioObjects holds the object names, addresses and ports that the scenario ran with.
+	scenarioObjects *scenario.Applier
 	passingVariants []scenario.Scenario // the slightly smaller scenarios that passed during shrinking
 	notes           []string
 	unanswered      bool // no request of the probe got a response
@@ -70,8 +70,8 @@ func (f *finding) isKnownDeviation() bool {
 	return check.KnownInAnyForm(id) || check.KnownBug(id, f.reportedCase.Facts)
 }
 
-// lacksEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.
-func (f *finding) lacksEndpoints() bool {
+// showsNoEndpoints reports whether the proxy acted as if the Service had no endpoints: nothing answered, or the health check gave 503.
+func (f *finding) showsNoEndpoints() bool {
 	return f.reportedCase.Facts.Observed == bug.NoAnswer || f.reportedCase.Facts.Observed == bug.Status(http.StatusServiceUnavailable)
 }
 

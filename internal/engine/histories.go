@@ -86,10 +86,10 @@ func (st *Stage) Explore(ctx context.Context) {
 		st.prepareHistories(ctx, len(scenarios))
 		st.pickFreeNodePort = nodePortPicker(st.net)
 		if count == 0 {
-			st.start(ctx, scenarios)
-			st.startBystanders(ctx)
+			st.prepareEnvironment(ctx, scenarios)
+			st.monitorUnrelatedTraffic(ctx)
 		}
-		scenarios = slices.DeleteFunc(scenarios, st.lacksBackend)
+		scenarios = slices.DeleteFunc(scenarios, st.needsUnstartedBackend)
 		count += len(scenarios)
 		for _, s := range scenarios {
 			st.tally.statesPlanned += len(s.States)
@@ -103,7 +103,7 @@ func (st *Stage) Explore(ctx context.Context) {
 	st.reportVerdict(ctx, scenarios, len(scenarios), 0, findings)
 }
 
-func (tb *testbed) lacksBackend(s scenario.Scenario) bool {
+func (tb *testbed) needsUnstartedBackend(s scenario.Scenario) bool {
 	for number := range tb.env.BackendsOf([]scenario.Scenario{s}, tb.net.HostPort) {
 		if tb.env.Backends[number].Name == "" {
 			return true
@@ -135,5 +135,5 @@ func (st *Stage) RunRaces(ctx context.Context) {
 	st.provokesRaces = true
 	st.RunHistories(ctx, st.World().Races())
 	check.Record("races", "%d hand-overs held; they miss a race that strikes more than %.1f%% of hand-overs with a probability below %.0f%%",
-		st.tally.handOverCount, 100*check.ShareMissed(st.tally.handOverCount, raceBoundErrorProbability), 100*raceBoundErrorProbability)
+		st.tally.ipHandoverCount, 100*check.ShareMissed(st.tally.ipHandoverCount, raceBoundErrorProbability), 100*raceBoundErrorProbability)
 }

@@ -40,7 +40,7 @@ func (r *Row) runExpectations(ctx context.Context, net *check.Network) {
 		},
 	}}
 	run.reserveAddresses(plan)
-	run.start(ctx, r, plan)
+	run.startPods(ctx, r, plan)
 	placement := run.env.Place(0, plan.Scenario)
 	for index, step := range r.Steps {
 		if index > 0 {
@@ -96,8 +96,8 @@ func (run *rowRun) reserveAddresses(plan *steps.Plan) {
 	}
 }
 
-// start chooses the nodes and starts the pods that the row uses, and no others.
-func (run *rowRun) start(ctx context.Context, r *Row, plan *steps.Plan) {
+// startPods chooses the nodes and starts the pods that the row uses, and no others.
+func (run *rowRun) startPods(ctx context.Context, r *Row, plan *steps.Plan) {
 	net, env, labels := run.net, &run.env, plan.Pods()
 	for _, b := range r.Decoys {
 		labels[b.Pod] = nil

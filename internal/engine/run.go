@@ -109,8 +109,8 @@ func (st *Stage) RunScenarios(ctx context.Context, scenarios []scenario.Scenario
 	if len(scenarios) > 0 {
 		batches := st.splitIntoBatches(scenarios)
 		st.net.NeedAddresses(ctx, len(batches[0]))
-		st.start(ctx, scenarios)
-		st.startBystanders(ctx)
+		st.prepareEnvironment(ctx, scenarios)
+		st.monitorUnrelatedTraffic(ctx)
 		st.tally.advance(0)
 		for _, batch := range batches {
 			findings = append(findings, st.runWithPortRetries(ctx, batch, updated == "" || st.usesSingleBatch)...)
@@ -128,7 +128,7 @@ func (st *Stage) reportVerdict(ctx context.Context, scenarios []scenario.Scenari
 		check.Record("reduced", "%d scenarios; left out is what needs %v", reduced, missing)
 	}
 	complete := st.tally.passedProbes > 0 && st.tally.unfinishedScenarios == 0
-	disturbed := st.bystanders.findings(ctx)
+	disturbed := st.unrelatedTraffic.findings(ctx)
 	if len(findings) > 0 {
 		check.FailWith(complete, append(st.diagnose(ctx, findings), disturbed...)...)
 	} else if len(disturbed) > 0 {

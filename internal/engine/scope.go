@@ -70,7 +70,7 @@ func (sc *scope) hasRestriction(r candidate.Restriction) bool {
 // SupportsAll reports whether the implementation claims all the given requirements, and this cluster can test them.
 func (sc *scope) SupportsAll(ids []spec.ID) bool { return sc.supports(ids...) }
 
-func (sc *scope) hasClient(from scenario.From) bool {
+func (sc *scope) hasExternalClient(from scenario.From) bool {
 	return len(sc.env.Externals) > 0 && (sc.net.Has(spec.RoutedClient) || from == scenario.FromBalancer || from == scenario.FromOutside && sc.net.Has(spec.ExternalClient))
 }
 
@@ -82,7 +82,7 @@ func (sc *scope) canSend(p scenario.Probe, out *oracle.Outcome) bool {
 	if p.To == scenario.ToIngress && sc.env.AwaitIngress == nil && sc.hasRestriction(candidate.OverwrittenStatus) || p.From == scenario.FromHost && sc.hasRestriction(candidate.NoHostNetwork) {
 		return false
 	}
-	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasClient(p.From))
+	return sc.supports(out.Requirements()...) && (!p.From.External() || sc.hasExternalClient(p.From))
 }
 
 // Lifecycle returns the builder of the states that follow a scenario's main change, such as deleting the

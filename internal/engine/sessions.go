@@ -23,15 +23,15 @@ type sessionPin struct {
 }
 
 // startsSession reports whether this probe is the first traffic to a new Service, whose clients cannot have a session yet.
-func (t *trial) startsSession() bool {
+func (t *probeTrial) startsSession() bool {
 	return !slices.ContainsFunc(t.States[:t.stateIndex], func(s scenario.State) bool { return s.Service(t.probe.Service) != nil })
 }
 
 // makeFirstConnections makes the first connection of each client to a new Service. It uses one address and port for each client, because
 // concurrent connections may each begin a session. Host-network clients are skipped, because an implementation need not serve them.
-func (tb *testbed) makeFirstConnections(ctx context.Context, trials []trial) {
+func (tb *testbed) makeFirstConnections(ctx context.Context, trials []probeTrial) {
 	ginkgo.GinkgoHelper()
-	var first []*trial
+	var first []*probeTrial
 	var probes []candidate.Probe
 	connected := map[[3]any]bool{}
 	for i := range trials {
@@ -52,11 +52,11 @@ func (tb *testbed) makeFirstConnections(ctx context.Context, trials []trial) {
 }
 
 // followSessions fails each probe that passed, but whose client has left the backend that session affinity pinned it to. observe resends probes.
-func (st *Stage) followSessions(trials []trial, seen []check.Observation, observe func([]trial) []check.Observation) {
+func (st *Stage) followSessions(trials []probeTrial, seen []check.Observation, observe func([]probeTrial) []check.Observation) {
 	ginkgo.GinkgoHelper()
 	var moved []int
-	var again []trial
-	sessionPins := map[*trial]sessionPin{} // stored only after the loop, because two probes may share a path and both must see the old pin
+	var again []probeTrial
+	sessionPins := map[*probeTrial]sessionPin{} // stored only after the loop, because two probes may share a path and both must see the old pin
 	for i := range trials {
 		t, o := &trials[i], &seen[i]
 		if !t.expected.Session.Lasts || hasFailed(*o) || len(o.Outcomes) == 0 {
@@ -95,7 +95,7 @@ func (st *Stage) followSessions(trials []trial, seen []check.Observation, observ
 }
 
 // recordBackendChange rewrites o to report that the client moved from its pinned backend to another.
-func (tb *testbed) recordBackendChange(t *trial, was sessionPin, is int, o *check.Observation) {
+func (tb *testbed) recordBackendChange(t *probeTrial, was sessionPin, is int, o *check.Observation) {
 	from, to := tb.env.Backends[was.backend].Name, tb.env.Backends[is].Name
 	observed, since := bug.WrongEndpoint, "before the change"
 	if was.stateIndex == t.stateIndex {
@@ -108,7 +108,7 @@ func (tb *testbed) recordBackendChange(t *trial, was sessionPin, is int, o *chec
 }
 
 // dependsOnSession reports whether a failed probe might have passed if session affinity had pinned its client to another backend.
-func (tb *testbed) dependsOnSession(t *trial, o *check.Observation) bool {
+func (tb *testbed) dependsOnSession(t *probeTrial, o *check.Observation) bool {
 	was, pinned := t.sessionPins[t.probe.Path()]
 	return t.requirementBrokenByMove != "" || pinned && was.stateIndex < t.stateIndex && !t.expected.Backends.Has(was.backend) &&
 		!slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return tb.backendOf(&o) != was.backend })

@@ -67,7 +67,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 		if !minimal {
 			return nil
 		}
-		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []trial) (observations []check.Observation) {
+		batch := d.runCandidates(ctx, candidates, copies, func(what string, trials []probeTrial) (observations []check.Observation) {
 			for range 2 { // try twice, because the EndpointSlice controllers may not have acted before the first sync
 				minimal = minimal && d.awaitProxySync(ctx, d.controlFamilies)
 				if found.dependsOnPinnedBackend {
@@ -89,7 +89,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 				switch g := &m.findings[0]; {
 				case naming.AboutLifecycle(f.requirement) && !naming.AboutLifecycle(g.requirement) && len(m.States) > 1: // ignore: the original failure was about deletion or recreation, and this one is not
 				case g.isKnownDeviation() && g.unanswered != f.unanswered: // ignore: this different failure is a known deviation, and would hide the original failure
-				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.lacksEndpoints(): // ignore: this is a different failure, or the proxy is still catching up
+				case g.reportedCase.Facts.Observed == bug.NoAnswer && !f.showsNoEndpoints(): // ignore: this is a different failure, or the proxy is still catching up
 				case g.requirementLevel() == f.requirementLevel():
 					result = g
 				case g.requirementLevel() > f.requirementLevel():
@@ -140,7 +140,7 @@ func (d *diagnosis) shrink(ctx context.Context, f finding, deadline time.Time) f
 
 // runCandidates runs the given number of copies of each scenario. Scenarios run side by side if they have the same node events, and if
 // all or none of them have idle periods. For each scenario, it returns a copy that failed in the last state, or else the first copy.
-func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []trial) []check.Observation) (tried []*batchMember) {
+func (d *diagnosis) runCandidates(ctx context.Context, all []scenario.Scenario, copies int, observe func(string, []probeTrial) []check.Observation) (tried []*batchMember) {
 	ginkgo.GinkgoHelper()
 	var members []*batchMember
 	var batches [][]*batchMember
@@ -212,7 +212,7 @@ func hasSliceMatching(s scenario.Scenario, is func(scenario.Slice) bool) bool {
 func (st *Stage) awaitProxySync(ctx context.Context, families string) bool {
 	ginkgo.GinkgoHelper()
 	controlMember := st.newMember(coverage.PlainIn(families, false), true)
-	st.runStates(ctx, []*batchMember{controlMember}, false, func(_ string, trials []trial) []check.Observation {
+	st.runStates(ctx, []*batchMember{controlMember}, false, func(_ string, trials []probeTrial) []check.Observation {
 		return st.net.Await(ctx, "another Service is created", check.ConvergenceBound, casesOf(trials)...)
 	})
 	return !controlMember.stopped && !controlMember.rejected

@@ -18,9 +18,9 @@ import (
 type Stage struct {
 	scope
 	stageMode
-	tally      tally // counts of the states and probes tested so far
-	bystanders *bystanders
-	now        func() time.Time // the clock that limits shrinking
+	tally            tally // counts of the states and probes tested so far
+	unrelatedTraffic *unrelatedTrafficMonitor
+	now              func() time.Time // the clock that limits shrinking
 }
 
 // stageMode holds the options that control how a Stage writes and probes its scenarios.
@@ -31,8 +31,8 @@ type stageMode struct {
 	controlFamilies string
 	// wrapBatchWrites, if set, is called with the function that writes a batch. Only the last state of each scenario is then written.
 	wrapBatchWrites func(write func())
-	// watchesAllBystanders adds the probes of unrelated traffic that are too costly for every check: to host-network ports, and from reused source ports.
-	watchesAllBystanders bool
+	// probesAllUnrelatedTraffic adds the probes of unrelated traffic that are too costly for every check: to host-network ports, and from reused source ports.
+	probesAllUnrelatedTraffic bool
 	// runsHistories means that every Service of a scenario is under test, not only the first. provokesRaces means
 	// that the scenarios keep passing cluster IPs from deleted Services to new ones (see RunRaces).
 	runsHistories, provokesRaces bool
@@ -84,4 +84,4 @@ func (st *Stage) WriteWhileStopped(ctx context.Context, node candidate.Node) {
 }
 
 // WatchAllBystanders adds the probes of unrelated traffic that are too costly for every check: to host-network ports, and from reused source ports.
-func (st *Stage) WatchAllBystanders() { st.watchesAllBystanders = true }
+func (st *Stage) WatchAllBystanders() { st.probesAllUnrelatedTraffic = true }

@@ -8,7 +8,7 @@ type tally struct {
 	// These count probes: those that passed in the last planned state, those that passed in an epilogue (an extra
 	// state, such as a final deletion), and those that could not be sent.
 	passedProbes, passedEpilogueProbes, skippedProbes int
-	handOverCount                                     int // cluster IPs passed from a deleted Service to a new one
+	ipHandoverCount                                   int // cluster IPs passed from a deleted Service to a new one
 	unfinishedScenarios                               int // planned scenarios that lost their chosen node port to another Service in every attempt
 }
 

@@ -53,7 +53,7 @@ func (tb *testbed) maxBatchSize() int {
 	return min(coverage.GroupSize, tb.env.Capacity())
 }
 
-func (tb *testbed) start(ctx context.Context, scenarios []scenario.Scenario) {
+func (tb *testbed) prepareEnvironment(ctx context.Context, scenarios []scenario.Scenario) {
 	ginkgo.GinkgoHelper()
 	tb.initOracleCluster()
 	tb.startBackends(ctx, scenarios)
@@ -92,7 +92,7 @@ func (tb *testbed) startBackends(ctx context.Context, scenarios []scenario.Scena
 
 // applyState writes the state at index, and reports whether the API server accepted it. lostNodePort means that another Service took a
 // chosen node port before it was requested. If the parameter required is true, any other rejection ends the check as unknown.
-func (tb *testbed) applyState(ctx context.Context, p *scenario.Placement, index int, required bool) (accepted, lostNodePort bool) {
+func (tb *testbed) applyState(ctx context.Context, p *scenario.Applier, index int, required bool) (accepted, lostNodePort bool) {
 	ginkgo.GinkgoHelper()
 	rejected, err := p.Apply(ctx, index)
 	check.Must(err)

@@ -23,8 +23,8 @@ import (
 
 const requestsPerBriefProbe = 2
 
-// trial is one probe of one scenario state, with its expected outcome.
-type trial struct {
+// probeTrial is one probe of one scenario state, with its expected outcome.
+type probeTrial struct {
 	*batchMember
 	probe      scenario.Probe
 	stateIndex int
@@ -40,7 +40,7 @@ type trial struct {
 }
 
 // brokenRequirement returns the requirement that the outcomes of a failed probe break.
-func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
+func (t *probeTrial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	if id := cmp.Or(t.requirementBrokenByMove, t.findViolation(outcomes, false), t.findViolation(outcomes, true)); id != "" || t.session == nil {
 		return id
 	}
@@ -50,17 +50,17 @@ func (t *trial) brokenRequirement(outcomes []candidate.Outcome) spec.ID {
 	return spec.ProxyAffinityTimeout
 }
 
-func (t *trial) isKnownToBreak(id spec.ID) bool {
+func (t *probeTrial) isKnownToBreak(id spec.ID) bool {
 	return !t.isControl && (check.KnownToBreak(id) || check.KnownToBreak(naming.OutsideCore(t.probe, id)))
 }
 
-func (t *trial) showsKnownBug(o check.Observation) bool {
+func (t *probeTrial) showsKnownBug(o check.Observation) bool {
 	id := t.brokenRequirement(o.Outcomes)
 	o.Case.Facts.Breaks = id
 	return !t.isControl && id != "" && o.Known(naming.OutsideCore(t.probe, id))
 }
 
-func casesOf(trials []trial) []check.Case {
+func casesOf(trials []probeTrial) []check.Case {
 	cases := make([]check.Case, len(trials))
 	for i := range trials {
 		cases[i] = trials[i].Case
@@ -68,7 +68,7 @@ func casesOf(trials []trial) []check.Case {
 	return cases
 }
 
-func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, countsInResults bool) (trials []trial) {
+func (st *Stage) buildProbeTrials(batch, active []*batchMember, index int, flows, countsInResults bool) (trials []probeTrial) {
 	ginkgo.GinkgoHelper()
 	for _, m := range active {
 		for _, p := range m.States[index].Probes {
@@ -76,8 +76,8 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 				continue
 			}
 			out, specified := st.cluster.Expect(m.Scenario, index, p)
-			probe, exists := m.placement.Probe(p)
-			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *batchMember) bool { return other.placement.Claims(probe) }) {
+			probe, exists := m.scenarioObjects.Probe(p)
+			if !specified || !exists || p.Former && slices.ContainsFunc(batch, func(other *batchMember) bool { return other.scenarioObjects.Claims(probe) }) {
 				continue
 			}
 			if !st.canSend(p, &out) {
@@ -86,7 +86,7 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 				}
 				continue
 			}
-			t := trial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.newViolationFinder(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
+			t := probeTrial{batchMember: m, probe: p, stateIndex: index, expected: &out, findViolation: st.newViolationFinder(&out, &probe, st.env.Family(p.Family)), requirements: out.Requirements()}
 			t.session = st.sessionOf(m, m.States[index].Service(p.Service), p, &out)
 			want := check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, true) == "" }}
 			want.Still = &check.Want{Met: func(os []candidate.Outcome) bool { return t.findViolation(os, false) == "" }}
@@ -119,18 +119,18 @@ func (st *Stage) buildTrials(batch, active []*batchMember, index int, flows, cou
 	return trials
 }
 
-func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observation, index int, countsInResults bool) {
+func (st *Stage) recordObservation(ctx context.Context, t *probeTrial, o check.Observation, index int, countsInResults bool) {
 	ginkgo.GinkgoHelper()
 	switch {
 	case o.Failure != "":
-		overwritten, err := t.placement.StatusOverwritten(ctx, t.probe.Service)
+		overwritten, err := t.scenarioObjects.StatusOverwritten(ctx, t.probe.Service)
 		check.Must(err)
 		observed := naming.Observation{Violated: t.brokenRequirement(o.Outcomes), StatusOverwritten: overwritten && t.probe.To == scenario.ToIngress}
 		observed.Pinned = o.Case.Facts.Evident() == spec.ProxyAffinityBackendLost ||
 			observed.Violated == spec.ProxyTerminatingAvoided && index > 0 && o.Case.Facts.When.Get("sessionAffinity") == "ClientIP"
 		requirement := st.requirementChooser().Observe(observed)
 		f := finding{
-			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, isControl: t.isControl, reportedCase: t.addScenarioDetails(o.Case, index, requirement), placement: t.placement,
+			scenario: t.Focus(index, t.probe), requirement: requirement, message: o.Failure, isControl: t.isControl, reportedCase: t.addScenarioDetails(o.Case, index, requirement), scenarioObjects: t.scenarioObjects,
 			dependsOnPinnedBackend: st.dependsOnSession(t, &o),
 			unanswered:             !slices.ContainsFunc(o.Outcomes, func(o candidate.Outcome) bool { return o.Result == candidate.Answered }),
 		}
@@ -143,7 +143,7 @@ func (st *Stage) recordObservation(ctx context.Context, t *trial, o check.Observ
 	case len(o.Outcomes) > 0 && st.backendOf(&o.Outcomes[0]) >= 0:
 		t.lastBackendByProbe[t.probe] = st.backendOf(&o.Outcomes[0])
 		if countsInResults && t.SourcePort != 0 && t.lastBackendByProbe[t.probe] < scenario.Backends {
-			st.bystanders.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackendByProbe[t.probe]])
+			st.unrelatedTraffic.probeFromSameSourcePort(ctx, t, &o.Outcomes[0], st.env.Backends[t.lastBackendByProbe[t.probe]])
 		}
 	}
 	switch {
@@ -186,7 +186,7 @@ func (tb *testbed) newViolationFinder(out *oracle.Outcome, probe *candidate.Prob
 	}
 }
 
-const clientAddressSuffix = ", seen from the client's address"
+const sourceIPKeptText = ", seen from the client's address"
 
 // describeExpected returns a description of the expected outcome, and the number of requests needed to test that outcome.
 func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests int) {
@@ -215,7 +215,7 @@ func (tb *testbed) describeExpected(out *oracle.Outcome) (text string, requests 
 	}
 	text += fmt.Sprintf("%s on %d", strings.Join(names, ", "), port)
 	if out.KeepsSource {
-		text += clientAddressSuffix
+		text += sourceIPKeptText
 	}
 	return text, requests
 }

@@ -40,7 +40,7 @@ var documentedCIDRSizes = []ranges.Numbers{
 	{CIDR: "fd00:10:96::/119", Usable: 511, Lower: 32, LowerEnd: "fd00:10:96::20", OfBands: specIDs{spec.AllocBandOffsetSteps, spec.AllocBandOffsetCIDRSize}},
 }
 
-func declareFillCheck(want ranges.Numbers) {
+func declareCIDRExhaustionCheck(want ranges.Numbers) {
 	id, title := spec.AllocUpperBandFirst, "allocates the upper band of "+want.CIDR+", then the lower band, each of the expected size"
 	if want.Lower == 0 {
 		id, title = want.OfSize[0], "allocates every usable address of "+want.CIDR+", then rejects further Services"
@@ -54,14 +54,14 @@ func declareFillCheck(want ranges.Numbers) {
 
 // The slowest check has its own Describe so that it can start first. Ginkgo can reorder only whole containers.
 var _ = ginkgo.Describe("the longest fill", func() {
-	declareFillCheck(documentedCIDRSizes[slices.IndexFunc(documentedCIDRSizes, ranges.Numbers.StartsEarly)])
+	declareCIDRExhaustionCheck(documentedCIDRSizes[slices.IndexFunc(documentedCIDRSizes, ranges.Numbers.StartsEarly)])
 })
 
 var _ = ginkgo.Describe("bands", func() {
 	declareBandEdgeCheck() // declared in this container so that it can share API servers with the checks below, which use the same CIDRs
 	for _, want := range documentedCIDRSizes {
 		if !want.StartsEarly() {
-			declareFillCheck(want)
+			declareCIDRExhaustionCheck(want)
 		}
 	}
 

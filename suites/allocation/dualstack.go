@@ -120,9 +120,9 @@ var _ = ginkgo.Describe("dual-stack allocation", func() {
 		})
 })
 
-// allocationOrderTrials is how many dual-stack creates with one free and one used IP are sent. The free IP can leak only if the server allocates it first. A
+// rejectedCreateAttempts is how many dual-stack creates with one free and one used IP are sent. The free IP can leak only if the server allocates it first. A
 // server that picks the order at random is assumed to do so at least one time in eight, so it almost surely does so in one of these creates.
-var allocationOrderTrials = check.TrialsUntil(1. / 8)
+var rejectedCreateAttempts = check.TrialsUntil(1. / 8)
 
 // expectNoLeakFromRejectedCreate sends dual-stack creates that request a free and a used IP, and asserts that the free IP stays free. It first
 // picks free IPs at random. An unrelated bug may have leaked such an IP, so after a failure it retests with IPs that it has just released itself.
@@ -130,7 +130,7 @@ func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane,
 	ginkgo.GinkgoHelper()
 	cidr := cp.CIDROf(family)
 	confirming := false
-	for left := allocationOrderTrials; left > 0; left-- {
+	for left := rejectedCreateAttempts; left > 0; left-- {
 		free := cp.RandomClusterIP(family).String()
 		if confirming {
 			svc := cp.Arrange(ctx, check.Service(cp.Name("probe"), check.WithFamilies(family)))
@@ -144,7 +144,7 @@ func expectNoLeakFromRejectedCreate(ctx context.Context, cp *check.ControlPlane,
 			continue // another Service happens to have the address
 		}
 		if !next.Accepted() && !confirming {
-			confirming, left = true, allocationOrderTrials+1
+			confirming, left = true, rejectedCreateAttempts+1
 			continue
 		}
 		Expect(next).To(check.BeAccepted(), "%s must be free: the create that requested it was rejected because of its other cluster IP", free)

@@ -20,7 +20,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			created := cp.Create(ctx, check.Service("a"))
 			Expect(created).To(check.BeAccepted())
 			ip := created.Service.Spec.ClusterIP
-			Expect(ranges.ClusterIP(created).IsValid(), clusterIPSubject(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
+			Expect(ranges.ClusterIP(created).IsValid(), describeMissingClusterIP(created)).To(BeTrue(), "the create response has a cluster IP: %s", created)
 			Expect(check.Field(created.Service, "spec.clusterIPs")).To(HaveExactElements(ip))
 			read := cp.Get(ctx, "a")
 			Expect(read).To(check.BeAccepted())
@@ -42,7 +42,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			for _, t := range []corev1.ServiceType{"", corev1.ServiceTypeClusterIP} {
 				a := cp.Create(ctx, check.Service(cp.Name("typed"), check.OfType(t)))
 				Expect(a).To(check.BeAccepted(), "type %q", t)
-				Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), describeMissingClusterIP(a)).To(BeTrue(), "a Service of type %q has a cluster IP: %s", t, a)
 			}
 		})
 
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 				if !a.Accepted() { // abort instead of failing, because another check tests that the type is accepted
 					check.Abort("a Service of type %s was rejected, so its allocation cannot be tested: %s", t, a)
 				}
-				Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
+				Expect(ranges.ClusterIP(a).IsValid(), describeMissingClusterIP(a)).To(BeTrue(), "a Service of type %s has a cluster IP: %s", t, a)
 			})
 	}
 
@@ -62,7 +62,7 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 			body := `{"apiVersion":"v1","kind":"Service","metadata":{"name":"empty"},"spec":{"clusterIP":"","selector":{"app":"empty"},"ports":[{"port":80}]}}`
 			a := cp.Do(ctx, "POST", cp.Path(""), "application/json", []byte(body))
 			Expect(a).To(check.BeAccepted())
-			Expect(ranges.ClusterIP(a).IsValid(), clusterIPSubject(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
+			Expect(ranges.ClusterIP(a).IsValid(), describeMissingClusterIP(a)).To(BeTrue(), "a Service created with clusterIP \"\" is allocated a cluster IP: %s", a)
 		})
 
 	check.It(spec.AllocDynamicInRange, "allocates cluster IPs from within the Service CIDR",
@@ -116,6 +116,6 @@ var _ = ginkgo.Describe("dynamic allocation", func() {
 		})
 })
 
-func clusterIPSubject(a check.Response) *check.Subject {
+func describeMissingClusterIP(a check.Response) *check.Subject {
 	return check.As("spec.clusterIP").Got(a).Expected("an allocated address").Observed("none")
 }

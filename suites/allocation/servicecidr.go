@@ -32,7 +32,7 @@ var _ = ginkgo.Describe("ServiceCIDR", func() {
 				want = append(want, p.String())
 			}
 			Expect(check.Field(cidr, "spec.cidrs")).To(Equal(want))
-			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), readyConditionSubject(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+			Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), describeReadyCondition(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 		})
 
 	check.It(spec.AllocServiceCIDRDefaultRestored, "re-creates the default ServiceCIDR after it is deleted", check.Exclusive(), check.OnServiceCIDR(cidrForDeletionChecks),
@@ -363,7 +363,7 @@ func awaitServiceCIDRReady(ctx context.Context, cp *check.ControlPlane, name str
 	check.Converge(ctx, "readiness of the ServiceCIDR", dynamicReuseTimeout, func(g Gomega) {
 		cidr, err := cp.Client().NetworkingV1().ServiceCIDRs().Get(ctx, name, metav1.GetOptions{})
 		g.Expect(check.Responded(err)).NotTo(HaveOccurred())
-		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), readyConditionSubject(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
+		g.Expect(meta.IsStatusConditionTrue(cidr.Status.Conditions, networkingv1.ServiceCIDRConditionReady), describeReadyCondition(cidr)).To(BeTrue(), "the Ready condition is True in %v", cidr.Status.Conditions)
 	})
 }
 
@@ -390,6 +390,6 @@ func firstIPOtherThanAssigned(a check.Response, ips ...string) string {
 	return ips[i]
 }
 
-func readyConditionSubject(cidr *networkingv1.ServiceCIDR) *check.Subject {
+func describeReadyCondition(cidr *networkingv1.ServiceCIDR) *check.Subject {
 	return check.As("status.conditions of ServiceCIDR %s", cidr.Name).Expected("Ready is True").Observed("%v", cidr.Status.Conditions)
 }

@@ -34,8 +34,8 @@ const (
 	concurrentUpdaterCount = 4
 	// updateRounds is the maximum number of rounds of concurrent updates. With 60, a bug that shows in 10% of rounds is missed in 0.2% of runs.
 	updateRounds = 60
-	// knownDeviationRounds replaces updateRounds if the server is already known to release an IP or port twice under concurrent updates.
-	knownDeviationRounds = 4
+	// updateRoundsIfBugKnown replaces updateRounds if the server is already known to release an IP or port twice under concurrent updates.
+	updateRoundsIfBugKnown = 4
 	// roundsTimeBudget is the time after which no new round starts. It keeps the checks short on a server with high latency.
 	roundsTimeBudget = 20 * time.Second
 )
@@ -46,7 +46,7 @@ var roundsTimeoutOption = check.Timeout(5 * time.Minute)
 // These are the updates that the checks send concurrently.
 var (
 	updateReleasingClusterIP = releasingUpdate{
-		valueName: "the cluster IP", specFieldsJSON: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: clusterIPOptions, competitorOptions: clusterIPOptions,
+		valueName: "the cluster IP", specFieldsJSON: `"type":"ExternalName","externalName":"example.org"`, findFreeValue: freeClusterIP, ownerOptions: optionsRequestingClusterIP, competitorOptions: optionsRequestingClusterIP,
 		guessFreeValue: func(cp *check.ControlPlane, _ string) string { return cp.RandomClusterIP(cp.PrimaryFamily()).String() },
 	}
 	updateReleasingSecondaryIP = releasingUpdate{
@@ -72,15 +72,15 @@ var (
 			return fmt.Sprint(cp.FreeNodePorts(ctx, 1)[0])
 		},
 		guessFreeValue: func(_ *check.ControlPlane, last string) string { return last },
-		ownerOptions:   nodePortOptions, competitorOptions: nodePortOptions,
+		ownerOptions:   optionsRequestingNodePort, competitorOptions: optionsRequestingNodePort,
 	}
 )
 
-func clusterIPOptions(_ *check.ControlPlane, value string) []check.ServiceOption {
+func optionsRequestingClusterIP(_ *check.ControlPlane, value string) []check.ServiceOption {
 	return []check.ServiceOption{check.WithClusterIP(value)}
 }
 
-func nodePortOptions(_ *check.ControlPlane, value string) []check.ServiceOption {
+func optionsRequestingNodePort(_ *check.ControlPlane, value string) []check.ServiceOption {
 	var port int
 	_, err := fmt.Sscan(value, &port)
 	check.Must(err)
@@ -184,7 +184,7 @@ func (r releasingUpdate) expectReleasedOnce(ctx context.Context, cp *check.Contr
 	}
 	// If the server is already known to release values twice, run only a few rounds, unless the user asked for slow checks.
 	brief := check.KnownBug(spec.AllocUpdateFreesOwn, bug.Facts{Request: "create", Observed: bug.Accepted}) && !check.SlowAsked()
-	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsTimeBudget && (!brief || conclusive < knownDeviationRounds)); tried++ {
+	for began := time.Now(); tried < updateRounds && (conclusive == 0 || time.Since(began) < roundsTimeBudget && (!brief || conclusive < updateRoundsIfBugKnown)); tried++ {
 		third, description := r.runRound(ctx, cp, concurrentUpdaterCount)
 		if third != nil {
 			conclusive++

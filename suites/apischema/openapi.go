@@ -76,7 +76,7 @@ func fetchOpenAPISchemas(ctx context.Context, cp *check.ControlPlane) map[string
 	return document.Components.Schemas
 }
 
-func requireCoreV1Schema(schemas map[string]openAPISchema, name string) openAPISchema {
+func mustGetCoreV1Schema(schemas map[string]openAPISchema, name string) openAPISchema {
 	ginkgo.GinkgoHelper()
 	Expect(schemas, check.As("the OpenAPI v3 document of api/v1").Observed("it has no such schema")).To(HaveKey("io.k8s.api.core.v1."+name), "the schema of %s", name)
 	return schemas["io.k8s.api.core.v1."+name]
@@ -106,13 +106,13 @@ var documentedFieldTypes = map[string]map[string]string{
 var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiPublished, "publishes the OpenAPI v3 schema of Service",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(requireCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "Service").Kinds, check.As("x-kubernetes-group-version-kind in the OpenAPI schema of Service")).To(ContainElement(And(
+			Expect(mustGetCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "Service").Kinds, check.As("x-kubernetes-group-version-kind in the OpenAPI schema of Service")).To(ContainElement(And(
 				HaveField("Group", ""), HaveField("Version", "v1"), HaveField("Kind", "Service"))))
 		})
 
 	check.It(spec.APIOpenapiIPMode, "declares ipMode of LoadBalancerIngress as a string in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			properties := requireCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "LoadBalancerIngress").Properties
+			properties := mustGetCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "LoadBalancerIngress").Properties
 			Expect(properties, check.As("properties in the OpenAPI schema of LoadBalancerIngress").Observed("it is missing")).To(HaveKey("ipMode"))
 			mode := properties["ipMode"]
 			Expect(mode.typeName(), check.As("the type of LoadBalancerIngress.ipMode in the OpenAPI schema")).To(Equal("string"))
@@ -122,7 +122,7 @@ var _ = ginkgo.Describe("the schema", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
 			for name, fields := range documentedFieldTypes {
-				schema := requireCoreV1Schema(schemas, name)
+				schema := mustGetCoreV1Schema(schemas, name)
 				for field, kind := range fields {
 					Expect(schema.Properties, check.As("properties in the OpenAPI schema of %s", name).Observed("it is missing")).To(HaveKey(field), "%s.%s", name, field)
 					property := schema.Properties[field]
@@ -134,36 +134,36 @@ var _ = ginkgo.Describe("the schema", func() {
 	check.It(spec.APIOpenapiRequired, "declares the required Service fields in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			Expect(requireCoreV1Schema(schemas, "ServicePort").Required, check.As("required fields in the OpenAPI schema of ServicePort")).To(ConsistOf("port"))
-			Expect(requireCoreV1Schema(schemas, "PortStatus").Required, check.As("required fields in the OpenAPI schema of PortStatus")).To(ConsistOf("port", "protocol"))
+			Expect(mustGetCoreV1Schema(schemas, "ServicePort").Required, check.As("required fields in the OpenAPI schema of ServicePort")).To(ConsistOf("port"))
+			Expect(mustGetCoreV1Schema(schemas, "PortStatus").Required, check.As("required fields in the OpenAPI schema of PortStatus")).To(ConsistOf("port", "protocol"))
 			for _, name := range []string{"Service", "ServiceSpec", "ServiceStatus", "LoadBalancerIngress"} {
-				Expect(requireCoreV1Schema(schemas, name).Required, check.As("required fields in the OpenAPI schema of %s", name)).To(BeEmpty(), "%s", name)
+				Expect(mustGetCoreV1Schema(schemas, name).Required, check.As("required fields in the OpenAPI schema of %s", name)).To(BeEmpty(), "%s", name)
 			}
 		})
 
 	check.It(spec.APIOpenapiListTypes, "declares which Service lists are keyed and which are atomic in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			service, status := requireCoreV1Schema(schemas, "ServiceSpec"), requireCoreV1Schema(schemas, "ServiceStatus")
+			service, status := mustGetCoreV1Schema(schemas, "ServiceSpec"), mustGetCoreV1Schema(schemas, "ServiceStatus")
 			Expect(service.Properties["ports"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("port", "protocol"))), "the schema of ServiceSpec.ports")
 			Expect(status.Properties["conditions"]).To(And(HaveField("ListType", "map"), HaveField("ListMapKeys", ConsistOf("type"))), "the schema of ServiceStatus.conditions")
 			atomic := []string{"clusterIPs", "ipFamilies"}
 			if cp.OfVersion(">=1.30") {
 				atomic = append(atomic, "externalIPs", "loadBalancerSourceRanges")
-				Expect(requireCoreV1Schema(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerStatus.ingress")
+				Expect(mustGetCoreV1Schema(schemas, "LoadBalancerStatus").Properties["ingress"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerStatus.ingress")
 			}
 			for _, field := range atomic {
 				Expect(service.Properties[field]).To(HaveField("ListType", "atomic"), "the schema of ServiceSpec.%s", field)
 			}
 			Expect(service.Properties["selector"]).To(HaveField("MapType", "atomic"), "the schema of ServiceSpec.selector")
-			Expect(requireCoreV1Schema(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerIngress.ports")
+			Expect(mustGetCoreV1Schema(schemas, "LoadBalancerIngress").Properties["ports"]).To(HaveField("ListType", "atomic"), "the schema of LoadBalancerIngress.ports")
 		})
 
 	check.It(spec.APIOpenapiPatchStrategy, "declares the patch strategy and merge key of ports and conditions in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			schemas := fetchOpenAPISchemas(ctx, cp)
-			Expect(requireCoreV1Schema(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")), "the schema of ServiceSpec.ports")
-			Expect(requireCoreV1Schema(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")), "the schema of ServiceStatus.conditions")
+			Expect(mustGetCoreV1Schema(schemas, "ServiceSpec").Properties["ports"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "port")), "the schema of ServiceSpec.ports")
+			Expect(mustGetCoreV1Schema(schemas, "ServiceStatus").Properties["conditions"]).To(And(HaveField("PatchStrategy", "merge"), HaveField("PatchMergeKey", "type")), "the schema of ServiceStatus.conditions")
 		})
 
 	check.It(spec.APIOpenapiEnums, "declares the values of enumerated Service fields in the OpenAPI schema",
@@ -176,13 +176,13 @@ var _ = ginkgo.Describe("the schema", func() {
 				"internalTrafficPolicy": {"Cluster", "Local"},
 				"ipFamilyPolicy":        {"SingleStack", "PreferDualStack", "RequireDualStack"},
 			}) {
-				Expect(requireCoreV1Schema(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
+				Expect(mustGetCoreV1Schema(schemas, "ServiceSpec").Properties[field]).To(HaveField("Enum", ContainElements(values...)), "the schema of ServiceSpec.%s", field)
 			}
-			Expect(requireCoreV1Schema(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")
+			Expect(mustGetCoreV1Schema(schemas, "ServicePort").Properties["protocol"]).To(HaveField("Enum", ContainElements("TCP", "UDP", "SCTP")), "the schema of ServicePort.protocol")
 		})
 
 	check.It(spec.APIOpenapiDefaults, "declares TCP as the default port protocol in the OpenAPI schema",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			Expect(requireCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"), "the schema of ServicePort.protocol")
+			Expect(mustGetCoreV1Schema(fetchOpenAPISchemas(ctx, cp), "ServicePort").Properties["protocol"]).To(HaveField("Default", "TCP"), "the schema of ServicePort.protocol")
 		})
 })

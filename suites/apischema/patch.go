@@ -41,9 +41,9 @@ func storedPorts(ctx context.Context, cp *check.ControlPlane, name string) (port
 
 // The ports of a DNS Service, two of them with the same number.
 var (
-	dnsUDPPort  = newPortSummary("dns", corev1.ProtocolUDP, 53, 53)
-	dnsTCPPort  = newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 53)
-	metricsPort = newPortSummary("metrics", corev1.ProtocolTCP, 9153, 9153)
+	dnsUDPPort     = newPortSummary("dns", corev1.ProtocolUDP, 53, 53)
+	dnsTCPPort     = newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 53)
+	dnsMetricsPort = newPortSummary("metrics", corev1.ProtocolTCP, 9153, 9153)
 )
 
 func createDNSService(ctx context.Context, cp *check.ControlPlane) {
@@ -101,16 +101,16 @@ var _ = ginkgo.Describe("a JSON patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"replace","path":"/spec/ports/0/targetPort","value":5353}]`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, dnsMetricsPort}))
 		})
 
 	check.It(spec.APIJSONPatchSameNumber, "removes and adds one of two ports with the same number in a JSON patch",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"remove","path":"/spec/ports/0"}]`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{dnsTCPPort, metricsPort}))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(Equal([]portSummary{dnsTCPPort, dnsMetricsPort}))
 			Expect(cp.Patch(ctx, "dns", types.JSONPatchType, `[{"op":"add","path":"/spec/ports/-","value":{"name":"dns","port":53,"protocol":"UDP"}}]`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsTCPPort, metricsPort, dnsUDPPort))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsTCPPort, dnsMetricsPort, dnsUDPPort))
 		})
 })
 
@@ -152,7 +152,7 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 		func(ctx context.Context, cp *check.ControlPlane) {
 			createDNSService(ctx, cp)
 			Expect(cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[{"name":"dot","port":853}]}}`)).To(check.BeAccepted())
-			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, metricsPort, newPortSummary("dot", corev1.ProtocolTCP, 853, 853)))
+			Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(dnsUDPPort, dnsTCPPort, dnsMetricsPort, newPortSummary("dot", corev1.ProtocolTCP, 853, 853)))
 		})
 
 	check.It(spec.APIStrategicMergePorts, "removes a port that has the delete directive in a strategic merge patch",
@@ -186,15 +186,15 @@ var _ = ginkgo.Describe("a strategic merge patch", func() {
 				body    string
 				changed []portSummary // the expected ports if the patch is accepted
 			}{
-				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []portSummary{dnsUDPPort, newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 5353), metricsPort}},
-				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, metricsPort}},
+				{`{"port":53,"protocol":"TCP","targetPort":5353}`, []portSummary{dnsUDPPort, newPortSummary("dns-tcp", corev1.ProtocolTCP, 53, 5353), dnsMetricsPort}},
+				{`{"port":53,"protocol":"UDP","targetPort":5353}`, []portSummary{newPortSummary("dns", corev1.ProtocolUDP, 53, 5353), dnsTCPPort, dnsMetricsPort}},
 			} {
 				createDNSService(ctx, cp)
 				a := cp.Patch(ctx, "dns", types.StrategicMergePatchType, `{"spec":{"ports":[`+c.body+`]}}`)
 				want := c.changed
 				if !a.Accepted() {
 					Expect(a).To(check.BeRefused(), "%s", c.body)
-					want = []portSummary{dnsUDPPort, dnsTCPPort, metricsPort}
+					want = []portSummary{dnsUDPPort, dnsTCPPort, dnsMetricsPort}
 				}
 				Expect(storedPorts(ctx, cp, "dns"), check.As("spec.ports of Service dns")).To(ConsistOf(want), "%s", c.body)
 				Expect(cp.Delete(ctx, "dns")).To(check.BeAccepted())

@@ -88,7 +88,7 @@ func (q quotaNamespace) createServiceFunc(ctx context.Context, svc *corev1.Servi
 	}
 }
 
-func quotaTestService(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
+func serviceWithTypeAndNodePorts(t corev1.ServiceType, nodePorts ...int32) *corev1.Service {
 	svc := check.Service("limited", withNodePorts(nodePorts...))
 	svc.Spec.Type = t
 	if t == corev1.ServiceTypeLoadBalancer {
@@ -110,9 +110,9 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 	} {
 		check.It(spec.APIQuota, fmt.Sprintf("admits one Service of type %s and no second with a quota of one on %s", c.serviceType, c.resource), check.Claiming(append(c.features, spec.FeatureDryRun)...),
 			func(ctx context.Context, cp *check.ControlPlane) {
-				q, second := newQuotaNamespace(ctx, cp, c.resource, quotaTestService(c.serviceType, 0)), quotaTestService(c.serviceType, 0)
+				q, second := newQuotaNamespace(ctx, cp, c.resource, serviceWithTypeAndNodePorts(c.serviceType, 0)), serviceWithTypeAndNodePorts(c.serviceType, 0)
 				second.Name = "second"
-				q.expectAdmission(ctx, "the first Service", true, q.createServiceFunc(ctx, quotaTestService(c.serviceType, 0)))
+				q.expectAdmission(ctx, "the first Service", true, q.createServiceFunc(ctx, serviceWithTypeAndNodePorts(c.serviceType, 0)))
 				q.expectAdmission(ctx, "the second Service", false, q.createServiceFunc(ctx, second, metav1.DryRunAll))
 				if c.serviceType == corev1.ServiceTypeClusterIP {
 					return
@@ -127,13 +127,13 @@ var _ = ginkgo.Describe("a ResourceQuota", func() {
 
 	check.It(spec.APIQuota, "rejects a Service with two node ports under a quota of one, and leaves both ports free", check.Claiming(spec.FeatureNodePort, spec.FeatureDryRun),
 		func(ctx context.Context, cp *check.ControlPlane) {
-			q, svc := newQuotaNamespace(ctx, cp, corev1.ResourceServicesNodePorts, quotaTestService(corev1.ServiceTypeNodePort, 0)), quotaTestService(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
-			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createServiceFunc(ctx, quotaTestService(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
+			q, svc := newQuotaNamespace(ctx, cp, corev1.ResourceServicesNodePorts, serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, 0)), serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, cp.FreeNodePorts(ctx, 2)...)
+			q.expectAdmission(ctx, "a dry run with two node ports", false, q.createServiceFunc(ctx, serviceWithTypeAndNodePorts(corev1.ServiceTypeNodePort, 0, 0), metav1.DryRunAll))
 			q.expectAdmission(ctx, "a Service with two node ports", false, q.createServiceFunc(ctx, svc))
 			check.Probing(spec.APINodePortRefusedWhole, func() {
 				Expect(cp.Create(ctx, svc)).To(check.BeAccepted(), "the same node ports in a namespace without a quota")
 			})
-			if balancer := quotaTestService(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
+			if balancer := serviceWithTypeAndNodePorts(corev1.ServiceTypeLoadBalancer, 0, 0); cp.Claims(spec.FeatureLoadBalancer) {
 				q.expectAdmission(ctx, "a LoadBalancer Service with two node ports", false, q.createServiceFunc(ctx, balancer, metav1.DryRunAll))
 				balancer.Spec.AllocateLoadBalancerNodePorts = new(false)
 				q.expectAdmission(ctx, "a LoadBalancer Service without node ports", true, q.createServiceFunc(ctx, balancer, metav1.DryRunAll))

@@ -21,14 +21,14 @@ func asLoadBalancer() check.ServiceOption {
 	}
 }
 
-func bodyWithSpec(name, spec string) []byte {
+func serviceJSONWithSpecFields(name, spec string) []byte {
 	return []byte(`{"apiVersion":"v1","kind":"Service","metadata":{"name":"` + name + `"},"spec":{"ports":[{"port":80}],"selector":{"app":"a"},` + spec + `}}`)
 }
 
 // createFromJSON sends a Service as JSON, for values that the Go type cannot express.
 func createFromJSON(ctx context.Context, cp *check.ControlPlane, name, spec string) check.Response {
 	ginkgo.GinkgoHelper()
-	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", bodyWithSpec(name, spec))
+	return cp.Do(ctx, http.MethodPost, "/api/v1/namespaces/"+cp.Namespace()+"/services", "application/json", serviceJSONWithSpecFields(name, spec))
 }
 
 func getStoredService(ctx context.Context, cp *check.ControlPlane, name string) *corev1.Service {

@@ -32,12 +32,12 @@ func serviceOfType(name string, typ corev1.ServiceType) *corev1.Service {
 	case corev1.ServiceTypeExternalName:
 		return check.Service(name, check.ExternalName(externalNameHost))
 	case corev1.ServiceTypeLoadBalancer:
-		return check.Service(name, asLoadBalancer(), withLocalPolicy())
+		return check.Service(name, asLoadBalancer(), withExternalPolicyLocal())
 	}
 	return check.Service(name, check.OfType(typ))
 }
 
-func withLocalPolicy() check.ServiceOption {
+func withExternalPolicyLocal() check.ServiceOption {
 	return func(s *corev1.Service) { s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal }
 }
 
@@ -76,7 +76,7 @@ func firstNodePort(svc *corev1.Service) int32 {
 	return svc.Spec.Ports[0].NodePort
 }
 
-func requestNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32) check.Response {
+func createWithNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32) check.Response {
 	ginkgo.GinkgoHelper()
 	return cp.Create(ctx, check.Service(cp.Name("claim"), check.OfType(corev1.ServiceTypeNodePort),
 		check.WithPorts(corev1.ServicePort{Port: 80, NodePort: nodePort})))
@@ -85,7 +85,7 @@ func requestNodePort(ctx context.Context, cp *check.ControlPlane, nodePort int32
 func expectNodePortReserved(ctx context.Context, cp *check.ControlPlane, nodePort int32) {
 	ginkgo.GinkgoHelper()
 	check.Probing(spec.APINodePortInUse, func() {
-		Expect(requestNodePort(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
+		Expect(createWithNodePort(ctx, cp, nodePort)).To(check.BeRefusedNodePort(), "node port %d should be in use", nodePort)
 	})
 }
 
@@ -209,8 +209,8 @@ var _ = ginkgo.Describe("a change of the type", func() {
 	})
 })
 
-// conflictingTypeChanges are type changes that also change a field that does not apply to the new type.
-var conflictingTypeChanges = []struct {
+// invalidTypeChanges are type changes that also change a field that does not apply to the new type.
+var invalidTypeChanges = []struct {
 	field    string // the field path expected in the validation error
 	from, to corev1.ServiceType
 	change   func(before *corev1.Service) string
@@ -237,7 +237,7 @@ func adjacentNodePort(port int32) int32 {
 }
 
 var _ = ginkgo.Describe("a change of the type together with a field", func() {
-	for _, c := range conflictingTypeChanges {
+	for _, c := range invalidTypeChanges {
 		check.It(spec.APIUpdateClearsUnchanged, "rejects a change from "+string(c.from)+" to "+string(c.to)+" that also changes "+c.field[strings.LastIndex(c.field, ".")+1:], func(ctx context.Context, cp *check.ControlPlane) {
 			before := cp.Arrange(ctx, serviceOfType("a", c.from))
 			fields := []string{c.field}

@@ -41,21 +41,21 @@ const (
 	anyAPIWarningPattern       = ignoredOrDeprecatedPattern + "|" + nonCanonicalAddressPattern + "|" + unknownFieldPattern
 )
 
-func withSpec(change func(*corev1.ServiceSpec)) check.ServiceOption {
+func withSpecChange(change func(*corev1.ServiceSpec)) check.ServiceOption {
 	return check.With(func(s *corev1.Service) { change(&s.Spec) })
 }
 
 var _ = ginkgo.Describe("a warning", func() {
 	// Upper case and leading zeros make these non-canonical.
 	const nonCanonicalIP, nonCanonicalCIDR = "2001:DB8:0000::1", "2001:DB8:0000::/64"
-	externalIPs := withSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{"192.0.2.9"} })
+	externalIPs := withSpecChange(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{"192.0.2.9"} })
 
 	check.It(spec.APIWarningForm, "sends warnings as Warning headers with code 299 and quoted text",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			// Send an unknown field and an ignored field, because a server may warn about only one of them.
 			withUnknownField := postServiceJSON(ctx, cp, []byte(bodiesWithBadFields["spec.unheardOf"]), check.DryRun())
 			Expect(withUnknownField).To(check.BeAccepted())
-			ignored := cp.Create(ctx, check.Service("ignored", withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
+			ignored := cp.Create(ctx, check.Service("ignored", withSpecChange(func(s *corev1.ServiceSpec) { s.ExternalName = externalNameHost })), check.DryRun())
 			headers := append(withUnknownField.Header.Values("Warning"), ignored.Header.Values("Warning")...)
 			Expect(headers).NotTo(BeEmpty(), "Warning headers for an unknown or ignored field")
 			Expect(headers, check.As("Warning headers")).To(HaveEach(MatchRegexp(`^299 \S+ ".*"$`)))
@@ -74,15 +74,15 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningNotCanonical, "warns about non-canonical externalIPs, loadBalancerIP and loadBalancerSourceRanges",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range sortedByKey(map[string]check.ServiceOption{
-				"spec.externalIPs[0]": withSpec(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{nonCanonicalIP} }),
-				"spec.loadBalancerIP": withSpec(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, nonCanonicalIP }),
-				"spec.loadBalancerSourceRanges[0]": withSpec(func(s *corev1.ServiceSpec) {
+				"spec.externalIPs[0]": withSpecChange(func(s *corev1.ServiceSpec) { s.ExternalIPs = []string{nonCanonicalIP} }),
+				"spec.loadBalancerIP": withSpecChange(func(s *corev1.ServiceSpec) { s.Type, s.LoadBalancerIP = corev1.ServiceTypeLoadBalancer, nonCanonicalIP }),
+				"spec.loadBalancerSourceRanges[0]": withSpecChange(func(s *corev1.ServiceSpec) {
 					s.Type, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, []string{nonCanonicalCIDR}
 				}),
 			}) {
 				Expect(createDryRun(ctx, cp, option)).To(check.Warn(field))
 			}
-			canonical := withSpec(func(s *corev1.ServiceSpec) {
+			canonical := withSpecChange(func(s *corev1.ServiceSpec) {
 				s.Type, s.LoadBalancerIP, s.LoadBalancerSourceRanges = corev1.ServiceTypeLoadBalancer, "2001:db8::1", []string{"2001:db8::/64"}
 			})
 			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, canonical))).To(BeEmpty(), "in canonical form")
@@ -97,7 +97,7 @@ var _ = ginkgo.Describe("a warning", func() {
 			}
 			families := []corev1.IPFamily{corev1.IPv6Protocol}
 			in := func(form string) check.ServiceOption {
-				return withSpec(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
+				return withSpecChange(func(s *corev1.ServiceSpec) { s.IPFamilies, s.ClusterIP, s.ClusterIPs = families, form, []string{form} })
 			}
 			Expect(createDryRun(ctx, cp, in(strings.ToUpper(address.String())))).To(check.Warn("spec.clusterIPs[0]"))
 			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, in(address.String())))).To(BeEmpty(), "in canonical form")
@@ -110,7 +110,7 @@ var _ = ginkgo.Describe("a warning", func() {
 
 	check.It(spec.APIWarningExternalNameIgnored, "warns that externalName is ignored unless the type is ExternalName",
 		func(ctx context.Context, cp *check.ControlPlane) {
-			a := createDryRun(ctx, cp, withSpec(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
+			a := createDryRun(ctx, cp, withSpecChange(func(s *corev1.ServiceSpec) { s.ExternalName = "example.com" }))
 			Expect(a).To(And(check.Warn("externalName"), check.Warn("ignored")))
 			Expect(warningsAbout(anyAPIWarningPattern, createDryRun(ctx, cp, check.ExternalName("example.com")))).To(BeEmpty(), "warnings for an ExternalName Service")
 		})
@@ -123,9 +123,9 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningHeadlessIgnored, "warns that a headless Service ignores sessionAffinity, externalIPs and loadBalancerIP",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			for field, option := range sortedByKey(map[string]check.ServiceOption{
-				"sessionaffinity": withSpec(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
+				"sessionaffinity": withSpecChange(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP }),
 				"externalips":     externalIPs,
-				"loadbalancerip":  withSpec(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),
+				"loadbalancerip":  withSpecChange(func(s *corev1.ServiceSpec) { s.LoadBalancerIP = "192.0.2.9" }),
 			}) {
 				a := createDryRun(ctx, cp, check.Headless(), option)
 				// Some warnings capitalize the field differently from the schema.
@@ -137,7 +137,7 @@ var _ = ginkgo.Describe("a warning", func() {
 	check.It(spec.APIWarningPreferClose, "warns that trafficDistribution PreferClose is deprecated",
 		func(ctx context.Context, cp *check.ControlPlane) {
 			distribution := func(value string) check.ServiceOption {
-				return withSpec(func(s *corev1.ServiceSpec) { s.TrafficDistribution = &value })
+				return withSpecChange(func(s *corev1.ServiceSpec) { s.TrafficDistribution = &value })
 			}
 			Expect(createDryRun(ctx, cp, distribution("PreferClose"))).To(And(check.Warn("PreferClose"), check.Warn("deprecated")))
 		})

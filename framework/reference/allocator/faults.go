@@ -21,21 +21,21 @@ func (o *Options) portBook() *portBook { return fault.Apply(newPortBook(), portF
 
 // These types pair a fault with the change that it makes to the rules for cluster IPs or for node ports.
 type (
-	addressEdit fault.Edit[addressBook]
-	portEdit    fault.Edit[portBook]
+	addressFaultEdit fault.Edit[addressBook]
+	portFaultEdit    fault.Edit[portBook]
 )
 
 // addressFault and portFault define a fault that edits the band rules for Service CIDRs or for the node port range, respectively.
-func addressFault(f *fault.Fault, edit func(*bandRules)) addressEdit {
-	return addressEdit{f, func(b *addressBook) { edit(&b.bandRules) }}
+func addressFault(f *fault.Fault, edit func(*bandRules)) addressFaultEdit {
+	return addressFaultEdit{f, func(b *addressBook) { edit(&b.bandRules) }}
 }
 
-func portFault(f *fault.Fault, edit func(*bandRules)) portEdit {
-	return portEdit{f, func(b *portBook) { edit(&b.bandRules) }}
+func portFault(f *fault.Fault, edit func(*bandRules)) portFaultEdit {
+	return portFaultEdit{f, func(b *portBook) { edit(&b.bandRules) }}
 }
 
 // Each Service CIDR gets a separate copy of the rules, so any state that a fault keeps is per CIDR.
-var addressFaults = []addressEdit{
+var addressFaults = []addressFaultEdit{
 	// Faults in the size of the lower band.
 	addressFault(rulebook.Fault("band-offset-one-less", "The lower band is counted from the network address and ends one address early.",
 		spec.AllocBandOffsetFormula, spec.AllocExample24Offset, spec.AllocExample24StaticEnd, spec.AllocExample24StaticCount,
@@ -193,7 +193,7 @@ var addressFaults = []addressEdit{
 		func(_ netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64) { return first, min(n, 1<<16) }),
 }
 
-var portFaults = []portEdit{
+var portFaults = []portFaultEdit{
 	portFault(rulebook.Fault("node-port-one-pool", "The node port range is not split into bands.",
 		spec.AllocNodePortBandOffset, spec.AllocNodePortUpperBandFirst), changeLowerBandSize(zeroLowerBandSize)),
 	portFault(rulebook.Fault("node-port-band-too-large", "The lower band is one eighth of the node port range, with no maximum.", spec.AllocNodePortBandOffset),
@@ -310,8 +310,8 @@ func repeatEveryEighthAllocation(r *bandRules) {
 }
 
 // changeUsableAddresses returns a fault that changes which addresses of a range are usable.
-func changeUsableAddresses(f *fault.Fault, change func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressEdit {
-	return addressEdit{f, func(b *addressBook) {
+func changeUsableAddresses(f *fault.Fault, change func(prefix netip.Prefix, first netip.Addr, n uint64) (netip.Addr, uint64)) addressFaultEdit {
+	return addressFaultEdit{f, func(b *addressBook) {
 		b.usable.Wrap(func(right func(netip.Prefix, uint64) (netip.Addr, uint64)) func(netip.Prefix, uint64) (netip.Addr, uint64) {
 			return func(prefix netip.Prefix, size uint64) (netip.Addr, uint64) {
 				first, n := right(prefix, size)

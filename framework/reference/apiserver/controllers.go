@@ -110,7 +110,7 @@ func (s *Server) control(res *resource, was, is object) {
 		if before != nil && after != nil && !controller.Concerns(before, after) {
 			return
 		}
-		s.reconcileServices(selectableNamespace.In(s.cluster).Do(namespace), func(svc *corev1.Service) bool {
+		s.reconcileServices(podSearchNamespace.In(s.cluster).Do(namespace), func(svc *corev1.Service) bool {
 			return before != nil && s.endpointRules.Selects(svc, before) || after != nil && s.endpointRules.Selects(svc, after)
 		})
 	case nodes:
@@ -170,7 +170,7 @@ func (s *Server) reconcileService(namespace, name string) {
 	if e := s.store.get(endpoints, namespace, name); e != nil {
 		state.Endpoints = e.stored.(*corev1.Endpoints)
 	}
-	podEntries, _ := s.store.list(pods, selectableNamespace.In(s.cluster).Do(namespace))
+	podEntries, _ := s.store.list(pods, podSearchNamespace.In(s.cluster).Do(namespace))
 	for _, e := range podEntries {
 		state.Pods = append(state.Pods, e.stored.(*corev1.Pod))
 	}
@@ -199,7 +199,7 @@ func (s *Server) reconcileService(namespace, name string) {
 }
 
 // A Service selects only pods in its own namespace, so this rule returns the Service's namespace unchanged.
-var selectableNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
+var podSearchNamespace = rulebook.Rule(clusterRules, "pods-in-reach", func(namespace string) string { return namespace }, spec.ProxySelectorAllLabels)
 
 // A change to a controller-managed EndpointSlice triggers a reconciliation, which undoes it.
 var shouldRestoreSlice = rulebook.Rule(clusterRules, "slices-restored", controller.Generated, spec.ProxySlicesRestored)

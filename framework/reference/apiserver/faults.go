@@ -12,14 +12,14 @@ type Faults = fault.Set
 
 // These types pair a fault with its change to the request rules or the control plane rules. Request faults apply only to Services.
 type (
-	requestEdit fault.Edit[requestBook]
-	clusterEdit fault.Edit[clusterBook]
+	requestFaultEdit fault.Edit[requestBook]
+	clusterFaultEdit fault.Edit[clusterBook]
 )
 
 var (
 	allRequestFaults = slices.Concat(responseFaults, requestBodyFaults, queryParameterFaults, createFaults, updateFaults, dryRunFaults, patchFaults, serverSideApplyFaults,
 		deleteFaults, listFaults, watchFaults)
-	allClusterFaults = slices.Concat(startupFaults, serviceCIDRAndControllerFaults, ipAddressFaults, openAPISchemaFaults, sliceAndQuotaFaults)
+	allClusterFaults = slices.Concat(startupAndPodSelectionFaults, serviceCIDRAndControllerFaults, ipAddressFaults, openAPISchemaFaults, sliceAndQuotaFaults)
 )
 
 func (s *Server) loadBooks() {

@@ -18,8 +18,8 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-// startupFaults affect server startup and which pods the controllers select.
-var startupFaults = []clusterEdit{
+// startupAndPodSelectionFaults affect server startup and which pods the controllers select.
+var startupAndPodSelectionFaults = []clusterFaultEdit{
 	{rulebook.Fault("restart-forgets", "Allocations are kept only in memory and are lost on restart.",
 		spec.AllocRecordSurvivesRestart, spec.AllocNodePortRecordSurvivesRestart, spec.AllocRestartDuringCreates),
 		func(b *clusterBook) { recordRestored.In(b).Off() }},
@@ -88,7 +88,7 @@ var startupFaults = []clusterEdit{
 		})
 	}},
 	{rulebook.Fault("selector-all-namespaces", "Pods in other namespaces are selected.",
-		spec.ProxySelectorAllLabels), func(b *clusterBook) { selectableNamespace.In(b).Replace(func(string) string { return "" }) }},
+		spec.ProxySelectorAllLabels), func(b *clusterBook) { podSearchNamespace.In(b).Replace(func(string) string { return "" }) }},
 }
 
 // rulesWithPrivateAllocations returns Service rules with their own allocators, filled from storage. They miss what other servers allocate later.
@@ -110,7 +110,7 @@ func (s *Server) releaseRecentAllocations(rules *service.Rules) {
 	}
 }
 
-var serviceCIDRAndControllerFaults = []clusterEdit{
+var serviceCIDRAndControllerFaults = []clusterFaultEdit{
 	{rulebook.Fault("service-cidr-host-bits", "A ServiceCIDR with host bits set is accepted.", spec.AllocServiceCIDRValidation), func(b *clusterBook) {
 		newCIDRs.In(b).Wrap(func(right parseCIDRsRule) parseCIDRsRule {
 			return func(texts []string) ([]netip.Prefix, field.ErrorList) { return right(clearHostBits(texts)) }
@@ -174,7 +174,7 @@ func clearHostBits(texts []string) []string {
 	return masked
 }
 
-var ipAddressFaults = []clusterEdit{
+var ipAddressFaults = []clusterFaultEdit{
 	{rulebook.Fault("ip-address-any-name", "The name of an IPAddress need not be in canonical form.",
 		spec.AllocIPAddressName), func(b *clusterBook) { ipAddressName.In(b).Off() }},
 	{rulebook.Fault("ip-address-ignored", "A user-created IPAddress does not reserve its address.", spec.AllocIPAddressReserves), func(b *clusterBook) {
@@ -197,7 +197,7 @@ var ipAddressFaults = []clusterEdit{
 		spec.AllocRepairUnused), func(b *clusterBook) { unusedRemoved.In(b).Off() }},
 }
 
-var openAPISchemaFaults = []clusterEdit{
+var openAPISchemaFaults = []clusterFaultEdit{
 	omitFromOpenAPI(rulebook.Fault("openapi-without-kind", "The OpenAPI schema omits the group, version and kind.",
 		spec.APIOpenapiPublished), "x-kubernetes-group-version-kind"),
 	omitFromOpenAPI(rulebook.Fault("openapi-without-ip-mode", "The OpenAPI schema omits ipMode.", spec.APIOpenapiIPMode), "ipMode"),
@@ -211,8 +211,8 @@ var openAPISchemaFaults = []clusterEdit{
 }
 
 // omitFromOpenAPI returns a fault that removes a key from the whole core/v1 OpenAPI document.
-func omitFromOpenAPI(f *fault.Fault, key string) clusterEdit {
-	return clusterEdit{f, func(b *clusterBook) {
+func omitFromOpenAPI(f *fault.Fault, key string) clusterFaultEdit {
+	return clusterFaultEdit{f, func(b *clusterBook) {
 		schemaPublished.In(b).Wrap(func(right openAPIRule) openAPIRule {
 			return func(gv schema.GroupVersion) *openAPIDocument {
 				d := right(gv)

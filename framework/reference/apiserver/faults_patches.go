@@ -24,7 +24,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var patchFaults = []requestEdit{
+var patchFaults = []requestFaultEdit{
 	{rulebook.Fault("patch-from-cache", "Patches are applied to a stale copy of the Service, cached by the first patch.",
 		spec.APIConcurrentPatches), func(b *requestBook) {
 		var first sync.Map // maps a UID to the Service as it was stored at its first patch
@@ -156,7 +156,7 @@ func changeStrategicPatch(change func(patch map[string]any)) func(*requestBook) 
 	}
 }
 
-var serverSideApplyFaults = []requestEdit{
+var serverSideApplyFaults = []requestFaultEdit{
 	{rulebook.Fault("apply-needs-object", "Server-side apply cannot create a Service.",
 		spec.APIApplyCreates, spec.APIApplyYaml), func(b *requestBook) { applyCreates.In(b).Off() }},
 	{rulebook.Fault("apply-manager-optional", "A server-side apply without a fieldManager is attributed to \"unknown\".",

@@ -12,7 +12,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var listFaults = []requestEdit{
+var listFaults = []requestFaultEdit{
 	{rulebook.Fault("list-everywhere", "Listing one namespace returns Services from all namespaces.",
 		spec.APIListNamespace, spec.APIListLabels), func(b *requestBook) { listNamespace.In(b).Off() }},
 	{rulebook.Fault("cached-list-everywhere", "With resourceVersion=0, listing one namespace returns Services from all namespaces.", spec.APIListNamespace), func(b *requestBook) {
@@ -82,7 +82,7 @@ func changeSelectors(change func(*internalversion.ListOptions)) func(filterRule)
 	}
 }
 
-var watchFaults = []requestEdit{
+var watchFaults = []requestFaultEdit{
 	{rulebook.Fault("watch-without-initial", "A watch without a resourceVersion begins with the next change.",
 		spec.APIWatchInitial), func(b *requestBook) { watchBeginsWithAll.In(b).Off() }},
 	{rulebook.Fault("watch-repeats", "A watch redelivers the event at its starting resourceVersion.",

@@ -12,7 +12,7 @@ import (
 )
 
 // sliceAndQuotaFaults affect the validation of EndpointSlices and the enforcement of ResourceQuotas.
-var sliceAndQuotaFaults = []clusterEdit{
+var sliceAndQuotaFaults = []clusterFaultEdit{
 	{rulebook.Fault("slice-loopback-accepted", "An EndpointSlice may have a loopback address.", spec.APISliceSpecialAddresses), ignoreSliceErrorsContaining("loopback")},
 	{rulebook.Fault("slice-address-type-mutable", "The addressType of an EndpointSlice can be updated.", spec.APISliceAddressType), ignoreSliceErrorsContaining("immutable")},
 	{rulebook.Fault("slice-family-unchecked", "An IPv4 EndpointSlice may have IPv6 addresses.", spec.APISliceAddressType), ignoreSliceErrorsContaining("must be an IPv4")},

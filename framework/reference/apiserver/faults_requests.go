@@ -15,7 +15,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var responseFaults = []requestEdit{
+var responseFaults = []requestFaultEdit{
 	{rulebook.Fault("any-is-yaml", "A client that accepts any media type gets YAML.",
 		spec.APIContentJSON), changeEncoding(func(r *http.Request, e encoding) (encoding, error) {
 		if e.media == mediaJSON && r.Header.Get("Accept") == "*/*" {
@@ -136,7 +136,7 @@ func changeDiscovery(change func([]metav1.APIResource) []metav1.APIResource) fun
 	}
 }
 
-var requestBodyFaults = []requestEdit{
+var requestBodyFaults = []requestFaultEdit{
 	{rulebook.Fault("any-media-is-read", "The Content-Type of a request is ignored.", spec.APIContentUnsupported), func(b *requestBook) {
 		mediaRead.In(b).Wrap(func(right func(string, []string) (string, error)) func(string, []string) (string, error) {
 			return func(media string, accepted []string) (string, error) {
@@ -207,7 +207,7 @@ func annotateUnknownFields(obj object, data []byte) {
 }
 
 // queryParameterFaults affect the dryRun and fieldValidation query parameters.
-var queryParameterFaults = []requestEdit{
+var queryParameterFaults = []requestFaultEdit{
 	{rulebook.Fault("dry-run-any-value", "Any dryRun value is treated as All.", spec.APIDryRunValue), func(b *requestBook) { dryRunValue.In(b).Off() }},
 	{rulebook.Fault("field-validation-any-value", "An unknown fieldValidation value is ignored.", spec.APIFieldValidationValue), func(b *requestBook) {
 		validationDefault.In(b).Wrap(func(right func(string) string) func(string) string {

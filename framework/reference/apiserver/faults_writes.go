@@ -19,7 +19,7 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/rulebook"
 )
 
-var createFaults = []requestEdit{
+var createFaults = []requestFaultEdit{
 	{rulebook.Fault("resource-version-dropped", "The resourceVersion of a new Service is ignored.", spec.APIResourceVersionOnCreate), func(b *requestBook) {
 		createSteps.Find(b, versionUnset).Replace(func(_ *Server, _ *resource, obj object) error {
 			obj.SetResourceVersion("")
@@ -150,7 +150,7 @@ func failUpdatesIf(matches func(rq *request, svc, old *corev1.Service) bool) fun
 	}
 }
 
-var updateFaults = []requestEdit{
+var updateFaults = []requestFaultEdit{
 	{rulebook.Fault("status-finalizer-keeps", "A Service's allocations leak if a status update removes its last finalizer.",
 		spec.AllocFinalizerKeeps, spec.AllocNodePortDeleteReleases, spec.AllocDeleteReleases), func(b *requestBook) {
 		lastFinalizerFrees.In(b).Wrap(func(right func(string, func())) func(string, func()) {
@@ -283,7 +283,7 @@ func changeObjectBeforeUpdate(change func(rq *request, obj, old object)) func(*r
 	}
 }
 
-var dryRunFaults = []requestEdit{
+var dryRunFaults = []requestFaultEdit{
 	{rulebook.Fault("dry-run-stores-new", "A dry-run create persists the Service.",
 		spec.APIDryRunCreate, spec.APIDryRunSilent, spec.AllocDryRunCreateKeepsNothing), func(b *requestBook) { dryRunCreate.In(b).Off() }},
 	{rulebook.Fault("dry-run-stores-change", "A dry-run update or patch persists the change.",
@@ -304,7 +304,7 @@ var dryRunFaults = []requestEdit{
 // raceWindow is how long a fault pauses to provoke a race. It is long enough for other clients to complete a few requests.
 const raceWindow = 3 * time.Millisecond
 
-var deleteFaults = []requestEdit{
+var deleteFaults = []requestFaultEdit{
 	{rulebook.Fault("delete-of-missing", "Deleting a nonexistent Service succeeds.", spec.APINotFound, spec.APIDeleteRemoves), func(b *requestBook) {
 		missingNotDeleted.In(b).Replace(func(s *Server, res *resource, _, _ string) (object, error) { return s.empty(res), nil })
 	}},

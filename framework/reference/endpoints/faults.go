@@ -198,9 +198,9 @@ func usePrimaryFamilyOnly(b *book) {
 }
 
 var conditionFaults = []faultEdit{
-	{rulebook.Fault("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions), omitPodsIf(isTerminating)},
+	{rulebook.Fault("slice-terminating-removed", "Terminating Pods are removed from EndpointSlices.", spec.ProxySliceConditions), omitPodEndpointsIf(isTerminating)},
 	{rulebook.Fault("slice-unready-removed", "Unready Pods are removed from EndpointSlices.",
-		spec.ProxySliceConditions), omitPodsIf(func(pod *corev1.Pod) bool { return !isReady(pod) })},
+		spec.ProxySliceConditions), omitPodEndpointsIf(func(pod *corev1.Pod) bool { return !isReady(pod) })},
 	{rulebook.Fault("slice-terminating-ready", "A terminating Pod's endpoint stays ready while its readiness probe succeeds.",
 		spec.ProxySliceConditions), func(b *book) {
 		conditionRules.Find(b, setReadyCondition).Replace(func(_ *corev1.Service, pod *corev1.Pod, c *discoveryv1.EndpointConditions) {
@@ -223,7 +223,7 @@ var conditionFaults = []faultEdit{
 		spec.ProxyPublishNotReadySlices), func(b *book) { listsNotReadyAsReady.In(b).Off() }},
 }
 
-func omitPodsIf(matches func(*corev1.Pod) bool) func(*book) {
+func omitPodEndpointsIf(matches func(*corev1.Pod) bool) func(*book) {
 	return func(b *book) {
 		canPodBeEndpoint.In(b).Wrap(func(right func(*corev1.Service, *corev1.Pod) bool) func(*corev1.Service, *corev1.Pod) bool {
 			return func(svc *corev1.Service, pod *corev1.Pod) bool { return right(svc, pod) && !matches(pod) }

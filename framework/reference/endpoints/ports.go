@@ -92,9 +92,9 @@ func haveSamePorts(a, b []discoveryv1.EndpointPort) bool {
 }
 
 func isSamePort(a, b *discoveryv1.EndpointPort) bool {
-	return pointToEqualValues(a.Name, b.Name) && pointToEqualValues(a.Protocol, b.Protocol) && pointToEqualValues(a.Port, b.Port) && pointToEqualValues(a.AppProtocol, b.AppProtocol)
+	return equalOrBothNil(a.Name, b.Name) && equalOrBothNil(a.Protocol, b.Protocol) && equalOrBothNil(a.Port, b.Port) && equalOrBothNil(a.AppProtocol, b.AppProtocol)
 }
 
-func pointToEqualValues[T comparable](a, b *T) bool {
+func equalOrBothNil[T comparable](a, b *T) bool {
 	return a == nil && b == nil || a != nil && b != nil && *a == *b
 }

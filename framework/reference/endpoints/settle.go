@@ -22,12 +22,12 @@ func (c *Changes) planSlices(existing []*discoveryv1.EndpointSlice, desired []*e
 		unplaced[i] = g.fillFreeSpace(kept)
 		planned = append(planned, kept...)
 		if g.isPlaceholder && len(kept) == 0 {
-			planned = append(planned, g.addSlice(&idle, nil))
+			planned = append(planned, g.planNewOrReusedSlice(&idle, nil))
 		}
 	}
 	for i, g := range desired { // a second pass, because the first had to determine which existing slices are free for reuse
 		for endpoints := range slices.Chunk(unplaced[i], g.capacity) {
-			planned = append(planned, g.addSlice(&idle, endpoints))
+			planned = append(planned, g.planNewOrReusedSlice(&idle, endpoints))
 		}
 	}
 	for _, s := range planned {
@@ -95,8 +95,8 @@ func (g *endpointGroup) fillFreeSpace(planned []*plannedSlice) (rest []discovery
 	return rest
 }
 
-// addSlice plans a slice of g with the given endpoints. If idle, the unneeded existing slices, has one of g's address type, it reuses that one.
-func (g *endpointGroup) addSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
+// planNewOrReusedSlice plans a slice of g with the given endpoints. If idle, the unneeded existing slices, has one of g's address type, it reuses that one.
+func (g *endpointGroup) planNewOrReusedSlice(idle *[]*discoveryv1.EndpointSlice, endpoints []discoveryv1.Endpoint) *plannedSlice {
 	s := &plannedSlice{desired: &discoveryv1.EndpointSlice{AddressType: g.addressType}}
 	if i := slices.IndexFunc(*idle, func(e *discoveryv1.EndpointSlice) bool { return e.AddressType == g.addressType }); i >= 0 {
 		s.existing, s.desired = (*idle)[i], (*idle)[i].DeepCopy()

@@ -17,18 +17,18 @@ type Reach struct {
 	currentCheck      string
 	affectedChecks    map[*Fault]map[string]bool
 	editedRules       map[*Fault][]string
-	editedRuleIndexes map[faultBookKey][]int
+	editedRuleIndexes map[faultRuleSetKey][]int
 }
 
-// faultBookKey identifies a fault's edit of one book (set of rules). It includes the book's type, because a fault can edit several books.
-type faultBookKey struct {
+// faultRuleSetKey identifies a fault's edit of one book (set of rules). It includes the book's type, because a fault can edit several books.
+type faultRuleSetKey struct {
 	fault *Fault
 	book  reflect.Type
 }
 
 // NewReach returns an empty Reach.
 func NewReach() *Reach {
-	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[faultBookKey][]int{}}
+	return &Reach{affectedChecks: map[*Fault]map[string]bool{}, editedRules: map[*Fault][]string{}, editedRuleIndexes: map[faultRuleSetKey][]int{}}
 }
 
 // Outside stands in for the check name while no check is running. A fault in a rule that is called between checks can affect every check.
@@ -81,7 +81,7 @@ func (r *Reach) recordEditedRules(f *Fault, rules []string) {
 
 // cacheRuleIndexes remembers the indexes of the rules that a fault edits, so that the edit need not be applied again to find them.
 // Do not use it for a fault that edits a pure rule: that edit must be reapplied, to compare the faulty rule with the correct one.
-func (r *Reach) cacheRuleIndexes(key faultBookKey, changes []*ruleChange) {
+func (r *Reach) cacheRuleIndexes(key faultRuleSetKey, changes []*ruleChange) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.editedRuleIndexes[key] = make([]int, len(changes))
@@ -91,7 +91,7 @@ func (r *Reach) cacheRuleIndexes(key faultBookKey, changes []*ruleChange) {
 }
 
 // cachedRuleIndexes returns the indexes of the rules that a fault edits, if cacheRuleIndexes has stored them.
-func (r *Reach) cachedRuleIndexes(key faultBookKey) (places []int, known bool) {
+func (r *Reach) cachedRuleIndexes(key faultRuleSetKey) (places []int, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	places, known = r.editedRuleIndexes[key]

@@ -39,7 +39,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 		index[right[i].Name] = i
 	}
 	for _, e := range edits {
-		key := faultBookKey{e.Fault, reflect.TypeFor[B]()}
+		key := faultRuleSetKey{e.Fault, reflect.TypeFor[B]()}
 		if indexes, known := r.cachedRuleIndexes(key); known {
 			for _, i := range indexes {
 				changes[i] = append(changes[i], &ruleChange{fault: e.Fault, ruleIndex: i, kind: ruleMovedOrRemoved})
@@ -48,7 +48,7 @@ func instrumentRules[B any](r *Reach, book *B, edits []Edit[B]) {
 		}
 		faulty := rule.Copy(book)
 		e.Do(faulty)
-		ruleChanges, everywhere := diffBooks(e.Fault, right, rule.Places(faulty), index)
+		ruleChanges, everywhere := diffRuleSets(e.Fault, right, rule.Places(faulty), index)
 		if everywhere {
 			r.markAllChecksAffected(e.Fault)
 		}
@@ -106,9 +106,9 @@ func pureRuleTypes(book any) (answers, changing map[reflect.Type]bool) {
 	return answers, changing
 }
 
-// diffBooks returns the differences between the correct rules and the rules as edited by f. indexByName maps a name to the correct rule's index.
+// diffRuleSets returns the differences between the correct rules and the rules as edited by f. indexByName maps a name to the correct rule's index.
 // The bool is true if f adds a rule to an empty list. Calls to an empty list cannot be observed, so f may then affect every check.
-func diffBooks(f *Fault, right, faulty []rule.Place, indexByName map[string]int) (changes []*ruleChange, everywhere bool) {
+func diffRuleSets(f *Fault, right, faulty []rule.Place, indexByName map[string]int) (changes []*ruleChange, everywhere bool) {
 	known := func(p *rule.Place) bool { _, ok := indexByName[p.Name]; return ok }
 	seen, last := make([]bool, len(right)), -1
 	for i := range faulty {

@@ -22,7 +22,7 @@ type faultEdit fault.Edit[book]
 
 var allFaults = []faultEdit{
 	{rulebook.Fault("environment-remembered", "Environment variables are still set for deleted Services.",
-		spec.ProxyEnvironmentCurrent), func(b *book) { servicesAtPodStart.In(b).Replace(newServiceAccumulator()) }},
+		spec.ProxyEnvironmentCurrent), func(b *book) { servicesAtPodStart.In(b).Replace(newStaleServiceLister()) }},
 	{rulebook.Fault("environment-without-api-server", "Pods in other namespaces get no environment variables for the \"kubernetes\" Service.",
 		spec.ProxyEnvironmentNamespace, spec.ProxyEnvironmentAPIServerAlways), func(b *book) { isAlwaysLinkedService.In(b).Off() }},
 	{rulebook.Fault("environment-links-off-for-all", "Setting enableServiceLinks to false also removes the variables for the \"kubernetes\" Service.",
@@ -93,8 +93,8 @@ var allFaults = []faultEdit{
 		spec.ProxyEnvironmentReferences), func(b *book) { cutEscapedDollar.In(b).Off() }},
 }
 
-// newServiceAccumulator returns a function that remembers every Service passed to it, and returns the first version of each.
-func newServiceAccumulator() func([]*corev1.Service) []*corev1.Service {
+// newStaleServiceLister returns a function that remembers every Service passed to it, and returns the first version of each.
+func newStaleServiceLister() func([]*corev1.Service) []*corev1.Service {
 	var mu sync.Mutex
 	seen := map[string]*corev1.Service{}
 	return func(services []*corev1.Service) []*corev1.Service {

@@ -79,7 +79,7 @@ func (n *Node) Decide(now time.Time, p *Packet, random *rand.Rand, open func(net
 		if isTreatedAsNodeAddress.In(c.book).Do(c) {
 			return Decision{Answer: Forward, To: netip.AddrPortFrom(c.Address(p.To.Addr()), p.To.Port()), On: c.Name, Source: p.Source.Addr(), Kind: ClusterIP}
 		}
-		if !passesNonServiceTraffic.In(c.book).Do(c) {
+		if !allowsNonServiceTraffic.In(c.book).Do(c) {
 			return Decision{Answer: Refuse}
 		}
 		return Decision{Answer: c.actionForUnmatchedPacket()}
@@ -116,7 +116,7 @@ func (c *connection) picksForeignRealServer() bool {
 }
 
 // The proxy leaves traffic that is not for a Service alone.
-var passesNonServiceTraffic = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
+var allowsNonServiceTraffic = rulebook.Rule(registry, "proxy-other-traffic-passed", func(*connection) bool { return true }, spec.ProxyOtherTrafficUnaffected)
 
 // Programmed rules stay in effect when the proxy stops.
 var areRulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect", func(n *Node) bool {
@@ -125,7 +125,7 @@ var areRulesInEffect = rulebook.Rule(registry, "proxy-programmed-rules-in-effect
 
 // destination returns the Service port that a packet is for, or nil.
 func (c *connection) destination() *destination {
-	t := newTarget.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
+	t := makeLookupTarget.In(c.book).Do(c.To.Addr(), c.To.Port(), c.Protocol)
 	if c.hasAddress(t.address) && (servesNodePortsOn.In(c.book).Do(c.Node, t.address) || nftablesServesLoopback.In(c.book).Do(c.Node, t)) {
 		everyAddress := t
 		everyAddress.address = netip.Addr{}
@@ -157,7 +157,7 @@ var ignoreDestinationRules = rulebook.List(registry, externalIPsDisabledByGate)
 // Rules for matching a packet to a Service.
 var (
 	// Ports with the same number and different protocols are distinct.
-	newTarget = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
+	makeLookupTarget = rulebook.Rule(registry, "proxy-target-of-packet", func(address netip.Addr, port uint16, protocol corev1.Protocol) target {
 		return target{address: address, port: port, protocol: protocol}
 	}, spec.ProxyCapturesPort, spec.ProxyCapturesProtocol)
 
@@ -287,7 +287,7 @@ func (n *Node) KeepsFlow(d Decision, ipv6 bool) bool {
 			}
 		}
 	}
-	return flowOutlivesService.In(n.book).Do()
+	return keepsUDPFlowOfDeletedService.In(n.book).Do()
 }
 
 var (
@@ -297,5 +297,5 @@ var (
 		return i >= 0 && es[i].Serving
 	}, spec.ProxyUDPFlowFollowsEndpoints)
 
-	flowOutlivesService = rulebook.Rule(registry, "proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
+	keepsUDPFlowOfDeletedService = rulebook.Rule(registry, "proxy-udp-flow-without-service", func() bool { return false }, spec.ProxyUDPFlowEndsWithService)
 )

@@ -16,17 +16,17 @@ import (
 // collisionFaults appear only if two Services have a similar name or address, or if a node gains an address.
 var collisionFaults = []faultEdit{
 	{rulebook.Fault("update-drops-longer-address", "An update of a Service makes those unreachable whose cluster IP starts with its own, such as 10.96.0.210 for 10.96.0.21.",
-		spec.ProxyServicesIndependent), dropOtherServicesIf(func(old, next, other *corev1.Service) bool {
+		spec.ProxyServicesIndependent), breakOtherServicesIf(func(old, next, other *corev1.Service) bool {
 		return next != nil && next.UID == old.UID && next.ResourceVersion != old.ResourceVersion && old.Spec.ClusterIP != "" && strings.HasPrefix(other.Spec.ClusterIP, old.Spec.ClusterIP)
 	})},
 	{rulebook.Fault("deletion-drops-longer-name", "Deleting a Service makes those unreachable whose name starts with its own.",
-		spec.ProxyServicesIndependent), dropOtherServicesIf(func(old, next, other *corev1.Service) bool {
+		spec.ProxyServicesIndependent), breakOtherServicesIf(func(old, next, other *corev1.Service) bool {
 		return next == nil && strings.HasPrefix(other.Name, old.Name)
 	})},
 	{rulebook.Fault("cluster-ip-hand-over-race", "One time in eight, a Service is unreachable if it gets the cluster IP of one that was deleted since the last sync.",
 		spec.ProxyServiceRemoved), func(b *book) {
 		random := rand.New(rand.NewPCG(1, 1))
-		dropOtherServicesIf(func(old, _, other *corev1.Service) bool {
+		breakOtherServicesIf(func(old, _, other *corev1.Service) bool {
 			_, err := netip.ParseAddr(old.Spec.ClusterIP)
 			return err == nil && other.Spec.ClusterIP == old.Spec.ClusterIP && other.Name != old.Name && random.IntN(8) == 0
 		})(b)
@@ -41,9 +41,9 @@ var collisionFaults = []faultEdit{
 	}},
 }
 
-// dropOtherServicesIf returns an edit under which a change to one Service breaks other Services in its namespace, until they are next updated.
+// breakOtherServicesIf returns an edit under which a change to one Service breaks other Services in its namespace, until they are next updated.
 // hit reports whether the change of one Service from old to next (nil if it was deleted) breaks the Service other.
-func dropOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
+func breakOtherServicesIf(hit func(old, next, other *corev1.Service) bool) func(*book) {
 	return func(b *book) {
 		var last []*corev1.Service
 		lost := map[types.UID]string{} // the resourceVersion that each broken Service had when it broke

@@ -21,7 +21,7 @@ var packetMatchingFaults = []faultEdit{
 	}},
 	{rulebook.Fault("protocol-ignored", "Ports with the same number and different protocols are treated as one port.",
 		spec.ProxyCapturesProtocol), func(b *book) {
-		newTarget.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
+		makeLookupTarget.In(b).Replace(func(address netip.Addr, port uint16, _ corev1.Protocol) target {
 			return target{address: address, port: port}
 		})
 		matchesServicePort.In(b).Replace(matchesPortNameOnly)
@@ -296,7 +296,7 @@ var udpFlowFaults = []faultEdit{
 	{rulebook.Fault("stale-udp-flow", "A UDP flow stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints, spec.ProxyUDPFlowEndsWithService), func(b *book) {
 		keepsUDPFlow.In(b).Replace(func(Decision, []*Endpoint) bool { return true })
-		flowOutlivesService.In(b).Replace(func() bool { return true })
+		keepsUDPFlowOfDeletedService.In(b).Replace(func() bool { return true })
 	}},
 	{rulebook.Fault("udp-flow-outlives-last-endpoint", "A UDP flow stays pinned to a removed endpoint while the Service has no other endpoints.",
 		spec.ProxyUDPFlowFollowsEndpoints), keepStaleUDPFlowsIf(func(_ Decision, es []*Endpoint) bool { return len(es) == 0 })},
@@ -305,5 +305,5 @@ var udpFlowFaults = []faultEdit{
 	{rulebook.Fault("stale-udp-flow-at-load-balancer", "A UDP flow through a load balancer IP stays pinned to a removed endpoint.",
 		spec.ProxyUDPFlowFollowsEndpoints), keepStaleUDPFlowsIf(func(d Decision, _ []*Endpoint) bool { return d.Kind == LoadBalancer })},
 	{rulebook.Fault("udp-flow-outlives-service", "A UDP flow keeps reaching its endpoint after the Service is deleted.",
-		spec.ProxyUDPFlowEndsWithService), func(b *book) { flowOutlivesService.In(b).Replace(func() bool { return true }) }},
+		spec.ProxyUDPFlowEndsWithService), func(b *book) { keepsUDPFlowOfDeletedService.In(b).Replace(func() bool { return true }) }},
 }

@@ -139,15 +139,15 @@ func (o *Objects) HeadlessTarget(to netip.AddrPort, protocol corev1.Protocol) (n
 // exposedAddressFaults affect the addresses and ports on which a Service is exposed.
 var exposedAddressFaults = []faultEdit{
 	{rulebook.Fault("tcp-not-served", "TCP ports are not proxied.",
-		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
+		spec.ProxyTCPForwarded, spec.ProxyClusterIPReachable), skipProxyingPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolTCP })},
 	{rulebook.Fault("udp-not-served", "UDP ports are not proxied.",
-		spec.ProxyUDPForwarded, spec.ProxyUDPFlowFollowsEndpoints), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
+		spec.ProxyUDPForwarded, spec.ProxyUDPFlowFollowsEndpoints), skipProxyingPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolUDP })},
 	{rulebook.Fault("sctp-not-served", "SCTP ports are not proxied.",
-		spec.ProxySCTPForwarded), skipPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
+		spec.ProxySCTPForwarded), skipProxyingPortsIf(func(sp *servicePort) bool { return sp.port.Protocol == corev1.ProtocolSCTP })},
 	{rulebook.Fault("app-protocol-not-served", "Ports that have an appProtocol are not proxied.",
-		spec.ProxyAppProtocolForwarded), skipPortsIf(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
+		spec.ProxyAppProtocolForwarded), skipProxyingPortsIf(func(sp *servicePort) bool { return sp.port.AppProtocol != nil })},
 	{rulebook.Fault("first-port-only", "Only the first port of a Service is proxied.",
-		spec.ProxyPortsIndependent), skipPortsIf(func(sp *servicePort) bool { return !isFirstPort(sp) })},
+		spec.ProxyPortsIndependent), skipProxyingPortsIf(func(sp *servicePort) bool { return !isFirstPort(sp) })},
 
 	{rulebook.Fault("cluster-ip-not-served", "Cluster IPs are not proxied.",
 		spec.ProxyClusterIPReachable, spec.ProxyClusterIPOnEveryNode, spec.ProxyNoClientKnowledge, spec.ProxyRedirectTransparent, spec.ProxyServiceAdded,
@@ -190,7 +190,7 @@ var exposedAddressFaults = []faultEdit{
 	{rulebook.Fault("node-port-of-first-port-only", "Only the first node port of a Service is proxied.",
 		spec.ProxyNodePortSameEndpoints, spec.ProxyNodePortReachable, spec.ProxyNodePortEveryNode), exposeOnlyIf(exposeNodePort, isFirstPort)},
 	{rulebook.Fault("other-family-external-ip-blocks", "A Service with an external IP from another IP family is not proxied.",
-		spec.ProxyExternalIPOtherFamily), skipPortsIf(func(sp *servicePort) bool {
+		spec.ProxyExternalIPOtherFamily), skipProxyingPortsIf(func(sp *servicePort) bool {
 		return slices.ContainsFunc(sp.service.Spec.ExternalIPs, func(ip string) bool {
 			a, err := netip.ParseAddr(ip)
 			family := corev1.IPv4Protocol
@@ -201,9 +201,9 @@ var exposedAddressFaults = []faultEdit{
 		})
 	})},
 	{rulebook.Fault("shared-address-goes-with-first", "Deleting a Service makes other Services unreachable on the external IPs and load balancer IPs that they shared with it.",
-		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), dropAddressesOfDeletedService(false)},
+		spec.ProxyExternalIPShared, spec.ProxyLoadBalancerAddressShared), breakAddressesOfDeletedService(false)},
 	{rulebook.Fault("address-taken-over-lost", "A Service is unreachable on an external IP or load balancer IP that it takes over at once from a deleted Service.",
-		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), dropAddressesOfDeletedService(true)},
+		spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable, spec.ProxyLoadBalancerFromCluster), breakAddressesOfDeletedService(true)},
 	{rulebook.Fault("cluster-ip-service-on-node-addresses", "A ClusterIP Service is also exposed on node IPs.",
 		spec.ProxyClusterIPClusterInternal), func(b *book) {
 		exposePortRules.Append(b, func(o *Objects, sp *servicePort) {
@@ -214,9 +214,9 @@ var exposedAddressFaults = []faultEdit{
 	}},
 }
 
-// dropAddressesOfDeletedService returns an edit under which deleting a Service breaks its external IPs and load balancer IPs for other Services.
+// breakAddressesOfDeletedService returns an edit under which deleting a Service breaks its external IPs and load balancer IPs for other Services.
 // If takenOver is true, it breaks a Service that takes over the IPs in the same sync. Otherwise it breaks Services that already shared the IPs.
-func dropAddressesOfDeletedService(takenOver bool) func(*book) {
+func breakAddressesOfDeletedService(takenOver bool) func(*book) {
 	return withPreviousSnapshot(func(b *book, earlier func() *Objects) {
 		lost := map[target]types.UID{} // maps each broken address and port to the UID of its Service
 		runAfterIndexing(b, func(o *Objects) {
@@ -241,7 +241,7 @@ func dropAddressesOfDeletedService(takenOver bool) func(*book) {
 
 func isFirstPort(sp *servicePort) bool { return sp == sp.service.ports[0] }
 
-func skipPortsIf(matches func(*servicePort) bool) func(*book) {
+func skipProxyingPortsIf(matches func(*servicePort) bool) func(*book) {
 	return func(b *book) {
 		isPortProxied.In(b).Wrap(func(right func(*servicePort) bool) func(*servicePort) bool {
 			return func(sp *servicePort) bool { return right(sp) && !matches(sp) }

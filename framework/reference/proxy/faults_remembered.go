@@ -20,25 +20,25 @@ import (
 var statefulFaults = []faultEdit{
 	{rulebook.Fault("affinity-lost-with-endpoints", "Session affinity stops working once a Service has had no endpoints.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		lost := collectMatchingServices(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
+		lost := trackMatchingServices(b, func(was, now *service) bool { return was != nil && was.hasEndpoints() && !now.hasEndpoints() })
 		disableAffinityIf(func(d *destination) bool { return lost[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("affinity-change-unserves", "A Service becomes unreachable after its sessionAffinity changes.",
 		spec.ProxyAffinityClientIP), func(b *book) {
-		changed := collectMatchingServices(b, func(was, now *service) bool {
+		changed := trackMatchingServices(b, func(was, now *service) bool {
 			return was != nil && was.Spec.SessionAffinity != now.Spec.SessionAffinity
 		})
 		ignoreDestinationsIf(func(_ *connection, d *destination) bool { return changed[d.port.service.UID] })(b)
 	}},
 	{rulebook.Fault("node-port-of-new-only", "Node ports added to an existing Service are not proxied.", spec.ProxyVIPForEveryType, spec.ProxyNodePortReachable), func(b *book) {
-		without := collectMatchingServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
+		without := trackMatchingServices(b, func(was, now *service) bool { return was == nil && now.Spec.Type == corev1.ServiceTypeClusterIP })
 		exposeOnlyIf(exposeNodePort, func(sp *servicePort) bool { return !without[sp.service.UID] })(b)
 	}},
 	{rulebook.Fault("port-added-later-unserved", "A port added to an existing Service is not proxied.",
 		spec.ProxyManyPorts, spec.ProxyPartialSyncComplete, spec.ProxyRestoreFailuresNone, spec.ProxyNftablesUnusedPortRejected,
 		spec.ProxyCapturesPort, spec.ProxyPortsIndependent), func(b *book) {
 		first := map[types.UID][]*servicePort{}
-		collectMatchingServices(b, func(was, now *service) bool {
+		trackMatchingServices(b, func(was, now *service) bool {
 			if was == nil {
 				first[now.UID] = now.ports
 			}
@@ -81,7 +81,7 @@ var statefulFaults = []faultEdit{
 	}},
 	{rulebook.Fault("source-ranges-change-refuses", "After loadBalancerSourceRanges changes, all clients are blocked.",
 		spec.ProxyLoadBalancerSourceRanges), func(b *book) {
-		changed := collectMatchingServices(b, func(was, now *service) bool {
+		changed := trackMatchingServices(b, func(was, now *service) bool {
 			return was != nil && !reflect.DeepEqual(was.Spec.LoadBalancerSourceRanges, now.Spec.LoadBalancerSourceRanges)
 		})
 		dropConnectionsIf(b, func(c *connection) bool { return c.dest.kind == LoadBalancer && changed[c.dest.port.service.UID] })
@@ -450,9 +450,9 @@ func runAfterIndexing(b *book, change func(*Objects)) {
 	})
 }
 
-// collectMatchingServices returns a set that keeps growing: each new snapshot adds the UIDs of its matching Services. matches receives the previous
+// trackMatchingServices returns a set that keeps growing: each new snapshot adds the UIDs of its matching Services. matches receives the previous
 // version of a Service (nil if the Service is new) and its current version.
-func collectMatchingServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
+func trackMatchingServices(b *book, matches func(was, now *service) bool) map[types.UID]bool {
 	noted, last := map[types.UID]bool{}, &Objects{}
 	runAfterIndexing(b, func(o *Objects) {
 		for _, now := range o.services {

@@ -214,7 +214,7 @@ var eligibilityFaults = []faultEdit{
 	{rulebook.Fault("finished-endpoint-used", "Endpoints that are no longer serving are also used as a fallback.",
 		spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed, spec.ProxyPolicyReadyBackends, spec.ProxyUnreadyEndpointAvoided),
 		func(b *book) {
-			isFallbackEndpoint.In(b).Wrap(alsoAcceptEndpointsIf(func(e *Endpoint) bool { return !e.Serving }))
+			isFallbackEndpoint.In(b).Wrap(widenEndpointPredicate(func(e *Endpoint) bool { return !e.Serving }))
 		}},
 	{rulebook.Fault("terminating-unused-under-cluster", "With the Cluster traffic policy, terminating endpoints receive no traffic even if there are no others.",
 		spec.ProxyTerminatingClusterUsed), func(b *book) { clusterPolicyFallback.In(b).Off() }},
@@ -235,10 +235,10 @@ var eligibilityFaults = []faultEdit{
 }
 
 func treatAsReadyIf(other func(*Endpoint) bool) func(*book) {
-	return func(b *book) { isReadyEndpoint.In(b).Wrap(alsoAcceptEndpointsIf(other)) }
+	return func(b *book) { isReadyEndpoint.In(b).Wrap(widenEndpointPredicate(other)) }
 }
 
-func alsoAcceptEndpointsIf(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
+func widenEndpointPredicate(other func(*Endpoint) bool) func(right func(*Endpoint) bool) func(*Endpoint) bool {
 	return func(right func(*Endpoint) bool) func(*Endpoint) bool {
 		return func(e *Endpoint) bool { return right(e) || other(e) }
 	}

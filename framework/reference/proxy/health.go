@@ -62,7 +62,7 @@ var (
 
 	// Only the local endpoints determine the status code, even while the node is draining.
 	healthCheckStatusCode = rulebook.Rule(registry, "proxy-health-check-code", func(_ *Node, count int) int {
-		return healthStatusCode(count > 0)
+		return httpStatusForHealth(count > 0)
 	}, spec.ProxyHealthCheckLocalEndpoints, spec.ProxyTerminatingHealthCheckFails, spec.ProxyNodeDrainHealthCheckPort)
 
 	healthCheckResponse = rulebook.Rule(registry, "proxy-health-check-answer", func(s *service, count int) *candidate.HTTPAnswer {
@@ -76,7 +76,7 @@ var (
 // endpointWeightHeader carries the number of local endpoints.
 const endpointWeightHeader = "X-Load-Balancing-Endpoint-Weight"
 
-func healthStatusCode(healthy bool) int {
+func httpStatusForHealth(healthy bool) int {
 	if healthy {
 		return http.StatusOK
 	}
@@ -104,7 +104,7 @@ func (n *Node) Serve(now time.Time, loopback bool, port int, path string) *candi
 
 func (n *Node) proxyHealthResponse(now time.Time, healthy bool) *candidate.HTTPAnswer {
 	body, _ := json.Marshal(map[string]any{"lastUpdated": now, "currentTime": now, "nodeEligible": !n.Draining}) // plain values cannot fail to marshal
-	return &candidate.HTTPAnswer{Code: healthStatusCode(healthy), Body: string(body)}
+	return &candidate.HTTPAnswer{Code: httpStatusForHealth(healthy), Body: string(body)}
 }
 
 var (

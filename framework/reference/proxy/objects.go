@@ -223,6 +223,6 @@ func (o *Objects) addRoute(kind Kind, address string, port int32, to *servicePor
 			return
 		}
 	}
-	t := newTarget.In(o.book).Do(a, uint16(port), to.port.Protocol)
+	t := makeLookupTarget.In(o.book).Do(a, uint16(port), to.port.Protocol)
 	o.destinationsByTarget[t] = append(o.destinationsByTarget[t], &destination{kind: kind, port: to})
 }

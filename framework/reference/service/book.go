@@ -29,16 +29,16 @@ type (
 	// inferFamiliesRule infers ipFamilies from the requested cluster IPs, or rejects them.
 	inferFamiliesRule = func(r *Rules, svc *corev1.Service) field.ErrorList
 	// An allocating rule allocates or releases a Service's cluster IPs or node ports. The types below it are the signatures of its single steps.
-	allocating          = func(t *Transaction, svc, old *corev1.Service) error
-	assignNodePortRule  = func(t *Transaction, svc, old *corev1.Service, i int) error
-	takeClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
-	takeAddressRule     = func(t *Transaction, ip netip.Addr) error
-	takeFreeAddressRule = func(t *Transaction, family corev1.IPFamily) (netip.Addr, error)
-	clusterIPHook       = func(t *Transaction, ip netip.Addr)
-	takeNodePortRule    = func(t *Transaction, port int) error
-	nodePortHook        = func(t *Transaction, port int)
-	rollbackRule        = func(t *Transaction)
-	nodePortErrorRule   = func(svc *corev1.Service, i int, err error) error
+	allocating              = func(t *Transaction, svc, old *corev1.Service) error
+	assignNodePortRule      = func(t *Transaction, svc, old *corev1.Service, i int) error
+	allocateClusterIPRule   = func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error)
+	allocateRequestedIPRule = func(t *Transaction, ip netip.Addr) error
+	allocateFreeIPRule      = func(t *Transaction, family corev1.IPFamily) (netip.Addr, error)
+	clusterIPHook           = func(t *Transaction, ip netip.Addr)
+	allocateNodePortRule    = func(t *Transaction, port int) error
+	nodePortHook            = func(t *Transaction, port int)
+	rollbackRule            = func(t *Transaction)
+	nodePortErrorRule       = func(svc *corev1.Service, i int, err error) error
 	// createRule and updateRule process a whole create or update request.
 	createRule = func(r *Rules, svc *corev1.Service, dryRun bool) (*Transaction, error)
 	updateRule = func(r *Rules, svc, old *corev1.Service, dryRun bool) (*Transaction, error)

@@ -17,7 +17,7 @@ type faultEdit fault.Edit[book]
 
 func allFaults() []faultEdit {
 	return slices.Concat(optionalFieldFaults, metadataAndSelectorFaults, typeFaults, portFaults, affinityFaults, clusterIPFaults, ipFamilyFaults, externalIPFaults,
-		trafficPolicyFaults, balancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, addressFaults, concurrencyFaults, narrowWriteFaults)
+		trafficPolicyFaults, loadBalancerFaults, nodePortFaults, healthCheckFaults, statusFaults, warningFaults, allocationFaults, cidrAndRequestedIPFaults, concurrencyFaults, narrowWriteFaults)
 }
 
 // edit modifies the rules in b for each enabled fault.

@@ -111,7 +111,7 @@ var allocationFaults = []faultEdit{
 		})},
 
 	{rulebook.Fault("dry-run-one-range", "A dry run considers only one ServiceCIDR.", spec.AllocServiceCIDRDryRun), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if ranges := t.rules.ips.ranges; t.dryRun && len(ranges) > 0 && !ranges[len(ranges)-1].Prefix().Contains(ip) {
 					return t.rules.ips.inNoRange()
@@ -128,7 +128,7 @@ var allocationFaults = []faultEdit{
 				right(a, name)
 			}
 		})
-		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
+		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.dryRun && leaving {
 					return netip.Addr{}, allocator.ErrFull
@@ -140,16 +140,16 @@ var allocationFaults = []faultEdit{
 
 	// Faults in the handling of a request for an unavailable node port.
 	{rulebook.Fault("node-port-duplicate-accepted", "A request for an already allocated node port is accepted.",
-		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignorePortErrorIf(func(_ *Transaction, err error) bool { return isAlreadyAllocatedError(err) })},
+		spec.AllocNodePortConcurrentStatic, spec.APINodePortInUse), ignoreNodePortErrorIf(func(_ *Transaction, err error) bool { return isAlreadyAllocatedError(err) })},
 	{rulebook.Fault("dry-run-node-port-in-use-accepted", "A dry run accepts an already allocated node port.",
-		spec.AllocDryRunNodePortInUseRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && isAlreadyAllocatedError(err) })},
+		spec.AllocDryRunNodePortInUseRefused), ignoreNodePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && isAlreadyAllocatedError(err) })},
 	{rulebook.Fault("dry-run-node-port-out-of-range-accepted", "A dry run accepts a node port outside the range.",
-		spec.AllocDryRunNodePortOutOfRangeRefused), ignorePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isAlreadyAllocatedError(err) })},
+		spec.AllocDryRunNodePortOutOfRangeRefused), ignoreNodePortErrorIf(func(t *Transaction, err error) bool { return t.dryRun && !isAlreadyAllocatedError(err) })},
 
 	// Faults that make dynamic allocation fail.
 	{rulebook.Fault("full-range-blocks-all", "Exhausting the Service CIDR of one IP family blocks allocation in the other.",
 		spec.AllocDualStackEachFamily), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
+		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.rules.ips.hasExhaustedCIDR(otherFamily(family)) {
 					return netip.Addr{}, allocator.ErrFull
@@ -293,7 +293,7 @@ func rejectUpdateIf(refuse func(*Rules, *corev1.Service) error) func(*book) {
 
 // rejectTwoRequestedClusterIPs rejects a new Service that requests a cluster IP in each family, as if they were already allocated.
 func rejectTwoRequestedClusterIPs(b *book) {
-	chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+	chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 		return func(t *Transaction, ip netip.Addr) error {
 			if t.owner.ResourceVersion == "" && len(t.owner.Spec.ClusterIPs) == 2 && t.owner.Spec.ClusterIPs[1] != "" {
 				return allocator.ErrAllocated
@@ -306,7 +306,7 @@ func rejectTwoRequestedClusterIPs(b *book) {
 // onClusterIPUnavailable returns an edit that replaces the error for an unavailable cluster IP with the callback's result.
 func onClusterIPUnavailable(then func(*Transaction, netip.Addr, error) error) func(*book) {
 	return func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if err := right(t, ip); err != nil {
 					return then(t, ip, err)
@@ -324,9 +324,9 @@ func suppressErrorIf(overlooked bool, err error) error {
 	return err
 }
 
-func ignorePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
+func ignoreNodePortErrorIf(overlooked func(*Transaction, error) bool) func(*book) {
 	return func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
+		chosenNodePortTaken.In(b).Wrap(func(right allocateNodePortRule) allocateNodePortRule {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
 				return suppressErrorIf(err != nil && overlooked(t, err), err)
@@ -374,11 +374,11 @@ func (a *addresses) hasExhaustedCIDR(family corev1.IPFamily) bool {
 	return slices.ContainsFunc(a.ranges, func(r serviceRange) bool { return familyOf(r.Prefix().Addr()) == family && r.Free() == 0 })
 }
 
-// addressFaults affect Service CIDRs and requests for specific addresses.
-var addressFaults = []faultEdit{
+// cidrAndRequestedIPFaults affect Service CIDRs and requests for specific addresses.
+var cidrAndRequestedIPFaults = []faultEdit{
 	{rulebook.Fault("tenth-address-for-dns-only", "Only a Service named kube-dns can request 10.96.0.10.",
 		spec.AllocDNSAddressNotReserved, spec.AllocStaticWholeLowerBand), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
+		clusterIPTaken.In(b).Wrap(func(right allocateClusterIPRule) allocateClusterIPRule {
 			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 				if chosen == "10.96.0.10" && svc.Name != "kube-dns" {
 					return "", refuseClusterIP(svc, "failed to allocate IP %s: it is reserved for DNS", chosen)

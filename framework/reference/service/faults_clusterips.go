@@ -95,7 +95,7 @@ var clusterIPFaults = []faultEdit{
 	{rulebook.Fault("cluster-ip-replaced", "An unavailable cluster IP is replaced with a different one.",
 		spec.APIClusterIPOutOfRange, spec.APIClusterIPInUse, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIDualStackUpgradeRefused,
 		spec.AllocDuplicateRefused, spec.AllocStaticExact, spec.AllocStaticOutOfRange), func(b *book) {
-		clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
+		clusterIPTaken.In(b).Wrap(func(right allocateClusterIPRule) allocateClusterIPRule {
 			return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, chosen string) (string, error) {
 				ip, err := right(t, svc, family, chosen)
 				if err != nil && chosen != "" {
@@ -108,7 +108,7 @@ var clusterIPFaults = []faultEdit{
 	{rulebook.Fault("cluster-ip-ignored", "A requested cluster IP is ignored and a different one is allocated.",
 		spec.APIClusterIPChosen, spec.APIClusterIPsChosen, spec.APIClusterIPFromExternalName, spec.APIClusterIPsFromClusterIP, spec.APIDualStackUpgrade, spec.APIClusterIPInUse),
 		func(b *book) {
-			clusterIPTaken.In(b).Wrap(func(right takeClusterIPRule) takeClusterIPRule {
+			clusterIPTaken.In(b).Wrap(func(right allocateClusterIPRule) allocateClusterIPRule {
 				return func(t *Transaction, svc *corev1.Service, family corev1.IPFamily, _ string) (string, error) {
 					return right(t, svc, family, "")
 				}

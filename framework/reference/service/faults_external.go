@@ -160,8 +160,8 @@ func rejectTrafficDistributions(unknown ...string) func(*book) {
 	}
 }
 
-// balancerFaults affect the fields of LoadBalancer Services.
-var balancerFaults = []faultEdit{
+// loadBalancerFaults affect the fields of LoadBalancer Services.
+var loadBalancerFaults = []faultEdit{
 	{rulebook.Fault("balancer-node-ports-off", "allocateLoadBalancerNodePorts is false by default.",
 		spec.APILoadBalancerNodePortsDefault), func(b *book) {
 		serviceDefaults.Find(b, balancerNodePortsDefault).Replace(defaultBalancerNodePortsOf(false))
@@ -181,12 +181,12 @@ var balancerFaults = []faultEdit{
 		spec.APILoadBalancerClassSyntax), func(b *book) { serviceChecks.Find(b, balancerClassSyntax).Off() }},
 	{rulebook.Fault("balancer-class-prefix-needed", "loadBalancerClass needs a prefix.", spec.APILoadBalancerClassSyntax), func(b *book) {
 		serviceChecks.Find(b, balancerClassByType).Wrap(withExtraValidation(func(_ *Rules, svc, _ *corev1.Service) field.ErrorList {
-			if hasUnprefixedBalancerClass(svc, nil) {
+			if hasUnprefixedLoadBalancerClass(svc, nil) {
 				return field.ErrorList{field.Invalid(loadBalancerClassPath, *svc.Spec.LoadBalancerClass, "must have a prefix")}
 			}
 			return nil
 		}))
-		serviceChecks.Find(b, balancerClassSyntax).Wrap(skipValidationIf(hasUnprefixedBalancerClass))
+		serviceChecks.Find(b, balancerClassSyntax).Wrap(skipValidationIf(hasUnprefixedLoadBalancerClass))
 	}},
 	{rulebook.Fault("balancer-class-create-only", "loadBalancerClass can be set on create only.", spec.APILoadBalancerClassWhenSet), func(b *book) {
 		updateChecks.Find(b, balancerClassImmutable).Wrap(withExtraValidation(func(_ *Rules, svc, old *corev1.Service) field.ErrorList {
@@ -213,6 +213,6 @@ var balancerFaults = []faultEdit{
 		spec.APILoadBalancerSourceRanges, spec.APILoadBalancerSourceRangesStrict), func(b *book) { serviceChecks.Find(b, sourceRangesSyntax).Off() }},
 }
 
-func hasUnprefixedBalancerClass(svc, _ *corev1.Service) bool {
+func hasUnprefixedLoadBalancerClass(svc, _ *corev1.Service) bool {
 	return svc.Spec.LoadBalancerClass != nil && !strings.Contains(*svc.Spec.LoadBalancerClass, "/")
 }

@@ -20,7 +20,7 @@ const raceWindow, staleCacheDuration = 3 * time.Millisecond, 60 * time.Milliseco
 var concurrencyFaults = []faultEdit{
 	{rulebook.Fault("update-takes-late", "An update checks that a requested cluster IP is free, then allocates it later without rechecking.",
 		spec.AllocHistoryExplained, spec.AllocUnique), func(b *book) {
-		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				err := right(t, ip)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -36,7 +36,7 @@ var concurrencyFaults = []faultEdit{
 	{rulebook.Fault("refusal-cached", "After finding a cluster IP in use, an API server briefly keeps rejecting it without rechecking.",
 		spec.AllocHistoryExplained), func(b *book) {
 		found := map[netip.Addr]time.Time{} // when each address was last found in use
-		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if time.Since(found[ip]) < staleCacheDuration {
 					return allocator.ErrAllocated
@@ -51,7 +51,7 @@ var concurrencyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("full-cached", "After finding no free cluster IP, an API server briefly stops allocating.", spec.AllocHistoryExplained), func(b *book) {
 		found := map[corev1.IPFamily]time.Time{} // when each family was last found full
-		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
+		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if time.Since(found[family]) < staleCacheDuration {
 					return netip.Addr{}, allocator.ErrFull
@@ -100,7 +100,7 @@ var concurrencyFaults = []faultEdit{
 	}},
 	{rulebook.Fault("node-port-taken-late", "An update checks that a requested node port is free, then allocates it later without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortInUse), func(b *book) {
-		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
+		chosenNodePortTaken.In(b).Wrap(func(right allocateNodePortRule) allocateNodePortRule {
 			return func(t *Transaction, port int) error {
 				err := right(t, port)
 				if err != nil || t.dryRun || t.owner.ResourceVersion == "" {
@@ -119,7 +119,7 @@ var concurrencyFaults = []faultEdit{
 			return func(r *Rules, svc *corev1.Service) {
 				right(r, svc)
 				for _, port := range nodePortsHeld(svc) {
-					r.runLater(func() { r.ports.Release(port) })
+					r.runAfterRaceWindow(func() { r.ports.Release(port) })
 				}
 			}
 		})
@@ -127,7 +127,7 @@ var concurrencyFaults = []faultEdit{
 	{rulebook.Fault("node-port-refusal-cached", "After finding a node port in use, an API server rejects it once more without rechecking.",
 		spec.AllocNodePortHistoryExplained, spec.APINodePortOwner), func(b *book) {
 		found := map[int]bool{} // node ports that were in use when they were last requested
-		chosenNodePortTaken.In(b).Wrap(func(right takeNodePortRule) takeNodePortRule {
+		chosenNodePortTaken.In(b).Wrap(func(right allocateNodePortRule) allocateNodePortRule {
 			return func(t *Transaction, port int) error {
 				if found[port] {
 					delete(found, port)
@@ -151,8 +151,8 @@ func (r *Rules) yieldToNextWrite() {
 	}
 }
 
-// runLater returns immediately, and runs the callback with r.mu held after raceWindow has passed.
-func (r *Rules) runLater(do func()) {
+// runAfterRaceWindow returns immediately, and runs the callback with r.mu held after raceWindow has passed.
+func (r *Rules) runAfterRaceWindow(do func()) {
 	time.AfterFunc(raceWindow, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()

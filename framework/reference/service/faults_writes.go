@@ -14,7 +14,7 @@ import (
 // invariant checks and the generated ones) catch such narrow bugs.
 var narrowWriteFaults = []faultEdit{
 	{rulebook.Fault("upgrade-from-lower-band", "The cluster IP that an update to dual-stack adds comes from the lower band.", spec.AllocUpperBandFirst), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
+		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if t.owner.ResourceVersion != "" && family != t.owner.Spec.IPFamilies[0] {
 					cidr := t.rules.ips.firstCIDROfFamily(family)
@@ -40,7 +40,7 @@ var narrowWriteFaults = []faultEdit{
 		})
 	}},
 	{rulebook.Fault("large-ipv6-allocates-nothing", "Dynamic allocation fails in an IPv6 Service CIDR that is larger than a /112.", spec.AllocDynamicAssigned), func(b *book) {
-		freeAddressTaken.In(b).Wrap(func(right takeFreeAddressRule) takeFreeAddressRule {
+		freeAddressTaken.In(b).Wrap(func(right allocateFreeIPRule) allocateFreeIPRule {
 			return func(t *Transaction, family corev1.IPFamily) (netip.Addr, error) {
 				if family == corev1.IPv6Protocol && t.rules.ips.firstCIDROfFamily(family).Bits() < 112 {
 					return netip.Addr{}, errors.New("the provided IP is not in the valid range")
@@ -79,7 +79,7 @@ var narrowWriteFaults = []faultEdit{
 				right(t, ip)
 			}
 		})
-		chosenAddressTaken.In(b).Wrap(func(right takeAddressRule) takeAddressRule {
+		chosenAddressTaken.In(b).Wrap(func(right allocateRequestedIPRule) allocateRequestedIPRule {
 			return func(t *Transaction, ip netip.Addr) error {
 				if err := right(t, ip); !isAlreadyAllocatedError(err) || names[ip] != t.owner.Name {
 					return err

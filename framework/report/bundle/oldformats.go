@@ -28,7 +28,7 @@ var legacyReasons = []legacyReason{
 		"it uses %s, which the admission of this candidate refuses: %s"),
 	newLegacyReason(skippedCheck.usesUnclaimedFeature, "it uses %s, which is not claimed or declared"),
 	newLegacyReason(skippedCheck.lacksLegacyCapability, "%s does not offer the capability %s"),
-	newLegacyReason(skippedCheck.isLegacyDeclaredOtherwise, "it applies only if %s is declared as %q, but the implementation declares %q",
+	newLegacyReason(skippedCheck.isLegacyExemptByDeclaration, "it applies only if %s is declared as %q, but the implementation declares %q",
 		"it is judged where %s is declared to be %q; here it is %q"),
 	newLegacyReason(skippedCheck.declaresNoLoadBalancers, "the implementation does not provision load balancers (load-balancers: none)",
 		"nobody makes load balancers here (load-balancers)"),
@@ -51,7 +51,7 @@ var legacyReasons = []legacyReason{
 		"the node-port range %d-%d has no bands"),
 	newLegacyReason(acceptForCheckPrefix("alloc-upper-band-first"), "another check fills %s, to test its documented band sizes",
 		"numbers are stated of %s, and the check of these fills it"),
-	newLegacyReason(skippedCheck.mayNeedUnsupportedGates, "kube-apiserver %s does not start with the feature gates %v"),
+	newLegacyReason(skippedCheck.mayNeedUnsupportedFeatureGates, "kube-apiserver %s does not start with the feature gates %v"),
 	newLegacyReason(acceptForCheckPrefix("proxy-loadbalancer-node-"),
 		"none of %d connections reached the endpoint from a node IP, as with direct server return, so the forwarding node cannot be identified",
 		"the endpoint sees none of %d connections from a node's address, as with direct replies: by which node they came cannot be seen"),
@@ -107,13 +107,13 @@ func (s skippedCheck) lacksLegacyCapability() bool {
 	return s.lacksCapability()
 }
 
-// isLegacyDeclaredOtherwise reports whether a behavior that the implementation declared justifies the skip, under two older rules. Below revision 3, a
+// isLegacyExemptByDeclaration reports whether a behavior that the implementation declared justifies the skip, under two older rules. Below revision 3, a
 // declaration applied even if a claimed profile required another value. In schema 1, a missing declaration also justified a skip.
-func (s skippedCheck) isLegacyDeclaredOtherwise() bool {
+func (s skippedCheck) isLegacyExemptByDeclaration() bool {
 	if f := formatOf(s.Report); f.NoSymptoms {
 		return s.acceptUnverified(s.declaresAnotherValue() && (s.reasonArgs[2] != "" || f.NoUntested))
 	}
-	return s.isDeclaredOtherwise()
+	return s.isExemptByDeclaration()
 }
 
 // kubernetesFailsByDefault reports whether Kubernetes in its default configuration is known to fail the check. Reports below revision 3 store only one known

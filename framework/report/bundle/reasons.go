@@ -55,7 +55,7 @@ func (s skippedCheck) isReasonCodeTrue(code verdict.Reason) bool {
 	case verdict.Unsupported:
 		for d := range requirementPrefixByDeclaration {
 			if slices.ContainsFunc(spec.Declarables[d], func(needed string) bool {
-				return try(skippedCheck.isDeclaredOtherwise, string(d), needed, s.Candidate.Declarations[d])
+				return try(skippedCheck.isExemptByDeclaration, string(d), needed, s.Candidate.Declarations[d])
 			}) {
 				return true
 			}
@@ -67,7 +67,7 @@ func (s skippedCheck) isReasonCodeTrue(code verdict.Reason) bool {
 		return slices.ContainsFunc(cidrs, func(cidr string) bool {
 			return try(skippedCheck.hasUnusableCIDR, cidr) || try(skippedCheck.cidrHasNoBands, cidr)
 		}) ||
-			s.hasInvalidCIDRs() || s.declaresNoLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.lacksSingleAddressPool() || s.mayNeedUnsupportedGates() ||
+			s.hasInvalidCIDRs() || s.declaresNoLoadBalancers() || try(skippedCheck.hasLoadBalancerClass, s.Candidate.LoadBalancer.Class) || s.lacksSingleAddressPool() || s.mayNeedUnsupportedFeatureGates() ||
 			try(acceptForCheckPrefix("alloc-node-port-")) || try(acceptForCheckPrefix("alloc-upper-band-first")) || try(acceptForCheckPrefix("proxy-loadbalancer-node-"))
 	default:
 		return false
@@ -185,7 +185,7 @@ func (s skippedCheck) declaresAnotherValue() bool {
 	return s.declaresValue(d, value) && value != needed && slices.Contains(spec.Declarables[d], needed)
 }
 
-func (s skippedCheck) isDeclaredOtherwise() bool {
+func (s skippedCheck) isExemptByDeclaration() bool {
 	return s.acceptUnverified(spec.RequiredBy(s.claim.Profiles, spec.Declarable(s.reasonArgs[0])) == "" && s.reasonArgs[2] != "" && s.declaresAnotherValue())
 }
 
@@ -224,7 +224,7 @@ func (s skippedCheck) cidrHasNoBands() bool {
 	return s.acceptUnverified(ok && s.check.Suite == string(spec.Allocation) && check.BandsOf(p).Offset == 0)
 }
 
-func (s skippedCheck) mayNeedUnsupportedGates() bool {
+func (s skippedCheck) mayNeedUnsupportedFeatureGates() bool {
 	return s.acceptUnverified(slices.Contains(s.check.Needs, spec.SeveralAPIServers) || slices.Contains(s.check.Needs, spec.RestartControlPlane))
 }
 

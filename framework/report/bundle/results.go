@@ -79,7 +79,7 @@ func (a *resultVerifier) verifyResult(c *report.CheckVerdict) {
 		a.addFinding("check %q is not in the catalogue", c.Check)
 	case len(matching) == 0:
 		a.addFinding("check %q has a different suite or different requirements in the catalogue", c.Check)
-	case !listAllows(a.selection.ClaimedSuites, c.Suite):
+	case !isEmptyOrContains(a.selection.ClaimedSuites, c.Suite):
 		a.addFinding("check %q belongs to suite %s, which is not claimed", c.Check, c.Suite)
 	case c.Verdict == check.NotApplicable:
 		if !slices.ContainsFunc(matching, func(d catalogues.Check) bool { return a.isSkipJustified(c, &d) }) {
@@ -117,8 +117,8 @@ func (a *resultVerifier) hasDeclaredRequirements(declared []spec.ID, c *report.C
 	})
 }
 
-// listAllows reports whether the claimed list contains name. An empty list allows every name.
-func listAllows[T comparable](claim []T, name T) bool {
+// isEmptyOrContains reports whether the claimed list contains name. An empty list allows every name.
+func isEmptyOrContains[T comparable](claim []T, name T) bool {
 	return len(claim) == 0 || slices.Contains(claim, name)
 }
 
@@ -161,7 +161,7 @@ func (a *resultVerifier) verifyCompleteness() {
 			return !slices.ContainsFunc(d.ServiceCIDRs, func(cidr string) bool { return !slices.Contains(a.cidrsByCheck[name], cidr) })
 		}
 		switch {
-		case !listAllows(a.selection.ClaimedSuites, definitions[0].Suite):
+		case !isEmptyOrContains(a.selection.ClaimedSuites, definitions[0].Suite):
 		case len(a.cidrsByCheck[name]) == 0:
 			a.addFinding("check %q has no result", name)
 		case ownCIDRs && !slices.ContainsFunc(definitions, covered):

@@ -316,18 +316,18 @@ func (r *requirementRow) addResult(class, verdict, why, name string) {
 	r.Found[i].Names = append(r.Found[i].Names, name)
 }
 
-type implementation struct {
+type implementationView struct {
 	Name         string
 	Organization string
 	URL          string
 	Lines        []reportRow
 	History      []versionChanges
-	Timelines    []timeline
+	Timelines    []versionHistoryTable
 	Declarations []declaredValue
 }
 
-// timeline compares the versions of an implementation in one mode, oldest first, on the requirements where they differ.
-type timeline struct {
+// versionHistoryTable compares the versions of an implementation in one mode, oldest first, on the requirements where they differ.
+type versionHistoryTable struct {
 	Mode     string
 	Versions []string
 	Rows     []requirementRow
@@ -338,10 +338,10 @@ type versionChanges struct {
 	Mode, Old, New string
 	Counted        words.Phrase
 	Comparable     bool
-	Changes        []change
+	Changes        []linkedChange
 }
 
-type change struct {
+type linkedChange struct {
 	report.Change
 	Page string
 }
@@ -352,7 +352,7 @@ type declaredValue struct {
 }
 
 // timelinesByMode returns a timeline for each mode that has several versions. The entries belong to one implementation, newest first.
-func timelinesByMode(entries []*collection.Entry) (all []timeline) {
+func timelinesByMode(entries []*collection.Entry) (all []versionHistoryTable) {
 	var modes []string
 	for _, e := range entries {
 		if !slices.Contains(modes, e.Mode) {
@@ -360,7 +360,7 @@ func timelinesByMode(entries []*collection.Entry) (all []timeline) {
 		}
 	}
 	for _, mode := range modes {
-		t := timeline{Mode: mode}
+		t := versionHistoryTable{Mode: mode}
 		var verdicts []map[spec.ID]report.RequirementVerdict
 		for _, e := range slices.Backward(entries) {
 			if e.Mode == mode {
@@ -393,10 +393,10 @@ func timelinesByMode(entries []*collection.Entry) (all []timeline) {
 	return all
 }
 
-func (i *implementation) title() string { return i.Name }
+func (i *implementationView) title() string { return i.Name }
 
-func (s *builder) buildImplementationPage(name string, all []collection.Entry) *implementation {
-	page := &implementation{Name: name}
+func (s *builder) buildImplementationPage(name string, all []collection.Entry) *implementationView {
+	page := &implementationView{Name: name}
 	of := map[string]*collection.Entry{} // maps each mode to the next newer version's entry, since the loop goes from newest to oldest
 	var own []*collection.Entry
 	for i := range all {
@@ -425,7 +425,7 @@ func (s *builder) buildImplementationPage(name string, all []collection.Entry) *
 			changes := report.Changes(e.Report, newer.Report)
 			h := versionChanges{Mode: e.Mode, Old: e.Version, New: newer.Version, Counted: report.CountedPhrase(changes), Comparable: e.Report.Catalogue == newer.Report.Catalogue}
 			for _, c := range changes {
-				h.Changes = append(h.Changes, change{c, requirementPage(c.Requirement)})
+				h.Changes = append(h.Changes, linkedChange{c, requirementPage(c.Requirement)})
 			}
 			page.History = append(page.History, h)
 		}

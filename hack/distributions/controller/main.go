@@ -23,10 +23,10 @@ import (
 	"github.com/service-conformance/conformance/framework/cluster"
 )
 
-// resourceLedger is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.
-type resourceLedger string
+// externalResources is a directory with a marker file for each simulated load balancer and listener, which have no Kubernetes API object.
+type externalResourceDir string
 
-func (l resourceLedger) setExists(kind string, svc *corev1.Service, exists bool) {
+func (l externalResourceDir) setExists(kind string, svc *corev1.Service, exists bool) {
 	path := filepath.Join(string(l), kind+"_"+svc.Namespace+"_"+svc.Name)
 	if exists {
 		must(os.WriteFile(path, nil, 0o644))
@@ -53,10 +53,10 @@ func main() {
 	client, err := cluster.Connect(os.Getenv("KUBECONFIG"))
 	must(errors.Join(err, os.MkdirAll(*dir, 0o755)))
 	core, p := client.CoreV1().RESTClient(), providers[*name]
-	p.client, p.resourceLedger, p.teardownDelay, p.balancers = client, resourceLedger(*dir), *teardownDelay, map[types.UID]*loadBalancer{}
+	p.client, p.externalResources, p.teardownDelay, p.balancers = client, externalResourceDir(*dir), *teardownDelay, map[types.UID]*loadBalancer{}
 	services := startInformer(ctx, cache.NewListWatchFromClient(core, "services", "", fields.Everything()), &corev1.Service{}, func(old, now *corev1.Service) {
 		if *listeners {
-			trackHealthCheckListener(p.resourceLedger, old, now)
+			trackHealthCheckListener(p.externalResources, old, now)
 		}
 	})
 	if *quota {
@@ -109,7 +109,7 @@ func addQuota(ctx context.Context, client apiclient.Interface, namespace string)
 
 // trackHealthCheckListener imitates the listener bookkeeping of ovn-kubernetes/ovn-kubernetes, go-controller/pkg/node/healthcheck_service.go.
 // It opens no port.
-func trackHealthCheckListener(l resourceLedger, old, now *corev1.Service) {
+func trackHealthCheckListener(l externalResourceDir, old, now *corev1.Service) {
 	has := func(svc *corev1.Service) bool { return svc != nil && svc.Spec.HealthCheckNodePort != 0 }
 	absentOrCluster := func(svc *corev1.Service) bool {
 		return svc == nil || svc.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyCluster

@@ -23,10 +23,10 @@ type provider struct {
 	// takenPorts are host ports that are already in use. If the list is set, a load balancer stays pending while a port that it needs is in use.
 	takenPorts []int32
 
-	client         apiclient.Interface
-	resourceLedger resourceLedger
-	teardownDelay  time.Duration
-	balancers      map[types.UID]*loadBalancer
+	client            apiclient.Interface
+	externalResources externalResourceDir
+	teardownDelay     time.Duration
+	balancers         map[types.UID]*loadBalancer
 }
 
 var providers = map[string]provider{
@@ -64,7 +64,7 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 	case wanted && b == nil:
 		log.Printf("ordered a load balancer for %s/%s", svc.Namespace, svc.Name)
 		p.balancers[svc.UID] = &loadBalancer{}
-		p.resourceLedger.setExists("load-balancer", svc, true)
+		p.externalResources.setExists("load-balancer", svc, true)
 	case wanted:
 		same := func(a, b corev1.LoadBalancerIngress) bool { return a.IP == b.IP }
 		if desiredIngress := p.desiredIngress(ctx, svc, b); !slices.EqualFunc(desiredIngress, svc.Status.LoadBalancer.Ingress, same) {
@@ -77,7 +77,7 @@ func (p *provider) reconcile(ctx context.Context, svc *corev1.Service) {
 		_, _ = services.UpdateStatus(ctx, svc, metav1.UpdateOptions{})
 	case b == nil || time.Since(b.teardownStarted) > p.teardownDelay:
 		delete(p.balancers, svc.UID)
-		p.resourceLedger.setExists("load-balancer", svc, false)
+		p.externalResources.setExists("load-balancer", svc, false)
 		svc.Finalizers = slices.DeleteFunc(svc.Finalizers, func(f string) bool { return f == p.finalizer })
 		_, _ = services.Update(ctx, svc, metav1.UpdateOptions{})
 	}

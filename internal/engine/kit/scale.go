@@ -22,9 +22,9 @@ func ByWriters(n int, f func(i int)) {
 // These constants simulate a large cluster with few pods, each of which listens on many ports and backs many Services. A
 // Service is identified by the combination of its target port and its ten endpoints, although neither is unique by itself.
 const (
-	Thousand     = 1000
-	TenEndpoints = 10
-	TenOf        = TenEndpoints + 2 // the number of backend pods, from which each Service picks its endpoints
-	PortsOfEach  = 17
-	FirstOfPorts = check.BackendPort + 1
+	Thousand             = 1000
+	TenEndpoints         = 10
+	ScaleBackendCount    = TenEndpoints + 2 // the number of backend pods, from which each Service picks its endpoints
+	ScalePortsPerBackend = 17
+	ScaleFirstTargetPort = check.BackendPort + 1
 )

@@ -35,7 +35,7 @@ const (
 	// maxAmbiguityProbability bounds the chance (about 2/16 + 2/46) that a random allocation order also fits a wrong band offset.
 	maxAmbiguityProbability = 0.2
 
-	smallCIDRSizeText = "of at most a /20"
+	fillableCIDRSizeText = "of at most a /20"
 )
 
 // FillAddedCIDRs adds ServiceCIDRs of several sizes, and tests the boundary between the lower and upper band of each.
@@ -114,7 +114,7 @@ func assertAddedBands(fills []*Filled, lastAttempt bool) (again []int) {
 		about := append([]spec.ID{spec.AllocBandOffsetFormula}, requirementsByHostBits[hostBits(f.cidr)]...)
 		switch {
 		case len(f.sequentialAddrs) < unreservedCount:
-			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.sequentialAddrs), f.cidr)
+			check.NeedOtherServiceCIDR(fillableCIDRSizeText, "the API server allocated only %d addresses from the added ServiceCIDR %s, and no document says which ServiceCIDR it has to use", len(f.sequentialAddrs), f.cidr)
 		case len(f.sequentialAddrs) < unreservedCount+minBandSize:
 			// This is inconclusive, and so prevents certification. It is no failure, because the server may prefer another ServiceCIDR's upper band.
 			check.Abort("the API server allocated the whole upper band of the added ServiceCIDR %s, but only %d addresses of its lower band; a cluster with a Service CIDR of at most a /20 decides whether it ever uses that band",

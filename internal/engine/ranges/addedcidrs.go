@@ -28,7 +28,7 @@ func addReservedCIDRs(ctx context.Context, cp *check.ControlPlane, sizes []int) 
 	ginkgo.DeferCleanup(remove)
 	allowed := func(err error) {
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
+			check.NeedOtherServiceCIDR(fillableCIDRSizeText, "the cluster does not let the run add a ServiceCIDR and reserve its addresses: %v", err)
 		}
 		check.Must(err)
 	}

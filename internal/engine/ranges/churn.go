@@ -86,7 +86,7 @@ func SampleClusterIPs(ctx context.Context, cp *check.ControlPlane) {
 			Expect(addr, subject).To(check.BeInBand(check.Upper, cidr), "the range had %d free addresses in its lower band and %d in its upper one", free.freeInLower, free.Upper)
 		}
 	}, bounds.staticBandRequirements(spec.AllocUpperBandFirst, spec.AllocBandOffsetFormula, spec.AllocBandOffsetMinimum)...)
-	allocateAfterLowerAddress(ctx, cp)
+	checkLowerBandIPNotReused(ctx, cp)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocBandOffsetFormula)
 	check.Deciding(func() {
 		// Test the spread only if more than half of the upper band is free, and the CIDR is at most a /16. Another requirement covers larger CIDRs.
@@ -138,7 +138,7 @@ func SampleNodePorts(ctx context.Context, cp *check.ControlPlane) {
 		Expect(slices.Min(ports), check.As("the lowest node port").After(AfterPorts+", while the upper band had %d free", len(ports), free.Upper).Expected("at least %d, where the upper band of %d-%d starts", first+lower, first, last)).To(BeNumerically(">=", first+lower), "the lowest of %d dynamically allocated node ports, with %d free in the lower band and %d in the upper band",
 			len(ports), free.freeInLower, free.Upper)
 	}, bounds.staticBandRequirements(spec.AllocNodePortUpperBandFirst, spec.AllocNodePortBandOffset)...)
-	allocateAfterLowerPort(ctx, cp, room)
+	checkLowerBandPortNotReused(ctx, cp, room)
 	check.Deciding(bounds.expectReachesStaticBand, spec.AllocNodePortBandOffset)
 	check.Deciding(func() {
 		head := slices.Clone(ports[:check.OrderedBy()])

@@ -104,7 +104,7 @@ func (f *Filled) ExpectNumbers(n Numbers) {
 	if len(n.OfLast) > 0 {
 		check.Deciding(func() { f.expectLastAddress(n) }, n.OfLast...)
 	}
-	check.Deciding(func() { f.expectBands(n) }, n.OfBands...)
+	check.Deciding(func() { f.expectBandSizes(n) }, n.OfBands...)
 }
 
 // ExpectFormula is like ExpectNumbers, but for a CIDR without documented numbers. It compares the fill with the offset formula.
@@ -116,7 +116,7 @@ func (f *Filled) ExpectFormula() {
 
 func (f *Filled) expectSize(n Numbers) {
 	ginkgo.GinkgoHelper()
-	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reservedAddrs), check.As("usable addresses in %s (%s)", f.cidr, f.describeUnavailable()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUnavailable())
+	Expect(len(f.All())+len(f.alreadyInUse)+len(f.reservedAddrs), check.As("usable addresses in %s (%s)", f.cidr, f.describeUsedAndReserved()).After(AfterFill)).To(Equal(n.Usable), "usable addresses in %s (%s)", f.cidr, f.describeUsedAndReserved())
 }
 
 func (f *Filled) expectLastAddress(n Numbers) {
@@ -124,7 +124,7 @@ func (f *Filled) expectLastAddress(n Numbers) {
 	Expect(slices.MaxFunc(slices.AppendSeq(f.All(), maps.Keys(f.alreadyInUse)), netip.Addr.Compare), check.As("the highest address allocated from %s", f.cidr).After(AfterFill)).To(Equal(netip.MustParseAddr(n.Last)), "the highest address allocated from %s", f.cidr)
 }
 
-func (f *Filled) expectBands(n Numbers) {
+func (f *Filled) expectBandSizes(n Numbers) {
 	ginkgo.GinkgoHelper()
 	all, end := f.All(), netip.MustParseAddr(n.LowerEnd)
 	inStatic := func(addr netip.Addr) bool { return addr.Compare(end) <= 0 }

@@ -127,7 +127,7 @@ func (f *Filled) expectCompleteIn(band check.Band) {
 		in = f.bands.InDynamic
 	}
 	allocated := slices.DeleteFunc(f.All(), func(addr netip.Addr) bool { return !in(addr) })
-	Expect(allocated, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.describeUnavailable()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(allocated))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.describeUnavailable())
+	Expect(allocated, check.As("addresses allocated from the %s band of %s (%s)", band, f.cidr, f.describeUsedAndReserved()).After(AfterFill).Expected("%d", f.FreeIn(band)).Observed("%d", len(allocated))).To(HaveLen(f.FreeIn(band)), "addresses allocated from the %s band of %s (the Service CIDR has %s usable addresses, %s)", band, f.cidr, f.bands.Usable, f.describeUsedAndReserved())
 }
 
 // ExpectComplete asserts that every free address of both bands was allocated.

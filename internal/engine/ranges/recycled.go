@@ -12,7 +12,7 @@ import (
 // A server that always reuses the last released IP or port never leaves the upper band in a sample of dynamic allocations. To expose such a server,
 // these functions release a lower-band value just before a dynamic allocation. They ignore rejected requests, which other checks cover.
 
-func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
+func checkLowerBandIPNotReused(ctx context.Context, cp *check.ControlPlane) {
 	cidr, ip := Primary(cp), cp.FreeClusterIPs(ctx, cp.PrimaryFamily(), 1)[0]
 	lower := cp.Create(ctx, check.Service(cp.Name("lower"), check.Unserved(), check.WithClusterIP(ip.String())))
 	if b := check.BandsOf(cidr); !lower.Accepted() || !b.InStatic(ip) {
@@ -24,7 +24,7 @@ func allocateAfterLowerAddress(ctx context.Context, cp *check.ControlPlane) {
 	}
 }
 
-func allocateAfterLowerPort(ctx context.Context, cp *check.ControlPlane, room func() Room) {
+func checkLowerBandPortNotReused(ctx context.Context, cp *check.ControlPlane, room func() Room) {
 	port, lower := cp.RequestUnusedNodePort(ctx, func(port int) check.Response {
 		svc := check.Service(cp.Name("lower"), check.Unserved(), WithNodePorts(1))
 		svc.Spec.Ports[0].NodePort = int32(port)

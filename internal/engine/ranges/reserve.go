@@ -117,11 +117,11 @@ func deletionShardLabels(client int) map[string]string {
 func deleteReservations(ctx context.Context, cp *check.ControlPlane, total int) {
 	var pages atomic.Int64
 	check.Concurrently(fillClientCount, func(client int) {
-		deleteShard(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
+		deleteReservationShard(ctx, cp, client, func() { check.Progress(min(total, int(pages.Add(1))*deletePageSize), total, "reservations deleted") })
 	})
 }
 
-func deleteShard(ctx context.Context, cp *check.ControlPlane, client int, deletedPage func()) {
+func deleteReservationShard(ctx context.Context, cp *check.ControlPlane, client int, deletedPage func()) {
 	ginkgo.GinkgoHelper()
 	selector := metav1.FormatLabelSelector(metav1.SetAsLabelSelector(deletionShardLabels(client)))
 	for {
@@ -150,7 +150,7 @@ func (f *Filled) abortIfReservationIgnored() {
 	}
 }
 
-func (f *Filled) describeUnavailable() string {
+func (f *Filled) describeUsedAndReserved() string {
 	if len(f.reservedAddrs) == 0 {
 		return fmt.Sprintf("%d of them already in use", len(f.alreadyInUse))
 	}

@@ -24,13 +24,13 @@ func SpareCIDRs(ctx context.Context, cp *check.ControlPlane, sizes ...int) (spar
 	check.NeedUnrestricted(candidate.NoServiceCIDRs)
 	ranges := cp.ServiceCIDRPool().Ranges(cp.PrimaryFamily() == corev1.IPv6Protocol)
 	if len(ranges) == 0 {
-		check.NeedOtherServiceCIDR(smallCIDRSizeText, "--service-cidr-pool has no %s range to add ServiceCIDRs from", cp.PrimaryFamily())
+		check.NeedOtherServiceCIDR(fillableCIDRSizeText, "--service-cidr-pool has no %s range to add ServiceCIDRs from", cp.PrimaryFamily())
 	}
 	taken := networksInUse(ctx, cp)
 	for _, bits := range sizes {
-		cidr := spareCIDR(ranges, bits, slices.Concat(taken, spare))
+		cidr := findUnusedCIDR(ranges, bits, slices.Concat(taken, spare))
 		if !cidr.IsValid() {
-			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the cluster uses the networks %v, from which the check adds ServiceCIDRs (see --service-cidr-pool)", ranges)
+			check.NeedOtherServiceCIDR(fillableCIDRSizeText, "the cluster uses the networks %v, from which the check adds ServiceCIDRs (see --service-cidr-pool)", ranges)
 		}
 		spare = append(spare, cidr)
 	}
@@ -45,7 +45,7 @@ func networksInUse(ctx context.Context, cp *check.ControlPlane) (all []netip.Pre
 		case a.Accepted():
 			all = append(all, networksIn(a.Body)...)
 		case a.Code == http.StatusForbidden:
-			check.NeedOtherServiceCIDR(smallCIDRSizeText, "the run may not list %s, so it cannot tell which networks are free for a ServiceCIDR", path)
+			check.NeedOtherServiceCIDR(fillableCIDRSizeText, "the run may not list %s, so it cannot tell which networks are free for a ServiceCIDR", path)
 		case a.Code != http.StatusNotFound:
 			check.Abort("cannot list %s to find a free network for a ServiceCIDR: %s", path, a)
 		}
@@ -83,8 +83,8 @@ func networksIn(document []byte) (all []netip.Prefix) {
 // maxCIDRsTried bounds the search in one range, because the range may be a huge IPv6 /64 that is entirely in use.
 const maxCIDRsTried = 1 << 14
 
-// spareCIDR returns a CIDR with the given number of host bits that lies in one of the ranges and overlaps no taken prefix, or the zero Prefix.
-func spareCIDR(ranges []netip.Prefix, bits int, taken []netip.Prefix) netip.Prefix {
+// findUnusedCIDR returns a CIDR with the given number of host bits that lies in one of the ranges and overlaps no taken prefix, or the zero Prefix.
+func findUnusedCIDR(ranges []netip.Prefix, bits int, taken []netip.Prefix) netip.Prefix {
 	for _, r := range ranges {
 		for i, a := 0, r.Addr(); i < maxCIDRsTried && r.Contains(a); i, a = i+1, check.AddressPlus(a, big.NewInt(1<<bits)) {
 			if p := netip.PrefixFrom(a, a.BitLen()-bits); !slices.ContainsFunc(taken, p.Overlaps) {

@@ -35,7 +35,7 @@ func TestAnAddedCIDRAvoidsTheNetworksInAnnotations(t *testing.T) {
 		"node:2001:db8:52::/120":                  "2001:db8:52::100/122",
 	} {
 		ranges := candidate.ServiceCIDRPool{}.Ranges(strings.Contains(want, ":"))
-		if got := spareCIDR(ranges, 6, networksIn(objectWithAnnotation(t, value))); got.String() != want {
+		if got := findUnusedCIDR(ranges, 6, networksIn(objectWithAnnotation(t, value))); got.String() != want {
 			t.Errorf("%q: %s, want %s", value, got, want)
 		}
 	}
@@ -48,12 +48,12 @@ func TestTheSmallestPoolHoldsAllAddedCIDRs(t *testing.T) {
 	}
 	var taken []netip.Prefix
 	for _, bits := range slices.Sorted(maps.Keys(requirementsByHostBits)) {
-		taken = append(taken, spareCIDR(pool.Ranges(false), bits, taken))
+		taken = append(taken, findUnusedCIDR(pool.Ranges(false), bits, taken))
 		if !pool.Allows(taken[len(taken)-1]) {
 			t.Fatalf("added %v", taken)
 		}
 	}
-	if got := spareCIDR(pool.Ranges(true), 6, pool.CIDRs); got.IsValid() {
+	if got := findUnusedCIDR(pool.Ranges(true), 6, pool.CIDRs); got.IsValid() {
 		t.Errorf("%s comes from a pool that is taken", got)
 	}
 }

@@ -30,7 +30,7 @@ type client struct {
 // ownedService is a Service that a client created, and the client's view of it.
 type ownedService struct {
 	name        string
-	state       *state
+	state       *serviceState
 	isGone      bool     // whether the Service does not exist
 	heldValues  []string // its cluster IPs or node ports, as the history names them
 	createdAt   time.Duration
@@ -40,16 +40,16 @@ type ownedService struct {
 // lostRequest is a request that got no response.
 type lostRequest struct {
 	operation      *history.Operation
-	state          *state // the requested state, or nil for a delete
-	requestedValue string // the requested cluster IP or node port, if any
+	state          *serviceState // the requested state, or nil for a delete
+	requestedValue string        // the requested cluster IP or node port, if any
 }
 
-// registerValue returns the value that the history should record for the Service: its IPs or node ports, or history.Free if it is gone.
-func (c *client) registerValue(own *ownedService) string {
+// historyValue returns the value that the history should record for the Service: its IPs or node ports, or history.Free if it is gone.
+func (c *client) historyValue(own *ownedService) string {
 	if own.isGone {
 		return history.Free
 	}
-	return c.registerValueFor(own.heldValues)
+	return c.historyValueFor(own.heldValues)
 }
 
 // send sends a request. died is true if the server was killed meanwhile, so that the outcome is unknown.
@@ -126,7 +126,7 @@ func (c *client) sendRandomRequest(ctx context.Context) {
 }
 
 // randomState picks the state of a new Service, by weight.
-func (c *client) randomState() *state {
+func (c *client) randomState() *serviceState {
 	all := 0
 	for _, f := range c.states {
 		all += f.weight
@@ -142,7 +142,7 @@ func (c *client) randomState() *state {
 }
 
 // nextState picks a state that the Service can change to, or returns nil if there is none.
-func (c *client) nextState(own *ownedService) *state {
+func (c *client) nextState(own *ownedService) *serviceState {
 	if len(own.state.nextStates) == 0 {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (c *client) nextState(own *ownedService) *state {
 }
 
 // pickValueToRequest picks the IP or node port to request in an update to state f, or "". An update that replaces an IP or port always names the new one.
-func (c *client) pickValueToRequest(own *ownedService, f *state) string {
+func (c *client) pickValueToRequest(own *ownedService, f *serviceState) string {
 	p := f.requestablePool(own.heldValues)
 	if p != nil && len(f.poolsGained(own.heldValues)) == 0 {
 		return p.requestable[c.random.IntN(len(p.requestable))]
@@ -171,7 +171,7 @@ func specPatch(specification string) string { return fmt.Sprintf(`{"spec":{%s}}`
 
 // effectsOfWrite returns what a create or update to state f allocated and released, for the history. It also
 // applies the change to the client's view of the Service.
-func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *ownedService, f *state, requestedValue string) []history.Effect {
+func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *ownedService, f *serviceState, requestedValue string) []history.Effect {
 	gains := f.poolsGained(own.heldValues)
 	switch {
 	case !a.Accepted() && c.wasDown(o.Begin, o.End):
@@ -189,14 +189,14 @@ func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *own
 				return nil
 			}
 		}
-		return []history.Effect{impossibleEffect(serviceRegister(own.name))}
+		return []history.Effect{impossibleEffect(serviceKey(own.name))}
 	case a.Service == nil:
-		return []history.Effect{impossibleEffect(serviceRegister(own.name))}
+		return []history.Effect{impossibleEffect(serviceKey(own.name))}
 	}
-	before, heldValues := c.registerValue(own), c.valuesHeldBy(a.Service)
-	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, c.registerValueFor(heldValues))}
+	before, heldValues := c.historyValue(own), c.valuesHeldBy(a.Service)
+	effects := []history.Effect{history.Turn(serviceKey(own.name), before, c.historyValueFor(heldValues))}
 	if !f.matchesHeldValues(heldValues, requestedValue) {
-		effects = []history.Effect{impossibleEffect(serviceRegister(own.name))}
+		effects = []history.Effect{impossibleEffect(serviceKey(own.name))}
 	}
 	for _, r := range own.heldValues {
 		if !slices.Contains(heldValues, r) {
@@ -220,7 +220,7 @@ func (c *client) effectsOfWrite(o *history.Operation, a check.Response, own *own
 }
 
 // matchesHeldValues reports whether heldValues contains exactly one value from each pool of f, including requestedValue if that is set.
-func (f *state) matchesHeldValues(heldValues []string, requestedValue string) bool {
+func (f *serviceState) matchesHeldValues(heldValues []string, requestedValue string) bool {
 	if len(heldValues) != len(f.pools) || requestedValue != "" && !slices.Contains(heldValues, requestedValue) {
 		return false
 	}
@@ -233,7 +233,7 @@ func (f *state) matchesHeldValues(heldValues []string, requestedValue string) bo
 }
 
 // create creates a Service in state f. The Service requests requestedValue, unless that is empty.
-func (c *client) create(ctx context.Context, f *state, requestedValue string) {
+func (c *client) create(ctx context.Context, f *serviceState, requestedValue string) {
 	ginkgo.GinkgoHelper()
 	own := &ownedService{name: c.servers[0].Name("s"), state: f, isGone: true}
 	a, o, died := c.send(ctx, http.MethodPost, c.path(""), jsonType, newService(own.name, f.specJSON(nil, requestedValue)))
@@ -253,7 +253,7 @@ func (c *client) create(ctx context.Context, f *state, requestedValue string) {
 	c.serviceNames = append(c.serviceNames, own.name)
 }
 
-func (c *client) updateService(ctx context.Context, own *ownedService, f *state, requestedValue string) {
+func (c *client) updateService(ctx context.Context, own *ownedService, f *serviceState, requestedValue string) {
 	ginkgo.GinkgoHelper()
 	a, o, died := c.send(ctx, http.MethodPatch, c.path(own.name), mergePatchType, specPatch(f.specJSON(own.heldValues, requestedValue)))
 	if died {
@@ -271,7 +271,7 @@ func (c *client) delete(ctx context.Context, own *ownedService) {
 		return
 	}
 	if !a.Accepted() {
-		c.addOperation(o, impossibleEffect(serviceRegister(own.name)))
+		c.addOperation(o, impossibleEffect(serviceKey(own.name)))
 	} else {
 		c.addOperation(o, c.deletionEffects(own)...)
 	}
@@ -280,7 +280,7 @@ func (c *client) delete(ctx context.Context, own *ownedService) {
 
 // deletionEffects returns the history entries for a successful delete: the Service is gone, and its IPs or node ports are free.
 func (c *client) deletionEffects(own *ownedService) []history.Effect {
-	effects := []history.Effect{history.Turn(serviceRegister(own.name), c.registerValue(own), history.Free)}
+	effects := []history.Effect{history.Turn(serviceKey(own.name), c.historyValue(own), history.Free)}
 	for _, r := range own.heldValues {
 		effects = append(effects, history.Give(r, own.name))
 	}
@@ -306,11 +306,11 @@ func (c *client) read(ctx context.Context, name string) *corev1.Service {
 	switch {
 	case died:
 	case a.Code == http.StatusNotFound:
-		c.addOperation(o, history.See(serviceRegister(name), history.Free))
+		c.addOperation(o, history.See(serviceKey(name), history.Free))
 	case a.Service == nil:
-		c.addOperation(o, impossibleEffect(serviceRegister(name)))
+		c.addOperation(o, impossibleEffect(serviceKey(name)))
 	default:
-		effects := []history.Effect{history.See(serviceRegister(name), c.registerValueOf(a.Service))}
+		effects := []history.Effect{history.See(serviceKey(name), c.historyValueOf(a.Service))}
 		for _, r := range c.valuesHeldBy(a.Service) {
 			effects = append(effects, history.See(r, name))
 		}
@@ -331,7 +331,7 @@ func (c *client) list(ctx context.Context) {
 	holders := map[string]string{}
 	for i := range list.Items {
 		svc := &list.Items[i]
-		effects = append(effects, history.See(serviceRegister(svc.Name), c.registerValueOf(svc)))
+		effects = append(effects, history.See(serviceKey(svc.Name), c.historyValueOf(svc)))
 		for _, r := range c.valuesHeldBy(svc) {
 			if other, twice := holders[r]; twice {
 				holders[r] = other + holderSeparator + svc.Name
@@ -412,13 +412,13 @@ func (c *client) cleanUp(ctx context.Context) {
 // resolveLostRequest reads the Service to learn whether its lost request took effect. If not, the values that the request allocated may have leaked.
 func (c *client) resolveLostRequest(ctx context.Context, own *ownedService) {
 	ginkgo.GinkgoHelper()
-	l, before, held := own.lostRequest, c.registerValue(own), own.heldValues
+	l, before, held := own.lostRequest, c.historyValue(own), own.heldValues
 	svc := c.read(ctx, own.name)
 	own.lostRequest, own.isGone, own.heldValues = nil, svc == nil, nil
 	if svc != nil {
 		own.heldValues = c.valuesHeldBy(svc)
 	}
-	after := c.registerValue(own)
+	after := c.historyValue(own)
 	if after == before {
 		switch {
 		case l.state == nil: // a delete allocates nothing
@@ -431,7 +431,7 @@ func (c *client) resolveLostRequest(ctx context.Context, own *ownedService) {
 		}
 		return
 	}
-	effects := []history.Effect{history.Turn(serviceRegister(own.name), before, after)}
+	effects := []history.Effect{history.Turn(serviceKey(own.name), before, after)}
 	for _, r := range held {
 		if !slices.Contains(own.heldValues, r) {
 			effects = append(effects, history.Give(r, own.name))

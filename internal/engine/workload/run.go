@@ -88,7 +88,7 @@ func newRun(ctx context.Context, what func(*check.ControlPlane) *Workload, serve
 	if s.togglesCIDR && cp.Has(spec.ManageServiceCIDRs) {
 		cp.Claims(spec.FeatureServiceCIDR)
 	}
-	s.history.Initially = s.initialRegisters(ctx, cp)
+	s.history.Initially = s.initialHistoryState(ctx, cp)
 	// Dynamic allocation may look for free addresses in a cache, which lags by at most this time. The reference implementation lags less.
 	s.history.Lag = 5 * time.Millisecond
 	if !cp.Has(spec.VirtualClock) {
@@ -150,7 +150,7 @@ func (s *Run) execute(ctx context.Context, halfwayAction func()) {
 	check.Concurrently(clientCount, func(i int) { clients[i].cleanUp(ctx) })
 	clients[0].removeCIDR(ctx)
 	for _, p := range s.pools {
-		alone := s.states[slices.IndexFunc(s.states, func(f *state) bool { return f.requestable == p })]
+		alone := s.states[slices.IndexFunc(s.states, func(f *serviceState) bool { return f.requestable == p })]
 		for i, register := range p.requestable {
 			if s.history.Initially[register] == history.Free {
 				last := clients[i%len(clients)]
@@ -205,10 +205,10 @@ func (s *Run) recordPossibleLeak(from time.Duration, registers ...string) {
 	}
 }
 
-// serviceRegister returns the key under which the history tracks a Service. In linearizability testing, such a tracked variable is a register.
-func serviceRegister(name string) string { return serviceRegisterPrefix + name }
+// serviceKey returns the key under which the history tracks a Service. In linearizability testing, such a tracked variable is a register.
+func serviceKey(name string) string { return serviceKeyPrefix + name }
 
-const serviceRegisterPrefix = "Service "
+const serviceKeyPrefix = "Service "
 
 // holderSeparator joins the Services that hold one value at the same time, or the values that one Service holds.
 const holderSeparator = " and "
@@ -218,16 +218,16 @@ func impossibleEffect(register string) history.Effect {
 	return history.See(register, "an impossible state")
 }
 
-// registerValueFor returns the value that the history records for a Service that holds these addresses or node ports.
-func (s *Run) registerValueFor(heldValues []string) string {
+// historyValueFor returns the value that the history records for a Service that holds these addresses or node ports.
+func (s *Run) historyValueFor(heldValues []string) string {
 	if len(heldValues) == 0 {
 		return s.noValuesDescription
 	}
 	return strings.Join(heldValues, holderSeparator)
 }
 
-func (s *Run) registerValueOf(svc *corev1.Service) string {
-	return s.registerValueFor(s.valuesHeldBy(svc))
+func (s *Run) historyValueOf(svc *corev1.Service) string {
+	return s.historyValueFor(s.valuesHeldBy(svc))
 }
 
 func (s *Run) describeResponse(a check.Response) string {
@@ -235,7 +235,7 @@ func (s *Run) describeResponse(a check.Response) string {
 	case a.Status != nil && a.Status.Status == metav1.StatusFailure:
 		return fmt.Sprintf("%d %s: %s", a.Code, a.Status.Reason, a.Status.Message)
 	case a.Service != nil:
-		return fmt.Sprintf("%d, %s", a.Code, s.registerValueOf(a.Service))
+		return fmt.Sprintf("%d, %s", a.Code, s.historyValueOf(a.Service))
 	}
 	return fmt.Sprint(a.Code)
 }

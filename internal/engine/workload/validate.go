@@ -42,7 +42,7 @@ func (s *Run) validateBands() {
 		return
 	}
 	id := spec.AllocUpperBandFirst
-	if strings.HasPrefix(o.Fallback, portRegisterPrefix) {
+	if strings.HasPrefix(o.Fallback, nodePortKeyPrefix) {
 		id = spec.AllocNodePortUpperBandFirst
 	}
 	observed := fmt.Sprintf("%s, although %d values of the upper band were free throughout, such as %s", o.Fallback, len(free), free[0])
@@ -89,7 +89,7 @@ func (s *Run) withoutReadsDuringRelease() *history.History {
 	for i := range s.history.Operations {
 		o := &s.history.Operations[i]
 		for _, e := range o.Effects {
-			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, serviceRegisterPrefix) {
+			if !e.Others && e.From != history.Free && e.To == history.Free && !deletesService(o, e.From) && !strings.HasPrefix(e.Register, serviceKeyPrefix) {
 				updates[key(e.Register, e.From)] = append(updates[key(e.Register, e.From)], timeSpan{o.Begin, o.End})
 			}
 		}
@@ -108,7 +108,7 @@ func (s *Run) withoutReadsDuringRelease() *history.History {
 }
 
 func deletesService(o *history.Operation, name string) bool {
-	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == serviceRegister(name) && e.To == history.Free })
+	return slices.ContainsFunc(o.Effects, func(e history.Effect) bool { return e.Register == serviceKey(name) && e.To == history.Free })
 }
 
 // describeViolation lists the requests and their responses for the report, in the order in which they began.
@@ -171,7 +171,7 @@ func (s *Run) summarizeResponses() string {
 			switch {
 			case e.Others:
 				conflicts++
-			case e.From == history.Free && e.To != history.Free && !strings.HasPrefix(e.Register, serviceRegisterPrefix):
+			case e.From == history.Free && e.To != history.Free && !strings.HasPrefix(e.Register, serviceKeyPrefix):
 				given++
 			}
 		}

@@ -18,7 +18,7 @@ import (
 
 // Workload defines the states that the clients' Services go through, and which allocated values the history tracks.
 type Workload struct {
-	states []*state
+	states []*serviceState
 	pools  []*valuePool
 	// valuesHeldBy returns the addresses or node ports of a Service. noValuesDescription describes a Service that has none.
 	valuesHeldBy        func(*corev1.Service) []string
@@ -38,11 +38,11 @@ type valuePool struct {
 	upperBand []string
 }
 
-// state is one configuration of a Service, such as single-stack or ExternalName.
-type state struct {
-	pools       []*valuePool // a Service in this state holds one value from each of these pools
-	requestable *valuePool   // the pool from which a Service that holds no values yet may request one
-	nextStates  []*state     // the states that the Service can change to
+// serviceState is one configuration of a Service, such as single-stack or ExternalName.
+type serviceState struct {
+	pools       []*valuePool    // a Service in this state holds one value from each of these pools
+	requestable *valuePool      // the pool from which a Service that holds no values yet may request one
+	nextStates  []*serviceState // the states that the Service can change to
 	// weight is the relative share of creates that use this state.
 	weight int
 	// specJSON returns the spec fields that move a Service with heldValues into this state. They request requestedValue, unless it is empty.
@@ -50,7 +50,7 @@ type state struct {
 }
 
 // requestablePool returns the pool from which a Service that currently has heldValues may request a value as it enters state f, or nil.
-func (f *state) requestablePool(heldValues []string) *valuePool {
+func (f *serviceState) requestablePool(heldValues []string) *valuePool {
 	if len(heldValues) == 0 {
 		return f.requestable
 	}
@@ -63,7 +63,7 @@ func (f *state) requestablePool(heldValues []string) *valuePool {
 }
 
 // poolsGained returns the pools from which a Service that currently has heldValues gets a new value as it enters state f.
-func (f *state) poolsGained(heldValues []string) (gains []*valuePool) {
+func (f *serviceState) poolsGained(heldValues []string) (gains []*valuePool) {
 	for _, p := range f.pools {
 		if !slices.ContainsFunc(heldValues, p.contains) {
 			gains = append(gains, p)
@@ -147,22 +147,22 @@ func clusterIPSpec(ip, more string) string {
 	return fmt.Sprintf(`%s%s"type":"ClusterIP","externalName":null,"ports":[{"port":80}]`, named, more)
 }
 
-func externalNameState() *state {
-	return &state{weight: 1, specJSON: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
+func externalNameState() *serviceState {
+	return &serviceState{weight: 1, specJSON: func([]string, string) string { return `"type":"ExternalName","externalName":"example.org"` }}
 }
 
 // ClusterIPs returns a workload whose Services change between the types ClusterIP and ExternalName.
 func ClusterIPs(cp *check.ControlPlane) *Workload {
 	added := netip.MustParsePrefix(addedCIDR)
 	addresses := exhaustiblePool(cp.CIDR(), added)
-	address := &state{
+	address := &serviceState{
 		weight: 11, pools: []*valuePool{addresses}, requestable: addresses,
 		specJSON: func(_ []string, requestedValue string) string { return clusterIPSpec(requestedValue, "") },
 	}
-	p := &Workload{states: []*state{address}, pools: []*valuePool{addresses}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
+	p := &Workload{states: []*serviceState{address}, pools: []*valuePool{addresses}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 12, togglesCIDR: true}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalNameState()
-		alias.nextStates, address.nextStates = []*state{address}, []*state{alias}
+		alias.nextStates, address.nextStates = []*serviceState{address}, []*serviceState{alias}
 		p.states = append(p.states, alias)
 	}
 	return p
@@ -179,16 +179,16 @@ func DualStack(cp *check.ControlPlane) *Workload {
 		}
 		return fmt.Sprintf(`"ipFamilyPolicy":%q,"ipFamilies":[%s],`, policy, strings.Join(quoted, ","))
 	}
-	single := func(family corev1.IPFamily, of *valuePool) *state {
-		return &state{weight: 4, pools: []*valuePool{of}, requestable: of, specJSON: func(heldValues []string, requestedValue string) string {
+	single := func(family corev1.IPFamily, of *valuePool) *serviceState {
+		return &serviceState{weight: 4, pools: []*valuePool{of}, requestable: of, specJSON: func(heldValues []string, requestedValue string) string {
 			if len(heldValues) > 0 {
 				return fmt.Sprintf(`"ipFamilyPolicy":%q`, corev1.IPFamilyPolicySingleStack)
 			}
 			return clusterIPSpec(requestedValue, families(corev1.IPFamilyPolicySingleStack, family))
 		}}
 	}
-	dual := func(named *valuePool, of []*valuePool, order ...corev1.IPFamily) *state {
-		return &state{weight: 4, pools: of, requestable: named, specJSON: func(heldValues []string, requestedValue string) string {
+	dual := func(named *valuePool, of []*valuePool, order ...corev1.IPFamily) *serviceState {
+		return &serviceState{weight: 4, pools: of, requestable: named, specJSON: func(heldValues []string, requestedValue string) string {
 			both := families(corev1.IPFamilyPolicyRequireDualStack, order...)
 			switch {
 			case len(heldValues) == 0:
@@ -202,9 +202,9 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	first, second := cp.PrimaryFamily(), cp.OtherFamily()
 	oneFirst, oneSecond := single(first, small), single(second, large)
 	firstOfTwo, secondOfTwo := dual(small, []*valuePool{small, large}, first, second), dual(nil, []*valuePool{large, small}, second, first)
-	p := &Workload{states: []*state{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*valuePool{small, large}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 16}
-	oneFirst.nextStates, firstOfTwo.nextStates = []*state{firstOfTwo}, []*state{oneFirst}
-	oneSecond.nextStates, secondOfTwo.nextStates = []*state{secondOfTwo}, []*state{oneSecond}
+	p := &Workload{states: []*serviceState{oneFirst, oneSecond, firstOfTwo, secondOfTwo}, pools: []*valuePool{small, large}, valuesHeldBy: addressesHeld, noValuesDescription: "type ExternalName", maxServices: 16}
+	oneFirst.nextStates, firstOfTwo.nextStates = []*serviceState{firstOfTwo}, []*serviceState{oneFirst}
+	oneSecond.nextStates, secondOfTwo.nextStates = []*serviceState{secondOfTwo}, []*serviceState{oneSecond}
 	if cp.Claims(spec.FeatureExternalName) {
 		alias := externalNameState()
 		for _, f := range p.states {
@@ -216,42 +216,42 @@ func DualStack(cp *check.ControlPlane) *Workload {
 	return p
 }
 
-// portRegisterPrefix starts the key under which the history tracks a node port, as in "node port 30080".
-const portRegisterPrefix = "node port "
+// nodePortKeyPrefix starts the key under which the history tracks a node port, as in "node port 30080".
+const nodePortKeyPrefix = "node port "
 
 // NodePorts returns a workload whose Services gain, change and lose a node port.
 func NodePorts(cp *check.ControlPlane) *Workload {
 	first, last := cp.NodePorts()
-	ports := &valuePool{contains: func(register string) bool { return strings.HasPrefix(register, portRegisterPrefix) }, upperBand: []string{}}
+	ports := &valuePool{contains: func(register string) bool { return strings.HasPrefix(register, nodePortKeyPrefix) }, upperBand: []string{}}
 	for port := first; port <= last; port++ {
-		ports.requestable = append(ports.requestable, fmt.Sprint(portRegisterPrefix, port))
+		ports.requestable = append(ports.requestable, fmt.Sprint(nodePortKeyPrefix, port))
 		if port >= first+check.NodePortBand(first, last) {
-			ports.upperBand = append(ports.upperBand, fmt.Sprint(portRegisterPrefix, port))
+			ports.upperBand = append(ports.upperBand, fmt.Sprint(nodePortKeyPrefix, port))
 		}
 	}
-	open := &state{weight: 11, pools: []*valuePool{ports}, requestable: ports, specJSON: func(_ []string, requestedValue string) string {
+	open := &serviceState{weight: 11, pools: []*valuePool{ports}, requestable: ports, specJSON: func(_ []string, requestedValue string) string {
 		named := ""
 		if requestedValue != "" {
-			named = `,"nodePort":` + strings.TrimPrefix(requestedValue, portRegisterPrefix)
+			named = `,"nodePort":` + strings.TrimPrefix(requestedValue, nodePortKeyPrefix)
 		}
 		return fmt.Sprintf(`"type":"NodePort","ports":[{"port":80%s}]`, named)
 	}}
-	inside := &state{weight: 1, specJSON: func([]string, string) string {
+	inside := &serviceState{weight: 1, specJSON: func([]string, string) string {
 		return `"type":"ClusterIP","externalTrafficPolicy":null,"ports":[{"port":80}]`
 	}}
-	open.nextStates, inside.nextStates = []*state{inside, open}, []*state{open}
-	return &Workload{states: []*state{open, inside}, pools: []*valuePool{ports}, noValuesDescription: "no node port", maxServices: 20, valuesHeldBy: func(svc *corev1.Service) (held []string) {
+	open.nextStates, inside.nextStates = []*serviceState{inside, open}, []*serviceState{open}
+	return &Workload{states: []*serviceState{open, inside}, pools: []*valuePool{ports}, noValuesDescription: "no node port", maxServices: 20, valuesHeldBy: func(svc *corev1.Service) (held []string) {
 		for _, p := range svc.Spec.Ports {
 			if p.NodePort != 0 {
-				held = append(held, fmt.Sprint(portRegisterPrefix, p.NodePort))
+				held = append(held, fmt.Sprint(nodePortKeyPrefix, p.NodePort))
 			}
 		}
 		return held
 	}}
 }
 
-// initialRegisters returns the cluster IPs or node ports that existing Services hold before the workload starts, as the history's initial state.
-func (p *Workload) initialRegisters(ctx context.Context, cp *check.ControlPlane) map[string]string {
+// initialHistoryState returns the cluster IPs or node ports that existing Services hold before the workload starts, as the history's initial state.
+func (p *Workload) initialHistoryState(ctx context.Context, cp *check.ControlPlane) map[string]string {
 	ginkgo.GinkgoHelper()
 	held := map[string]string{}
 	all, err := cp.Client().CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

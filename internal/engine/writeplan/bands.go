@@ -24,7 +24,7 @@ const nearlyFullFreeCount = 6
 // must get a value from the upper band, or from the lower (static) band only if the upper is full. The check needs exclusive use of the control plane.
 func Bands(which plan.Pool) check.Body {
 	return func(ctx context.Context, cp *check.ControlPlane) {
-		p := newPool(ctx, cp, which)
+		p := newAllocationRange(ctx, cp, which)
 		edges := slices.Concat(p.upper[:nearlyFullFreeCount/2], p.upper[len(p.upper)-nearlyFullFreeCount/2:])
 		p.occupy(ctx, slices.Concat(p.upper[nearlyFullFreeCount/2:len(p.upper)-nearlyFullFreeCount/2], p.lower[1:2]))
 		p.expectAllocations(ctx, p.upperFirstID, "while the upper band was nearly full", p.upper, plan.Update, plan.MergePatch, plan.Apply)
@@ -39,20 +39,20 @@ func Bands(which plan.Pool) check.Body {
 	}
 }
 
-// pool is a Service CIDR or node port range that the check fills, with one Service for each value.
-type pool struct {
-	*trial
-	allocatingCases                              []plan.Case
+// allocationRange is a Service CIDR or node port range that the check fills, with one Service for each value.
+type allocationRange struct {
+	*experimentRun
+	dynamicAllocationCases                       []plan.Case
 	lower, upper                                 []writes.Value
 	upperFirstID, lowerAfterUpperID, exhaustedID spec.ID
-	holders                                      map[writes.Value]string
+	serviceNameByValue                           map[writes.Value]string
 	// valuesHeldAtStart holds the values that unrelated Services had when the check started.
 	valuesHeldAtStart map[writes.Value]bool
 }
 
-func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool {
-	p := &pool{trial: &trial{runner: newRunner(cp)}, holders: map[writes.Value]string{}}
-	p.allocatingCases = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
+func newAllocationRange(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *allocationRange {
+	p := &allocationRange{experimentRun: &experimentRun{runner: newRunner(cp)}, serviceNameByValue: map[writes.Value]string{}}
+	p.dynamicAllocationCases = slices.DeleteFunc(plan.WaysToAllocate(which), func(c plan.Case) bool { return !p.supports(c) })
 	var all []writes.Value
 	var offset int
 	if first, last := cp.NodePorts(); which == plan.NodePortRange {
@@ -81,38 +81,38 @@ func newPool(ctx context.Context, cp *check.ControlPlane, which plan.Pool) *pool
 }
 
 // occupy creates a Service that holds each given cluster IP or node port. If the server refuses one, it has leaked, and so is unavailable anyway.
-func (p *pool) occupy(ctx context.Context, values []writes.Value) {
+func (p *allocationRange) occupy(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
-		if p.holders[v] != "" {
+		if p.serviceNameByValue[v] != "" {
 			continue
 		}
 		requestCase, name := plan.WaysToRequest(v, p.cp.PrimaryFamily())[0], p.cp.Name("filler")
 		a := p.sendAllocatingCase(ctx, requestCase, p.envRequesting(ctx, v), func(s *corev1.Service) { s.Name = name })
 		p.createdServices = nil
 		if slices.Contains(writes.Held(a.Service), v) {
-			p.holders[v] = name
+			p.serviceNameByValue[v] = name
 		} else if a.Accepted() {
 			p.cp.Delete(ctx, name)
 		}
 	}
 }
 
-func (p *pool) release(ctx context.Context, values []writes.Value) {
+func (p *allocationRange) release(ctx context.Context, values []writes.Value) {
 	for _, v := range values {
-		if name := p.holders[v]; name != "" {
+		if name := p.serviceNameByValue[v]; name != "" {
 			p.cp.Delete(ctx, name)
-			delete(p.holders, v)
+			delete(p.serviceNameByValue, v)
 		}
 	}
 }
 
 // expectAllocations makes the server allocate with every kind of request and verb. It expects values from the given band, or rejections if band is nil.
-func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
+func (p *allocationRange) expectAllocations(ctx context.Context, id spec.ID, state string, band []writes.Value, verbs ...plan.Verb) {
 	check.Deciding(func() {
 		if band != nil {
 			p.awaitReleases(ctx, band)
 		}
-		for _, requestCase := range p.allocatingCases {
+		for _, requestCase := range p.dynamicAllocationCases {
 			for _, verb := range verbs {
 				if requestCase.Verb != plan.Create {
 					requestCase.Verb = verb
@@ -126,14 +126,14 @@ func (p *pool) expectAllocations(ctx context.Context, id spec.ID, state string, 
 }
 
 // awaitReleases waits until a dynamic allocation gets an IP or port from the given band, which shows that the server has noticed the latest releases.
-func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
+func (p *allocationRange) awaitReleases(ctx context.Context, band []writes.Value) {
 	limit := check.Bounded(ranges.ReuseLag)
 	if p.cp.Simulated() {
 		limit /= 100
 	}
 	_ = wait.PollUntilContextTimeout(ctx, limit/10, limit, true, func(context.Context) (settled bool, _ error) { // after a timeout, the caller reports the wrong band
 		p.cp.Trial(func() {
-			_, values := p.allocateOnce(ctx, p.allocatingCases[0])
+			_, values := p.allocateOnce(ctx, p.dynamicAllocationCases[0])
 			settled = len(values) > 0 && slices.Contains(band, values[0])
 		})
 		return settled, nil
@@ -141,15 +141,15 @@ func (p *pool) awaitReleases(ctx context.Context, band []writes.Value) {
 }
 
 // allocateOnce sends a request, deletes its Service again, and returns the response and the values that came from this pool.
-func (p *pool) allocateOnce(ctx context.Context, requestCase plan.Case) (check.Response, []writes.Value) {
-	a := p.sendAllocatingCase(ctx, requestCase, p.spareValueSource.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
+func (p *allocationRange) allocateOnce(ctx context.Context, requestCase plan.Case) (check.Response, []writes.Value) {
+	a := p.sendAllocatingCase(ctx, requestCase, p.freeValueSource.env(ctx, false), func(s *corev1.Service) { s.Name = p.cp.Name("dynamic") })
 	p.cleanUp(ctx)
 	return a, slices.DeleteFunc(writes.Held(a.Service), func(v writes.Value) bool { return v.IP.BitLen() != p.upper[0].IP.BitLen() })
 }
 
 // testAllocation tests one kind of dynamic allocation, and reports whether to continue with the other kinds. If a value from the band is expected, a
 // wrong result counts only if explicit requests show that the band has room, and if it recurs after the server has had time to notice releases.
-func (p *pool) testAllocation(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
+func (p *allocationRange) testAllocation(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	seen := 0
 	for try := 0; try == 0 || seen == 1 && try <= check.TrialsUntil(0.5); try++ {
 		wrong := false
@@ -174,7 +174,7 @@ func (p *pool) testAllocation(ctx context.Context, requestCase plan.Case, id spe
 	return seen < 2
 }
 
-func (p *pool) allocatesWrongly(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
+func (p *allocationRange) allocatesWrongly(ctx context.Context, requestCase plan.Case, id spec.ID, state string, band []writes.Value) bool {
 	a, values := p.allocateOnce(ctx, requestCase)
 	v := check.Violation{Breaks: ids(id), Subject: "a dynamic allocation " + state, Expected: "the request to be rejected"}
 	if band != nil {
@@ -191,7 +191,7 @@ func (p *pool) allocatesWrongly(ctx context.Context, requestCase plan.Case, id s
 	for _, value := range values {
 		v.Observed, v.Kind = value.String(), bug.WrongValue
 		switch {
-		case p.holders[value] != "" || p.valuesHeldAtStart[value]:
+		case p.serviceNameByValue[value] != "" || p.valuesHeldAtStart[value]:
 			v.Breaks, v.Formerly = ids(spec.AllocDynamicFree, spec.AllocUnique), ids(id)
 			v.Observed += ", which another Service holds"
 			if value.Port != 0 {
@@ -217,14 +217,14 @@ func (p *pool) allocatesWrongly(ctx context.Context, requestCase plan.Case, id s
 }
 
 // hasRoom reports whether the given band has enough free values for any single request. It tests this by requesting values explicitly.
-func (p *pool) hasRoom(ctx context.Context, band []writes.Value) bool {
+func (p *allocationRange) hasRoom(ctx context.Context, band []writes.Value) bool {
 	const maxValuesPerRequest = 3
 	accepted := 0
 	p.cp.Trial(func() {
 		for _, v := range band {
-			if p.holders[v] == "" && accepted < maxValuesPerRequest {
+			if p.serviceNameByValue[v] == "" && accepted < maxValuesPerRequest {
 				p.occupy(ctx, []writes.Value{v})
-				if p.holders[v] != "" {
+				if p.serviceNameByValue[v] != "" {
 					accepted++
 				}
 				p.release(ctx, []writes.Value{v})

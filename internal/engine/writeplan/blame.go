@@ -17,13 +17,13 @@ import (
 
 func ids(list ...spec.ID) []spec.ID { return list }
 
-type obstacle struct {
+type expectedRejection struct {
 	description       string
 	id                spec.ID
 	requirementByVerb map[plan.Verb]spec.ID
 }
 
-var obstacles = map[plan.Obstacle]obstacle{
+var rejectionByObstacle = map[plan.Obstacle]expectedRejection{
 	plan.InvalidField: {description: "an invalid label and sessionAffinity", id: spec.APIPatchValidation, requirementByVerb: map[plan.Verb]spec.ID{plan.Update: spec.APILabelSyntax, plan.Replace: spec.APILabelSyntax}},
 	plan.PortInUse:    {description: "a node port that another Service holds", id: spec.APINodePortInUse},
 	plan.StaleVersion: {description: "a stale resourceVersion", id: spec.APIStalePatch, requirementByVerb: map[plan.Verb]spec.ID{plan.Update: spec.APIStaleUpdate, plan.Delete: spec.APIDeletePreconditions}},
@@ -31,11 +31,11 @@ var obstacles = map[plan.Obstacle]obstacle{
 	plan.OtherManager: {description: "a field that another manager owns", id: spec.APIApplyConflict},
 }
 
-func (o obstacle) brokenRequirements(v plan.Verb) []spec.ID {
+func (o expectedRejection) brokenRequirements(v plan.Verb) []spec.ID {
 	return ids(cmp.Or(o.requirementByVerb[v], o.id))
 }
 
-func requirementsForAcceptance(c plan.Case) []spec.ID {
+func requirementsForWrongAcceptance(c plan.Case) []spec.ID {
 	if c.Obstacle == plan.DryRun {
 		return append(slices.Clip(c.Change.Needs), spec.APIDryRunValidation)
 	}
@@ -54,7 +54,7 @@ func isAllocationError(a check.Response) bool {
 }
 
 // requirementsForMissedDefault returns the requirements that are broken if the server rejected a field that it should have defaulted or wiped, or nil.
-func (t *trial) requirementsForMissedDefault(w writes.Write, a check.Response) []spec.ID {
+func (t *experimentRun) requirementsForMissedDefault(w writes.Write, a check.Response) []spec.ID {
 	for _, d := range t.cp.Model().Compare(w, w.Requested) {
 		if citesField(a, d.Field) {
 			return d.Breaks
@@ -63,7 +63,7 @@ func (t *trial) requirementsForMissedDefault(w writes.Write, a check.Response) [
 	return nil
 }
 
-func (t *trial) requirementsForRejectedCreate(a check.Response) []spec.ID {
+func (t *experimentRun) requirementsForRejectedCreate(a check.Response) []spec.ID {
 	c := t.cases[0]
 	option := slices.IndexFunc(plan.Options, func(o *plan.Change) bool { return c.Options && citesField(a, o.Field) })
 	switch {
@@ -84,10 +84,10 @@ func (t *trial) requirementsForRejectedCreate(a check.Response) []spec.ID {
 	return c.Kind.Needs
 }
 
-func (t *trial) requirementsForRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
+func (t *experimentRun) requirementsForRejection(c plan.Case, request plan.Request, old *corev1.Service, a check.Response) []spec.ID {
 	w, err := request.Resolve(old)
 	if err != nil { // Resolve fails only for a delete request
-		return requirementsForExistence(c)
+		return requirementsForWrongExistence(c)
 	}
 	if w.Requested.Spec.ClusterIP == "" && old.Spec.ClusterIP != "" && w.Requested.Spec.Type != corev1.ServiceTypeExternalName && citesField(a, "spec.clusterIP") {
 		return ids(spec.APIClusterIPKept, spec.AllocWellKnownStays)
@@ -106,7 +106,7 @@ func (t *trial) requirementsForRejection(c plan.Case, request plan.Request, old 
 	return slices.Concat(c.Change.Needs, w.Verb)
 }
 
-func requirementsForExistence(c plan.Case) []spec.ID {
+func requirementsForWrongExistence(c plan.Case) []spec.ID {
 	switch {
 	case c.Obstacle == plan.DryRun && c.Change == plan.Deletion:
 		return ids(spec.APIDryRunDelete, spec.AllocDryRunDeleteKeepsAddress)
@@ -133,7 +133,7 @@ func requirementsForConflict(v writes.Value, competitor *corev1.Service) []spec.
 
 // requirementsForDuplicate returns the result of requirementsForConflict, followed by the requirements of the likely cause of the duplicate.
 // The conflict requirements come first, because the report files a failure by its first requirement, and this one belongs under "conflicts".
-func (t *trial) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
+func (t *experimentRun) requirementsForDuplicate(v writes.Value, owner, competitor *corev1.Service) []spec.ID {
 	breaks := requirementsForConflict(v, competitor)
 	if v.Port != 0 && v.Port == owner.Spec.HealthCheckNodePort {
 		breaks = append(breaks, spec.APIHealthCheckNodePortAssigned)
@@ -174,7 +174,7 @@ func requirementsForUnstoredWrite(c plan.Case, v writes.Value) []spec.ID {
 
 // requirementsForLeak returns the requirements that are broken if an IP or port is refused although no Service holds it. The report files a failure
 // by its first requirement, so one that it lists under "conflicts" comes first. The requirement of the changed field follows.
-func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
+func (t *experimentRun) requirementsForLeak(v writes.Value, before, after *corev1.Service) []spec.ID {
 	c := t.cases[0]
 	if !c.Persists() {
 		return requirementsForUnstoredWrite(c, v)
@@ -182,7 +182,7 @@ func (t *trial) requirementsForLeak(v writes.Value, before, after *corev1.Servic
 	breaks := requirementsForRelease(c, v, before, after)
 	switch {
 	case c.Verb == plan.DeleteCollection:
-		return append(breaks, requirementsForExistence(c)...)
+		return append(breaks, requirementsForWrongExistence(c)...)
 	case after == nil && c.Change.Composed() && slices.Contains(writes.Held(before), v):
 		// Only several changes together leak the value, or shrinking would have left a single change. So blame the removal of the finalizer first.
 		return append(ids(spec.AllocFinalizerKeeps), breaks...)

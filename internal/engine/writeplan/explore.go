@@ -20,21 +20,21 @@ const (
 
 // Exploring returns the arguments of check.It for a check that sends random sequences of Service writes for the duration of --explore.
 func Exploring(dualStack bool) []any {
-	return append(claimOptions(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(changeRequirements...), explore)
+	return append(requiredFeatureOptions(plan.Case{Kind: plan.ClusterIP, Change: plan.AddLabel}, dualStack), check.Exploring(), check.Timeout(Timeout), check.MayFail(validChangeRequirements...), explore)
 }
 
 func explore(ctx context.Context, cp *check.ControlPlane) {
 	r, avoided := newRunner(cp), triggersByViolation{}
 	histories, steps, failures := 0, 0, 0
 	cp.Explore(func() bool {
-		h := &history{drawNextStep: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
+		h := &writeSequence{drawNextStep: func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool) {
 			step := plan.RandomStep(cp.Rand(), services)
 			for avoided.matchesStep(step) {
 				step = plan.RandomStep(cp.Rand(), services)
 			}
 			return step, sent < historyStepCount
 		}}
-		t := r.runTrial(ctx, h, false)
+		t := r.runExperiment(ctx, h, false)
 		histories, steps = histories+1, steps+len(h.steps)
 		failed := r.shrink(ctx, t)
 		if failed == nil {
@@ -61,9 +61,9 @@ func explore(ctx context.Context, cp *check.ControlPlane) {
 type triggersByViolation map[string][]*plan.Change
 
 // add records the violations of a failed write sequence. For each, it narrows the suspected changes to those that the sequence's last write includes.
-func (all triggersByViolation) add(failed *trial) {
+func (all triggersByViolation) add(failed *experimentRun) {
 	var parts []*plan.Change
-	if steps := failed.experiment.(*history).steps; steps[len(steps)-1].Kind == nil {
+	if steps := failed.experiment.(*writeSequence).steps; steps[len(steps)-1].Kind == nil {
 		parts = steps[len(steps)-1].Change.Parts()
 	}
 	for _, v := range failed.repeatedViolations {

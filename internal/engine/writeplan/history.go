@@ -13,18 +13,18 @@ import (
 	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
-// history is a sequence of writes to a few Services that compete for cluster IPs and node ports.
-type history struct {
+// writeSequence is a sequence of writes to a few Services that compete for cluster IPs and node ports.
+type writeSequence struct {
 	steps []plan.Step
 	// drawNextStep, if set, picks a further random step during the first run. It returns false once the history is long enough.
 	drawNextStep func(services [plan.HistoryServices]*corev1.Service, sent int) (plan.Step, bool)
-	// probesOnlyAtEnd postpones the test of who holds each IP and port until after the last step, which shortens the failure report.
-	probesOnlyAtEnd bool
+	// checksOwnershipOnlyAtEnd postpones the test of who holds each IP and port until after the last step, which shortens the failure report.
+	checksOwnershipOnlyAtEnd bool
 }
 
 // run sends the steps until one fails. It keeps only the steps that it has sent, so that a rerun sends the same requests.
-func (h *history) run(ctx context.Context, t *trial) {
-	state, planned := &historyState{trial: t}, h.steps
+func (h *writeSequence) run(ctx context.Context, t *experimentRun) {
+	state, planned := &writeSequenceState{experimentRun: t}, h.steps
 	defer state.refreshCreatedServices()
 	h.steps = nil
 	for i := 0; !state.isStateUnknown && !t.cp.Violating(); i++ {
@@ -38,41 +38,41 @@ func (h *history) run(ctx context.Context, t *trial) {
 		if !ok {
 			break
 		}
-		if state.send(ctx, step, !h.probesOnlyAtEnd || i == len(planned)-1) {
+		if state.send(ctx, step, !h.checksOwnershipOnlyAtEnd || i == len(planned)-1) {
 			h.steps = append(h.steps, step)
 		}
 	}
 	h.drawNextStep = nil
 }
 
-func (h *history) isComposed() bool { return true }
+func (h *writeSequence) isComposed() bool { return true }
 
-func (h *history) simplerVariants() (variants []experiment) {
-	if !h.probesOnlyAtEnd {
-		variants = append(variants, &history{steps: h.steps, probesOnlyAtEnd: true})
+func (h *writeSequence) simplerVariants() (variants []experiment) {
+	if !h.checksOwnershipOnlyAtEnd {
+		variants = append(variants, &writeSequence{steps: h.steps, checksOwnershipOnlyAtEnd: true})
 	}
 	for service := range plan.HistoryServices {
 		rest := slices.DeleteFunc(slices.Clone(h.steps), func(s plan.Step) bool { return s.Service == service })
 		if service != h.steps[len(h.steps)-1].Service && len(rest) < len(h.steps) {
-			variants = append(variants, &history{steps: rest, probesOnlyAtEnd: h.probesOnlyAtEnd})
+			variants = append(variants, &writeSequence{steps: rest, checksOwnershipOnlyAtEnd: h.checksOwnershipOnlyAtEnd})
 		}
 	}
 	for _, steps := range slices.Concat(shrink.Shorter(h.steps), shrink.Simpler(h.steps, plan.Step.Simpler)) {
-		variants = append(variants, &history{steps: steps, probesOnlyAtEnd: h.probesOnlyAtEnd})
+		variants = append(variants, &writeSequence{steps: steps, checksOwnershipOnlyAtEnd: h.checksOwnershipOnlyAtEnd})
 	}
 	return variants
 }
 
-// historyState tracks the Services of a sequence of writes, and the cluster IPs and node ports that they have released.
-type historyState struct {
-	*trial
+// writeSequenceState tracks the Services of a sequence of writes, and the cluster IPs and node ports that they have released.
+type writeSequenceState struct {
+	*experimentRun
 	services       [plan.HistoryServices]*corev1.Service
 	releasedValues []writes.Value
 	isStateUnknown bool // set once the state of a Service is unknown
 }
 
 // refreshCreatedServices replaces the created Services with their latest state, because the cleanup must know their finalizers.
-func (s *historyState) refreshCreatedServices() {
+func (s *writeSequenceState) refreshCreatedServices() {
 	for _, svc := range s.services {
 		s.createdServices = slices.DeleteFunc(s.createdServices, func(created *corev1.Service) bool { return svc != nil && created.Name == svc.Name })
 		if svc != nil {
@@ -81,7 +81,7 @@ func (s *historyState) refreshCreatedServices() {
 	}
 }
 
-func (s *historyState) valuesOfOtherServices(service int) (values []writes.Value) {
+func (s *writeSequenceState) valuesOfOtherServices(service int) (values []writes.Value) {
 	for i, svc := range s.services {
 		if i != service {
 			values = append(values, writes.Held(svc)...)
@@ -91,7 +91,7 @@ func (s *historyState) valuesOfOtherServices(service int) (values []writes.Value
 }
 
 // send sends a step and checks its result. It returns false if the step does not apply to the current state of its Service.
-func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) bool {
+func (s *writeSequenceState) send(ctx context.Context, step plan.Step, probe bool) bool {
 	before := s.services[step.Service]
 	if (before == nil) != (step.Kind != nil) {
 		return false
@@ -113,11 +113,11 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 		s.awaitCache(ctx, after)
 	}
 	if probe {
-		s.checkOwnership(ctx, before, after)
+		s.checkHeldAndReleasedValues(ctx, before, after)
 		s.requestedValues = nil
 		for i, other := range s.services {
 			if i != step.Service {
-				s.checkOwnership(ctx, other, other)
+				s.checkHeldAndReleasedValues(ctx, other, other)
 			}
 		}
 		check.Asserted()
@@ -126,13 +126,13 @@ func (s *historyState) send(ctx context.Context, step plan.Step, probe bool) boo
 }
 
 // write sends the request of a step, and returns the step's Service as stored afterward.
-func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
+func (s *writeSequenceState) write(ctx context.Context, step plan.Step) (after *corev1.Service, sent bool) {
 	others := s.valuesOfOtherServices(step.Service)
 	if s.env.Stored == nil {
 		if !s.supports(step.Case) || firstCommonValue(writes.Held(step.Kind.Manifest(s.env)), others) != nil {
 			return nil, false
 		}
-		s.isStateUnknown = !s.createOwner(ctx)
+		s.isStateUnknown = !s.createServiceUnderTest(ctx)
 		return s.env.Stored, true
 	}
 	s.manifest = step.Kind.Manifest(s.env)
@@ -140,9 +140,9 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 		return nil, false
 	}
 	s.recordAddressUIDs(ctx)
-	known := s.trial.write(ctx, s.cases[0])
+	known := s.experimentRun.write(ctx, s.cases[0])
 	if known {
-		after, known = s.read(ctx)
+		after, known = s.verifyExistence(ctx)
 	}
 	s.requestedValues = slices.DeleteFunc(s.requestedValues, func(v writes.Value) bool { return slices.Contains(others, v) })
 	s.isStateUnknown = !known
@@ -150,7 +150,7 @@ func (s *historyState) write(ctx context.Context, step plan.Step) (after *corev1
 }
 
 // chooseRequestedValues chooses the IPs and ports that an update requests, and reports whether the documentation defines the update's result.
-func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Value) bool {
+func (s *writeSequenceState) chooseRequestedValues(step plan.Step, others []writes.Value) bool {
 	c, stored := &s.cases[0], s.env.Stored
 	if c.Change.Invalid || c.Change == plan.Deletion {
 		return true
@@ -178,7 +178,7 @@ func (s *historyState) chooseRequestedValues(step plan.Step, others []writes.Val
 
 // preferValues makes the step request the last of the preferred IPs and ports, if any, instead of fresh ones. This applies to one cluster IP of each
 // family, and to the first new node port. If the step asks for a node port that is in use (plan.Taken), it gets the port of others[taken].
-func (s *historyState) preferValues(preferred, others []writes.Value, taken int) {
+func (s *writeSequenceState) preferValues(preferred, others []writes.Value, taken int) {
 	freshIP, freshPort, firstPurpose := s.env.IP, s.env.Port, ""
 	s.env.IP = func(purpose string, family corev1.IPFamily) string {
 		for _, v := range slices.Backward(preferred) {

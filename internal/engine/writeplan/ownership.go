@@ -19,7 +19,7 @@ import (
 // releaseLag is how long the API server may still refuse a cluster IP or node port after its release.
 const releaseLag = 2 * time.Second
 
-func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Service) {
+func (t *experimentRun) checkHeldAndReleasedValues(ctx context.Context, before, after *corev1.Service) {
 	for _, v := range writes.Held(after) {
 		t.expectHeld(ctx, v, after)
 	}
@@ -39,7 +39,7 @@ func (t *trial) checkOwnership(ctx context.Context, before, after *corev1.Servic
 
 // requestValuesTogether has one new Service request several released values, which saves API calls, and returns the values granted. A rejection
 // is not a violation, because it does not show which value is taken. If t.isThorough is set, it sends nothing: each value is requested separately.
-func (t *trial) requestValuesTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
+func (t *experimentRun) requestValuesTogether(ctx context.Context, values []writes.Value) (granted []writes.Value) {
 	if t.isThorough {
 		return nil
 	}
@@ -64,7 +64,7 @@ type competingRequest struct {
 }
 
 // competingRequestsFor returns the ways for another Service to request v: all of them if the case sets EveryRival, or else one create, in rotation.
-func (t *trial) competingRequestsFor(v writes.Value) (all []competingRequest) {
+func (t *experimentRun) competingRequestsFor(v writes.Value) (all []competingRequest) {
 	c := t.cases[0]
 	for _, requestCase := range plan.WaysToRequest(v, t.cp.PrimaryFamily()) {
 		for resemblance := range plan.Resemblance(plan.Resemblances) {
@@ -80,7 +80,7 @@ func (t *trial) competingRequestsFor(v writes.Value) (all []competingRequest) {
 }
 
 // sendCompetingRequest makes a new Service request v, a value that the owner Service holds or has released, and then deletes the new Service.
-func (t *trial) sendCompetingRequest(ctx context.Context, v writes.Value, r competingRequest, owner *corev1.Service) check.Response {
+func (t *experimentRun) sendCompetingRequest(ctx context.Context, v writes.Value, r competingRequest, owner *corev1.Service) check.Response {
 	t.competingRequestCount++
 	earlier := len(t.createdServices)
 	a := t.sendAllocatingCase(ctx, r.requestCase, t.envRequesting(ctx, v), func(s *corev1.Service) {
@@ -100,7 +100,7 @@ func (t *trial) sendCompetingRequest(ctx context.Context, v writes.Value, r comp
 	return a
 }
 
-func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
+func (t *experimentRun) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Service) {
 	for _, r := range t.competingRequestsFor(v) {
 		if a := t.sendCompetingRequest(ctx, v, r, owner); slices.Contains(writes.Held(a.Service), v) {
 			subject := fmt.Sprintf("a request for %s, which Service %s holds", v, owner.Name)
@@ -113,7 +113,7 @@ func (t *trial) expectHeld(ctx context.Context, v writes.Value, owner *corev1.Se
 	}
 }
 
-func (t *trial) expectFree(ctx context.Context, v writes.Value, before, after *corev1.Service) {
+func (t *experimentRun) expectFree(ctx context.Context, v writes.Value, before, after *corev1.Service) {
 	plain := competingRequest{requestCase: plan.WaysToRequest(v, t.cp.PrimaryFamily())[0]}
 	if !t.supports(plain.requestCase) {
 		return

@@ -12,20 +12,20 @@ import (
 // Service must still hold its cluster IPs and node ports, and every range must still allocate from its upper (dynamic) band first.
 func AcrossRestart(ctx context.Context, cp *check.ControlPlane) {
 	r := newRunner(cp)
-	pools := []*pool{newPool(ctx, cp, plan.PrimaryCIDR), newPool(ctx, cp, plan.SecondaryCIDR), newPool(ctx, cp, plan.NodePortRange)}
-	var owners []*trial
+	pools := []*allocationRange{newAllocationRange(ctx, cp, plan.PrimaryCIDR), newAllocationRange(ctx, cp, plan.SecondaryCIDR), newAllocationRange(ctx, cp, plan.NodePortRange)}
+	var owners []*experimentRun
 	for _, k := range plan.Kinds {
-		t := &trial{runner: r, restarted: true, keysNeedingRepeat: map[string]bool{}}
+		t := &experimentRun{runner: r, restarted: true, keysNeedingRepeat: map[string]bool{}}
 		t.begin(ctx, plan.Case{Kind: k, Change: plan.AddLabel})
 		r.valuesToAvoid = nil // force a fresh listing of the values in use, because the ranges are too small to guess a free one
-		if r.supports(t.cases[0]) && t.createOwner(ctx) {
+		if r.supports(t.cases[0]) && t.createServiceUnderTest(ctx) {
 			owners = append(owners, t)
 		}
 	}
 	cp.Restart(ctx)
 	check.Deciding(func() {
 		for _, t := range owners {
-			for _, v := range cp.Trial(func() { t.checkOwnership(ctx, t.env.Stored, t.env.Stored) }) {
+			for _, v := range cp.Trial(func() { t.checkHeldAndReleasedValues(ctx, t.env.Stored, t.env.Stored) }) {
 				r.report(v)
 			}
 			t.cleanUp(ctx)

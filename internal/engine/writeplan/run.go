@@ -17,7 +17,7 @@ const Timeout = 10 * time.Minute
 
 // Of returns the check.It arguments for a check that sends the given writes. It runs only if the implementation claims the first case's features.
 func Of(cases ...plan.Case) []any {
-	return append(claimOptions(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
+	return append(requiredFeatureOptions(cases[0], cases[0].DualStack()), func(ctx context.Context, cp *check.ControlPlane) { run(ctx, cp, cases) })
 }
 
 // Changes is like Of, for the valid changes to some kinds of Service. dualStack selects the dual-stack or the single-stack cases.
@@ -27,7 +27,7 @@ func Changes(dualStack bool, kinds ...*plan.Kind) []any {
 		slow := check.SlowAsked() && !cp.Simulated()
 		return plan.WithComposed(k, withoutFirstSlice(plan.Cases(k, slow)), slow)
 	}
-	return append(argumentsForKinds(dualStack, kinds, cases), check.MayFail(changeRequirements...))
+	return append(argumentsForKinds(dualStack, kinds, cases), check.MayFail(validChangeRequirements...))
 }
 
 // InvalidChanges is like Changes, but sends the requests that must be rejected, for every kind of Service.
@@ -41,21 +41,21 @@ func FirstSlice(dualStack, invalid bool) []any {
 	cases := func(_ *check.ControlPlane, k *plan.Kind) []plan.Case {
 		return slices.DeleteFunc(slices.Clone(plan.FirstSlice()), func(c plan.Case) bool { return c.Kind != k || c.Change.Invalid != invalid })
 	}
-	mayFail := changeRequirements
+	mayFail := validChangeRequirements
 	if invalid {
 		mayFail = plan.Validations()
 	}
 	return append(argumentsForKinds(dualStack, plan.Kinds, cases), check.MayFail(mayFail...), check.FirstSlice())
 }
 
-var changeRequirements = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)
+var validChangeRequirements = ids(spec.APISpecPreserved, spec.APINodePortInUse, spec.APIHealthCheckNodePortInUse)
 
 func withoutFirstSlice(cases []plan.Case) []plan.Case {
 	return slices.DeleteFunc(cases, func(c plan.Case) bool { return slices.Contains(plan.FirstSlice(), c) })
 }
 
 func argumentsForKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.ControlPlane, *plan.Kind) []plan.Case) []any {
-	return append(claimOptions(plan.Case{Kind: kinds[0], Change: plan.AddLabel}, dualStack), check.Timeout(Timeout), func(ctx context.Context, cp *check.ControlPlane) {
+	return append(requiredFeatureOptions(plan.Case{Kind: kinds[0], Change: plan.AddLabel}, dualStack), check.Timeout(Timeout), func(ctx context.Context, cp *check.ControlPlane) {
 		var cases []plan.Case
 		for _, k := range kinds {
 			cases = append(cases, casesOf(cp, k)...)
@@ -67,7 +67,7 @@ func argumentsForKinds(dualStack bool, kinds []*plan.Kind, casesOf func(*check.C
 	})
 }
 
-func claimOptions(c plan.Case, dualStack bool) []any {
+func requiredFeatureOptions(c plan.Case, dualStack bool) []any {
 	if dualStack {
 		return []any{check.Claiming(c.Features()...), check.DualStack()}
 	}
@@ -89,7 +89,7 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 	for _, b := range groupIntoBatches(cases) {
 		if b[0].Lead == nil {
 			r.runBatch(ctx, b)
-		} else if t := r.runTrial(ctx, b, false); len(t.newViolations)+len(t.repeatedViolations) > 0 {
+		} else if t := r.runExperiment(ctx, b, false); len(t.newViolations)+len(t.repeatedViolations) > 0 {
 			// This write combines several changes. A bug is reported with the first case that shows it, and for stable baselines that case must not depend
 			// on the combination. So the write's main change (Lead) runs alone now, and the combined write runs again after all single writes.
 			single, composed := b[0].Unpacked()
@@ -108,7 +108,7 @@ func run(ctx context.Context, cp *check.ControlPlane, cases []plan.Case) {
 // runner holds the state that all the writes of one check share.
 type runner struct {
 	cp *check.ControlPlane
-	*spareValueSource
+	*freeValueSource
 	reportedKeys          map[string]bool    // the Violation.Key of each violation reported so far
 	subsetsRun            map[[3]string]bool // the cases that runSubsets has run, keyed by kind, change and verb
 	competingRequestCount int                // the number of requests sent for a value that another Service holds or has released
@@ -116,7 +116,7 @@ type runner struct {
 }
 
 func newRunner(cp *check.ControlPlane) *runner {
-	return &runner{cp: cp, spareValueSource: &spareValueSource{cp: cp}, reportedKeys: map[string]bool{}, subsetsRun: map[[3]string]bool{}}
+	return &runner{cp: cp, freeValueSource: &freeValueSource{cp: cp}, reportedKeys: map[string]bool{}, subsetsRun: map[[3]string]bool{}}
 }
 
 // supports reports whether a case uses only features that the implementation claims and the cluster has.

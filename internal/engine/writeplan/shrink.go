@@ -13,7 +13,7 @@ import (
 
 // experiment is a sequence of writes that can be repeated on new Services: either a batch of planned cases, or a random sequence.
 type experiment interface {
-	run(ctx context.Context, t *trial)
+	run(ctx context.Context, t *experimentRun)
 	// simplerVariants returns the variants to try if the experiment fails, starting with those that remove the most.
 	simplerVariants() []experiment
 	// isComposed reports whether the experiment makes several changes, so that a violation may be attributed to the wrong change.
@@ -23,7 +23,7 @@ type experiment interface {
 // batch is a list of cases that share one Service.
 type batch []plan.Case
 
-func (b batch) run(ctx context.Context, t *trial) {
+func (b batch) run(ctx context.Context, t *experimentRun) {
 	t.begin(ctx, b...)
 	t.runCases(ctx)
 }
@@ -40,7 +40,7 @@ func (b batch) simplerVariants() (variants []experiment) {
 
 // runBatch runs a batch, and bisects it if it shows a new bug. It returns true if it has reported a bug.
 func (r *runner) runBatch(ctx context.Context, b batch) (found bool) {
-	t, before := r.runTrial(ctx, b, false), len(r.reportedKeys)
+	t, before := r.runExperiment(ctx, b, false), len(r.reportedKeys)
 	switch half := len(b) / 2; {
 	case len(t.newViolations) == 0:
 	case half == 0:
@@ -77,9 +77,9 @@ const (
 
 // shrink reports the new violations of run t, each with the simplest sequence of writes that shows it. It returns the simplest run that
 // showed a bug, whether new or not, or nil.
-func (r *runner) shrink(ctx context.Context, t *trial) *trial {
+func (r *runner) shrink(ctx context.Context, t *experimentRun) *experimentRun {
 	left, deadline := maxShrinkVariants, time.Now().Add(maxShrinkTime)
-	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runTrial(ctx, t.experiment, false).newViolations) == 0 {
+	if len(t.newViolations) > 0 && t.experiment.isComposed() && len(r.runExperiment(ctx, t.experiment, false).newViolations) == 0 {
 		left = 0 // the failure does not repeat, so a passing variant would prove nothing
 	}
 	return r.shrinkWhile(ctx, t, func() bool {
@@ -90,13 +90,13 @@ func (r *runner) shrink(ctx context.Context, t *trial) *trial {
 
 // shrinkWhile reruns simpler variants of the failed run t, recursively, for as long as mayTry returns true. Unlike shrink.Minimize, it backtracks,
 // because one run can show several bugs.
-func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) (simplest *trial) {
+func (r *runner) shrinkWhile(ctx context.Context, t *experimentRun, mayTry func() bool) (simplest *experimentRun) {
 	if len(t.newViolations) > 0 {
 		for _, variant := range t.experiment.simplerVariants() {
 			if len(t.newViolations) == 0 || !mayTry() {
 				break
 			}
-			if failed := r.shrinkWhile(ctx, r.runTrial(ctx, variant, false), mayTry); failed != nil {
+			if failed := r.shrinkWhile(ctx, r.runExperiment(ctx, variant, false), mayTry); failed != nil {
 				simplest = failed
 				t.dropViolationsExplainedBy(failed)
 			}
@@ -110,7 +110,7 @@ func (r *runner) shrinkWhile(ctx context.Context, t *trial, mayTry func() bool) 
 	return simplest
 }
 
-func (t *trial) dropReportedViolations() {
+func (t *experimentRun) dropReportedViolations() {
 	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
 		if t.reportedKeys[v.Key()] {
 			t.repeatedViolations = append(t.repeatedViolations, v)
@@ -121,7 +121,7 @@ func (t *trial) dropReportedViolations() {
 
 // dropViolationsExplainedBy drops the violations of t that a run with simpler writes also showed, even under another requirement. A violated SHOULD
 // in the simpler run never causes a violated MUST to be dropped.
-func (t *trial) dropViolationsExplainedBy(simpler *trial) {
+func (t *experimentRun) dropViolationsExplainedBy(simpler *experimentRun) {
 	t.dropReportedViolations()
 	before := len(t.newViolations)
 	t.newViolations = slices.DeleteFunc(t.newViolations, func(v check.Violation) bool {
@@ -144,7 +144,7 @@ func highestRequirementLevel(v check.Violation) (highest int) {
 const requiredRejections = 6
 
 // confirmAndReport reports the violations of run t: a wrong rejection only if it repeats in reruns, and any other violation at once.
-func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
+func (r *runner) confirmAndReport(ctx context.Context, t *experimentRun) {
 	runs := requiredRejections
 	if t.cases[0].Static { // rerun less often: this case uses the scarce IPs and ports of the static band, which no other check can be holding
 		runs = 2
@@ -164,7 +164,7 @@ func (r *runner) confirmAndReport(ctx context.Context, t *trial) {
 			return
 		}
 		r.skipRefusedPorts = true
-		t = r.runTrial(ctx, t.experiment, run == runs-1)
+		t = r.runExperiment(ctx, t.experiment, run == runs-1)
 		if len(t.newViolations) == 0 {
 			check.Record("a rejection that did not repeat", "%s: %s", pending[0].Subject, pending[0].Observed)
 		}

@@ -80,8 +80,8 @@ func TestAShouldDoesNotExplainAMust(t *testing.T) {
 	should := check.Violation{Breaks: ids(spec.APINodePortKept), Field: "spec.ports[0].nodePort"}
 	must := check.Violation{Breaks: ids(spec.APINodePortKept, spec.APITypeChange), Field: "spec.ports[1].nodePort"}
 	explains := func(simpler, composed check.Violation) bool {
-		failed := &trial{runner: newRunner(nil), experiment: &history{}, newViolations: []check.Violation{composed}}
-		failed.dropViolationsExplainedBy(&trial{repeatedViolations: []check.Violation{simpler}})
+		failed := &experimentRun{runner: newRunner(nil), experiment: &writeSequence{}, newViolations: []check.Violation{composed}}
+		failed.dropViolationsExplainedBy(&experimentRun{repeatedViolations: []check.Violation{simpler}})
 		return len(failed.newViolations) == 0
 	}
 	if explains(should, must) || !explains(must, should) {

@@ -14,9 +14,9 @@ import (
 	"github.com/service-conformance/conformance/internal/model/writes/plan"
 )
 
-// spareValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper (dynamic) band of each range. This worker
+// freeValueSource finds free cluster IPs and node ports for cases to request. Most come from the upper (dynamic) band of each range. This worker
 // process may use only a small part of the lower (static) band, which a server that leaks values would soon exhaust.
-type spareValueSource struct {
+type freeValueSource struct {
 	cp *check.ControlPlane
 	// valuesToAvoid holds the values that were in use at the last listing of Services, and the values drawn since then.
 	valuesToAvoid map[writes.Value]bool
@@ -28,7 +28,7 @@ type spareValueSource struct {
 }
 
 // env returns a plan.Env that supplies fresh cluster IPs and node ports. If the parameter static is true, they come from the lower bands.
-func (s *spareValueSource) env(ctx context.Context, static bool) *plan.Env {
+func (s *freeValueSource) env(ctx context.Context, static bool) *plan.Env {
 	cp, ips, ports := s.cp, map[string]string{}, map[string]int32{}
 	e := &plan.Env{Families: [2]corev1.IPFamily{cp.PrimaryFamily(), cp.OtherFamily()}, PolicyOfExternalIPs: cp.Model().PolicyOfExternalIPs}
 	e.NodePorts.First, e.NodePorts.Last = cp.NodePorts()
@@ -63,7 +63,7 @@ func (s *spareValueSource) env(ctx context.Context, static bool) *plan.Env {
 }
 
 // envRequesting returns a plan.Env that supplies v as the cluster IP or node port to request, for the cases of plan.WaysToRequest.
-func (s *spareValueSource) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
+func (s *freeValueSource) envRequesting(ctx context.Context, v writes.Value) *plan.Env {
 	e := s.env(ctx, false)
 	spare := e.Port
 	e.IP = func(string, corev1.IPFamily) string { return v.IP.String() }
@@ -77,9 +77,9 @@ func (s *spareValueSource) envRequesting(ctx context.Context, v writes.Value) *p
 }
 
 // abandonSharedPort stops using sharedPort, because the server has leaked it. Later cases get a random port instead.
-func (s *spareValueSource) abandonSharedPort() { s.sharedPort = -1 }
+func (s *freeValueSource) abandonSharedPort() { s.sharedPort = -1 }
 
-func (s *spareValueSource) randomPort(r spec.PortRange) writes.Value {
+func (s *freeValueSource) randomPort(r spec.PortRange) writes.Value {
 	return writes.Value{Port: int32(r.Last - s.cp.Rand().IntN(r.Size()-check.NodePortBand(r.First, r.Last)))}
 }
 
@@ -88,7 +88,7 @@ const maxPortProbes = 64
 
 // drawPort returns a port of the upper band that is probably free. With skipRefusedPorts, it skips the ports that a plain Service
 // cannot get, so that an earlier leak is not blamed on a request that happens to use the port.
-func (s *spareValueSource) drawPort(ctx context.Context, e *plan.Env) int32 {
+func (s *freeValueSource) drawPort(ctx context.Context, e *plan.Env) int32 {
 	for probes := 0; ; probes++ {
 		port := s.draw(ctx, e.Stored, func() writes.Value { return s.randomPort(e.NodePorts) }).Port
 		if !s.skipRefusedPorts || probes == maxPortProbes || s.cp.GrantsNodePort(ctx, port) {
@@ -99,7 +99,7 @@ func (s *spareValueSource) drawPort(ctx context.Context, e *plan.Env) int32 {
 
 // draw returns a random value that is probably free and was not drawn before. It skips the values of the owner Service, which may be nil or
 // newer than s.valuesToAvoid, because requesting a value that the Service already holds would change nothing.
-func (s *spareValueSource) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
+func (s *freeValueSource) draw(ctx context.Context, owner *corev1.Service, random func() writes.Value) writes.Value {
 	for range 2 {
 		for i := 0; i < 256 && s.valuesToAvoid != nil; i++ {
 			if v := random(); !s.valuesToAvoid[v] && !slices.Contains(writes.Held(owner), v) {

@@ -16,7 +16,7 @@ func TestASpareValueIsNeverOneThatTheOwnerHolds(t *testing.T) {
 	}}
 	free := writes.Value{Port: 32001}
 	draws := []writes.Value{{IP: netip.MustParseAddr("10.96.0.243")}, {Port: 32000}, {Port: 32614}, free}
-	s := &spareValueSource{valuesToAvoid: map[writes.Value]bool{}}
+	s := &freeValueSource{valuesToAvoid: map[writes.Value]bool{}}
 	if got := s.draw(t.Context(), owner, func() (v writes.Value) { v, draws = draws[0], draws[1:]; return v }); got != free {
 		t.Errorf("drew %v, want %v", got, free)
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/service-conformance/conformance/internal/result/bug"
 )
 
-// trial is one run of a sequence of writes on new Services, with the violations that the run found.
-type trial struct {
+// experimentRun is one run of a sequence of writes on new Services, with the violations that the run found.
+type experimentRun struct {
 	*runner
 	experiment experiment
 	// cases are the writes to one Service, called the owner. Afterward, other Services request its values to test which are still allocated.
@@ -49,12 +49,12 @@ type trial struct {
 }
 
 // begin prepares for writes to one Service, with a new supply of free cluster IPs and node ports for them to request.
-func (t *trial) begin(ctx context.Context, cases ...plan.Case) {
-	t.cases, t.isThorough, t.env = cases, t.isThorough || cases[0].Static, t.spareValueSource.env(ctx, cases[0].Static)
+func (t *experimentRun) begin(ctx context.Context, cases ...plan.Case) {
+	t.cases, t.isThorough, t.env = cases, t.isThorough || cases[0].Static, t.freeValueSource.env(ctx, cases[0].Static)
 }
 
-func (r *runner) runTrial(ctx context.Context, e experiment, isThorough bool) *trial {
-	t := &trial{runner: r, experiment: e, isThorough: isThorough, keysNeedingRepeat: map[string]bool{}}
+func (r *runner) runExperiment(ctx context.Context, e experiment, isThorough bool) *experimentRun {
+	t := &experimentRun{runner: r, experiment: e, isThorough: isThorough, keysNeedingRepeat: map[string]bool{}}
 	t.newViolations = r.cp.Trial(func() {
 		e.run(ctx, t)
 		t.cleanUp(ctx)
@@ -63,19 +63,19 @@ func (r *runner) runTrial(ctx context.Context, e experiment, isThorough bool) *t
 	return t
 }
 
-func (t *trial) recordValidRequestRejected(a check.Response, subject string, breaks ...spec.ID) {
+func (t *experimentRun) recordValidRequestRejected(a check.Response, subject string, breaks ...spec.ID) {
 	t.recordRejection(a, check.Violation{Breaks: breaks, Subject: subject})
 }
 
 // recordRejection completes and records the violation of a rejected request, which counts only if it repeats.
-func (t *trial) recordRejection(a check.Response, v check.Violation) {
+func (t *experimentRun) recordRejection(a check.Response, v check.Violation) {
 	v.Field, v.Expected = cmp.Or(a.Fields()...), "the request to be accepted"
 	t.keysNeedingRepeat[v.Key()] = true
 	t.cp.Violated(a, v)
 }
 
-func (t *trial) runCases(ctx context.Context) {
-	if !t.createOwner(ctx) {
+func (t *experimentRun) runCases(ctx context.Context) {
+	if !t.createServiceUnderTest(ctx) {
 		return
 	}
 	t.recordAddressUIDs(ctx)
@@ -92,13 +92,13 @@ func (t *trial) runCases(ctx context.Context) {
 			return
 		}
 	}
-	if after, ok := t.read(ctx); ok {
-		t.checkOwnership(ctx, t.env.Stored, after)
+	if after, ok := t.verifyExistence(ctx); ok {
+		t.checkHeldAndReleasedValues(ctx, t.env.Stored, after)
 		check.Asserted()
 	}
 }
 
-func (t *trial) recordAddressUIDs(ctx context.Context) {
+func (t *experimentRun) recordAddressUIDs(ctx context.Context) {
 	t.addressUIDs = map[writes.Value]types.UID{}
 	if t.isThorough {
 		for _, v := range writes.Held(t.env.Stored) {
@@ -108,7 +108,7 @@ func (t *trial) recordAddressUIDs(ctx context.Context) {
 }
 
 // validWrite returns the write that c requests, without the obstacle (such as a dry run) that keeps it unstored. It is nil if a server may reject it.
-func (t *trial) validWrite(c plan.Case) *writes.Write {
+func (t *experimentRun) validWrite(c plan.Case) *writes.Write {
 	c.Obstacle = plan.None
 	request, err := c.Request(t.manifest, t.env)
 	if err != nil {
@@ -122,11 +122,11 @@ func (t *trial) validWrite(c plan.Case) *writes.Write {
 
 // awaitCache waits until the API server's watch cache has this version of svc. kube-apiserver first tries an update on the cached object,
 // and allocates a second time if that was stale.
-func (t *trial) awaitCache(ctx context.Context, svc *corev1.Service) {
+func (t *experimentRun) awaitCache(ctx context.Context, svc *corev1.Service) {
 	t.cp.Do(ctx, http.MethodGet, t.cp.Path(svc.Name), "", nil, check.Query("resourceVersion", svc.ResourceVersion))
 }
 
-func (t *trial) createOwner(ctx context.Context) bool {
+func (t *experimentRun) createServiceUnderTest(ctx context.Context) bool {
 	c := t.cases[0]
 	t.manifest = c.Kind.Manifest(t.env)
 	t.manifest.Name = t.cp.Name("owner")
@@ -160,7 +160,7 @@ func (t *trial) createOwner(ctx context.Context) bool {
 	return !slices.ContainsFunc(t.cases, func(c plan.Case) bool { return c.Obstacle == plan.PortInUse }) || t.occupyPort(ctx)
 }
 
-func (t *trial) occupyPort(ctx context.Context) bool {
+func (t *experimentRun) occupyPort(ctx context.Context) bool {
 	holder := plan.NodePort.Manifest(t.env)
 	holder.Name, holder.Spec.Ports[0].NodePort = t.cp.Name("other"), t.env.Port(plan.Taken)
 	a := t.create(ctx, holder, plan.Create)
@@ -171,10 +171,10 @@ func (t *trial) occupyPort(ctx context.Context) bool {
 }
 
 // write sends one case, and reports whether the Service is still in a known state.
-func (t *trial) write(ctx context.Context, c plan.Case) bool {
+func (t *experimentRun) write(ctx context.Context, c plan.Case) bool {
 	manifest, old := t.manifest, t.env.Stored
 	if c.Verb == plan.Create {
-		e := t.spareValueSource.env(ctx, false)
+		e := t.freeValueSource.env(ctx, false)
 		spare := e.Port
 		e.Port = func(purpose string) int32 { return spare("another " + purpose) } // use other ports than the owner's, or the create would be rejected for a port conflict
 		manifest, old = c.Kind.Manifest(e), nil
@@ -184,14 +184,14 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 	check.Must(err)
 	a := t.send(ctx, "", request)
 	if !c.Persists() {
-		t.requestedValues = append(t.requestedValues, t.spareValuesOf(c, manifest)...)
+		t.requestedValues = append(t.requestedValues, t.valuesRequestedBy(c, manifest)...)
 	} else if c.Change.Includes(plan.RemoveFinalizer) { // the response may show newly allocated values, which must be free once the Service is gone
 		t.requestedValues = append(t.requestedValues, writes.Held(a.Service)...)
 	}
-	obstacle, mustReject := obstacles[c.Obstacle]
+	obstacle, mustReject := rejectionByObstacle[c.Obstacle]
 	switch {
 	case a.Service != nil && t.avoidedConflict(c, a.Service):
-		return t.recreateOwner(ctx)
+		return t.recreateServiceUnderTest(ctx)
 	case c.Obstacle == plan.ValueInUse && a.Service != nil:
 		t.cp.Violated(a, check.Violation{
 			Breaks: requirementsForConflict(*t.contestedValue, a.Service), Subject: "an update that requests " + t.contestedValue.String() + ", which another Service holds",
@@ -199,15 +199,15 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 		})
 		return false
 	case c.Change.Invalid && a.Accepted():
-		t.cp.Violated(a, check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
-		return c.Obstacle == plan.DryRun || t.recreateOwner(ctx)
+		t.cp.Violated(a, check.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected"})
+		return c.Obstacle == plan.DryRun || t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid && a.Code >= http.StatusInternalServerError && !mayGetInternalError(c):
-		v := check.Violation{Breaks: requirementsForAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
+		v := check.Violation{Breaks: requirementsForWrongAcceptance(c), Field: c.Change.Field, Kind: bug.Status(a.Code), Subject: "a request for a Service with " + c.Change.Name, Expected: "the request to be rejected with a 4xx status"}
 		t.keysNeedingRepeat[v.Key()] = true
 		t.cp.Violated(a, v)
 	case mustReject && a.Accepted():
 		t.cp.Violated(a, check.Violation{Breaks: obstacle.brokenRequirements(c.Verb), Subject: "a request with " + obstacle.description, Expected: "the request to be rejected"})
-		return t.recreateOwner(ctx)
+		return t.recreateServiceUnderTest(ctx)
 	case c.Change.Invalid, mustReject, a.Accepted(), c.Obstacle == plan.StatusOnly, c.Obstacle == plan.ValueInUse:
 	case c.Obstacle == plan.DryRun && isAllocationError(a): // tolerate this: kube-apiserver only simulates allocation in a dry run, and separate checks test that
 	default:
@@ -222,7 +222,7 @@ func (t *trial) write(ctx context.Context, c plan.Case) bool {
 
 // avoidedConflict reports whether a server accepted a request for an IP or port in use, but did not allocate it twice. Such a server has
 // ignored a field of the request, and package check already reports that.
-func (t *trial) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
+func (t *experimentRun) avoidedConflict(c plan.Case, stored *corev1.Service) bool {
 	if c.Obstacle == plan.ValueInUse {
 		return !slices.Contains(writes.Held(stored), *t.contestedValue)
 	}
@@ -239,17 +239,17 @@ func mayGetInternalError(c plan.Case) bool {
 	return strings.HasSuffix(strings.ToLower(c.Change.Field), "nodeport") || (c.Verb == plan.Apply || c.Verb == plan.StrategicPatch) && strings.HasPrefix(c.Change.Field, "spec.ports")
 }
 
-// recreateOwner replaces the Service under test after a wrongly accepted write has changed it, so that one bug does not hide the remaining cases.
-func (t *trial) recreateOwner(ctx context.Context) bool {
+// recreateServiceUnderTest replaces the Service under test after a wrongly accepted write has changed it, so that one bug does not hide the remaining cases.
+func (t *experimentRun) recreateServiceUnderTest(ctx context.Context) bool {
 	if len(t.cases) == 1 {
 		return false
 	}
 	t.cleanUp(ctx)
-	t.env, t.requestedValues = t.spareValueSource.env(ctx, false), nil
-	return t.createOwner(ctx)
+	t.env, t.requestedValues = t.freeValueSource.env(ctx, false), nil
+	return t.createServiceUnderTest(ctx)
 }
 
-func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []writes.Value) {
+func (t *experimentRun) valuesRequestedBy(c plan.Case, manifest *corev1.Service) (values []writes.Value) {
 	e := *t.env
 	e.IP = func(purpose string, family corev1.IPFamily) string {
 		values = append(values, writes.Value{IP: netip.MustParseAddr(t.env.IP(purpose, family))})
@@ -263,8 +263,8 @@ func (t *trial) spareValuesOf(c plan.Case, manifest *corev1.Service) (values []w
 	return values
 }
 
-// read returns the Service under test after the writes, or nil after an expected deletion. ok is false if it wrongly exists or is missing.
-func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
+// verifyExistence returns the Service under test after the writes, or nil after an expected deletion. ok is false if it wrongly exists or is missing.
+func (t *experimentRun) verifyExistence(ctx context.Context) (_ *corev1.Service, ok bool) {
 	c, a := t.cases[0], t.cp.Get(ctx, t.manifest.Name)
 	if c.Verb == plan.StatusPatch && a.Service != nil { // no document promises that a status patch removes a finalizer, so try a normal patch
 		c.Verb, t.env.Stored = plan.MergePatch, a.Service
@@ -274,23 +274,23 @@ func (t *trial) read(ctx context.Context) (_ *corev1.Service, ok bool) {
 	deleted := c.Persists() && (c.Change.Includes(plan.RemoveFinalizer) && c.Kind.Terminating || c.Change == plan.Deletion && len(t.manifest.Finalizers) == 0)
 	if deleted != (a.Service == nil) {
 		expected := map[bool]string{true: "it is gone", false: "it still exists"}[deleted]
-		t.cp.Violated(a, check.Violation{Breaks: requirementsForExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
+		t.cp.Violated(a, check.Violation{Breaks: requirementsForWrongExistence(c), Subject: "Service " + t.manifest.Name, Expected: expected})
 		return nil, false
 	}
 	return a.Service, true
 }
 
-func (t *trial) create(ctx context.Context, manifest *corev1.Service, next plan.Verb) check.Response {
+func (t *experimentRun) create(ctx context.Context, manifest *corev1.Service, next plan.Verb) check.Response {
 	request, err := plan.Creation(manifest, next)
 	check.Must(err)
 	return t.send(ctx, manifest.Namespace, request)
 }
 
-func (t *trial) servicesPath(namespace string) string {
+func (t *experimentRun) servicesPath(namespace string) string {
 	return "/api/v1/namespaces/" + cmp.Or(namespace, t.cp.Namespace()) + "/services"
 }
 
-func (t *trial) send(ctx context.Context, namespace string, r plan.Request) check.Response {
+func (t *experimentRun) send(ctx context.Context, namespace string, r plan.Request) check.Response {
 	a := t.cp.Do(ctx, r.Method, t.servicesPath(namespace)+r.Path, r.ContentType, r.Body, func(q url.Values) { maps.Copy(q, r.Query) })
 	if a.Code == http.StatusCreated && a.Service != nil && !r.Query.Has("dryRun") {
 		t.createdServices = append(t.createdServices, a.Service)
@@ -298,9 +298,9 @@ func (t *trial) send(ctx context.Context, namespace string, r plan.Request) chec
 	return a
 }
 
-func (t *trial) cleanUp(ctx context.Context) { t.deleteCreatedSince(ctx, 0) }
+func (t *experimentRun) cleanUp(ctx context.Context) { t.deleteCreatedSince(ctx, 0) }
 
-func (t *trial) deleteCreatedSince(ctx context.Context, n int) {
+func (t *experimentRun) deleteCreatedSince(ctx context.Context, n int) {
 	for _, svc := range t.createdServices[n:] {
 		path := t.servicesPath(svc.Namespace) + "/" + svc.Name
 		if a := t.cp.Do(ctx, http.MethodDelete, path, "", nil); a.Accepted() && len(svc.Finalizers) > 0 {
@@ -311,7 +311,7 @@ func (t *trial) deleteCreatedSince(ctx context.Context, n int) {
 }
 
 // sendAllocatingCase creates a Service from a manifest edited by the callback, updates it unless the verb is Create, and returns the last response.
-func (t *trial) sendAllocatingCase(ctx context.Context, requestCase plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
+func (t *experimentRun) sendAllocatingCase(ctx context.Context, requestCase plan.Case, e *plan.Env, complete func(*corev1.Service)) check.Response {
 	manifest := requestCase.Kind.Manifest(e)
 	complete(manifest)
 	if requestCase.Verb != plan.Create {

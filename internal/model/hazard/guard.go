@@ -72,7 +72,7 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 		}
 	}
 	target := namespacedPathPattern.FindStringSubmatch(request.URL.Path)
-	if suspicion, result := g.inspectWrite(request, target, body); suspicion != "" {
+	if suspicion, result := g.whyWriteMayBeUnsafe(request, target, body); suspicion != "" {
 		reason, dryRun, err := g.confirmWithDryRun(request, body, result, suspicion)
 		switch {
 		case err != nil:
@@ -99,10 +99,10 @@ func (g *Guard) RoundTrip(request *http.Request) (*http.Response, error) {
 // admissionWebhookReason is the reason to dry-run a Service write that looks safe: a webhook could still set a class that provisions a load balancer.
 const admissionWebhookReason = "admission may change its loadBalancerClass"
 
-var clearsClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
+var clearsLoadBalancerClassPattern = regexp.MustCompile(`loadBalancerClass"?: ?(null|"")|"remove","path":"/spec/loadBalancerClass"`)
 
-// inspectWrite returns why a write may be unsafe, or "". If a dry run can decide, it also returns an empty object to decode that response into.
-func (g *Guard) inspectWrite(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
+// whyWriteMayBeUnsafe returns why a write may be unsafe, or "". If a dry run can decide, it also returns an empty object to decode that response into.
+func (g *Guard) whyWriteMayBeUnsafe(request *http.Request, target []string, body []byte) (suspicion string, result runtime.Object) {
 	mentionsLoadBalancer := bytes.Contains(body, []byte(corev1.ServiceTypeLoadBalancer)) || bytes.Contains(body, []byte("loadBalancerClass"))
 	if g.Disposable && (target == nil || target[2] != "services" || !mentionsLoadBalancer) {
 		return "", nil
@@ -134,7 +134,7 @@ func (g *Guard) inspectService(request *http.Request, body []byte, mentionsLoadB
 	if suspicion == LoadBalancer && sent.Spec.LoadBalancerClass == nil && request.Method == http.MethodPost {
 		return suspicion, nil
 	}
-	if clearsClassPattern.Match(body) && !bytes.Contains(body, []byte("type")) {
+	if clearsLoadBalancerClassPattern.Match(body) && !bytes.Contains(body, []byte("type")) {
 		suspicion = LoadBalancer
 	}
 	if g.NodePorts != nil {

@@ -116,7 +116,7 @@ func (h *History) Decide(timeLimit time.Duration) (u *Unexplained, undecided []s
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		s := &registerSearch{register: name, initialValue: h.Initially[name], timeLimit: timeLimit}
+		s := &linearizabilityChecker{register: name, initialValue: h.Initially[name], timeLimit: timeLimit}
 		switch s.checkLinearizable(byRegister[name]) {
 		case porcupine.Illegal:
 			return s.firstViolation(byRegister[name]), undecided
@@ -208,8 +208,8 @@ const maxUnseenLeaks = 2
 func (h *History) EarlyFallback(timeLimit time.Duration) (_ *Operation, free []string) {
 	holdIntervals, operations := h.holdIntervals(), h.operationsByRegister()
 	results := map[string]porcupine.CheckResult{}
-	searchOf := func(register string) *registerSearch {
-		return &registerSearch{register: register, initialValue: h.Initially[register], timeLimit: timeLimit}
+	searchOf := func(register string) *linearizabilityChecker {
+		return &linearizabilityChecker{register: register, initialValue: h.Initially[register], timeLimit: timeLimit}
 	}
 	resultOf := func(register string) porcupine.CheckResult {
 		if results[register] == "" {

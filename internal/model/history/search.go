@@ -10,7 +10,7 @@ import (
 	"github.com/service-conformance/conformance/internal/util/shrink"
 )
 
-type registerSearch struct {
+type linearizabilityChecker struct {
 	register, initialValue string
 	timeLimit              time.Duration
 }
@@ -21,12 +21,12 @@ type modelInput struct {
 	pending bool
 }
 
-func (s *registerSearch) checkLinearizable(operations []Operation) porcupine.CheckResult {
+func (s *linearizabilityChecker) checkLinearizable(operations []Operation) porcupine.CheckResult {
 	return s.checkLinearizableUntil(operations, Never)
 }
 
 // checkLinearizableUntil checks the linearizability of the history as it stood at the given moment, ignoring operations that began later.
-func (s *registerSearch) checkLinearizableUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
+func (s *linearizabilityChecker) checkLinearizableUntil(operations []Operation, moment time.Duration) porcupine.CheckResult {
 	var porcupineOps []porcupine.Operation
 	for i := range operations {
 		o := &operations[i]
@@ -46,7 +46,7 @@ func (s *registerSearch) checkLinearizableUntil(operations []Operation, moment t
 	return porcupine.CheckOperationsTimeout(s.registerModel(), porcupineOps, s.timeLimit)
 }
 
-func (s *registerSearch) registerModel() porcupine.Model {
+func (s *linearizabilityChecker) registerModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return s.initialValue },
 		Step: func(state, input, _ any) (bool, any) {
@@ -65,7 +65,7 @@ func (s *registerSearch) registerModel() porcupine.Model {
 
 // firstViolation describes the earliest impossible response in operations. A read may reveal a duplicate allocation before the allocating request
 // returns. In that case it describes the allocation instead, so that the kind of failure does not depend on which response was faster.
-func (s *registerSearch) firstViolation(operations []Operation) *Unexplained {
+func (s *linearizabilityChecker) firstViolation(operations []Operation) *Unexplained {
 	first := s.shortestViolation(operations)
 	writes := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !o.effectOn(s.register).changesValue() })
 	if first.Stale && s.checkLinearizable(writes) == porcupine.Illegal {
@@ -77,7 +77,7 @@ func (s *registerSearch) firstViolation(operations []Operation) *Unexplained {
 }
 
 // shortestViolation removes operations from a non-linearizable history for as long as it stays non-linearizable, and describes what is left.
-func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained {
+func (s *linearizabilityChecker) shortestViolation(operations []Operation) *Unexplained {
 	// Every prefix of a linearizable history is linearizable, so a binary search finds the first violation.
 	ends := make([]time.Duration, 0, len(operations))
 	for i := range operations {
@@ -108,7 +108,7 @@ func (s *registerSearch) shortestViolation(operations []Operation) *Unexplained 
 
 // smallerHistories returns shorter copies of operations, for shrinking. Each lacks a part whose removal cannot create a new violation: either one
 // operation that changes nothing, or all operations of one Service that held the register, together with the rejections that it may have caused.
-func (s *registerSearch) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
+func (s *linearizabilityChecker) smallerHistories(operations []Operation, last *Operation) (reductions [][]Operation) {
 	without := func(leave func(o *Operation, e *Effect) bool) {
 		part := slices.DeleteFunc(slices.Clone(operations), func(o Operation) bool { return !sameOperation(&o, last) && leave(&o, o.effectOn(s.register)) })
 		if len(part) < len(operations) {
@@ -145,7 +145,7 @@ func (s *registerSearch) smallerHistories(operations []Operation, last *Operatio
 }
 
 // transientHolders returns the Services that took the register (an IP or port) when it was free, and never passed it directly to another Service.
-func (s *registerSearch) transientHolders(operations []Operation) (transientHolders []string) {
+func (s *linearizabilityChecker) transientHolders(operations []Operation) (transientHolders []string) {
 	others := map[string]bool{Free: true, s.initialValue: true}
 	for i := range operations {
 		e := operations[i].effectOn(s.register)
@@ -166,7 +166,7 @@ func sameOperation(a, b *Operation) bool {
 }
 
 // holdIntervalOf returns the period during which the given holder may have held the register.
-func (s *registerSearch) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
+func (s *linearizabilityChecker) holdIntervalOf(operations []Operation, holder string) (from, to time.Duration) {
 	from = Never
 	for i := range operations {
 		o := &operations[i]
@@ -181,7 +181,7 @@ func (s *registerSearch) holdIntervalOf(operations []Operation, holder string) (
 	return from, to
 }
 
-func (s *registerSearch) describeViolation(last *Operation) string {
+func (s *linearizabilityChecker) describeViolation(last *Operation) string {
 	e := last.effectOn(s.register)
 	switch {
 	case e.Others:

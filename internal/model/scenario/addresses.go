@@ -36,7 +36,7 @@ func SimilarAddresses(first, last netip.Addr, used map[netip.Addr]bool, random *
 }
 
 // requestedAddress returns the cluster IP that a Service requests, or "".
-func (p *Placement) requestedAddress(v *Service) string {
+func (p *Applier) requestedAddress(v *Service) string {
 	if v.Address == 0 || p.env.FreeClusterIPs == nil {
 		return ""
 	}

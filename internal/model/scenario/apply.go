@@ -27,8 +27,8 @@ import (
 // Slots is the number of scenarios that one Environment can hold at a time. Each gets a slot number, from which its names and ports are derived.
 const Slots = 3000
 
-// Placement writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate instances are independent.
-type Placement struct {
+// Applier writes one scenario's objects to an Environment's cluster. It is not safe for concurrent use, but separate instances are independent.
+type Applier struct {
 	env      *Environment
 	scenario Scenario
 	slot     int
@@ -47,19 +47,19 @@ type Placement struct {
 
 // Place prepares to apply a scenario, without creating anything yet. Scenarios that exist at the same time need different slot numbers,
 // from which names, default ports and external addresses are derived.
-func (e *Environment) Place(slot int, s Scenario) *Placement {
-	return &Placement{
+func (e *Environment) Place(slot int, s Scenario) *Applier {
+	return &Applier{
 		env: e, scenario: s, slot: slot, nodePorts: map[int]int32{}, writtenEndpoints: map[int]metav1.Object{}, firstIngressIPs: map[int]string{},
 		writtenServices: map[int]*corev1.Service{}, writtenSlices: map[int]*discoveryv1.EndpointSlice{}, storedServices: map[int]*corev1.Service{},
 	}
 }
 
 // Stored returns the existing Services as the API server returned them, keyed by ID. The caller must not modify them.
-func (p *Placement) Stored() map[int]*corev1.Service { return p.storedServices }
+func (p *Applier) Stored() map[int]*corev1.Service { return p.storedServices }
 
 // Apply moves the cluster to the state at index. If the server rejects a Service or one of its EndpointSlices, Apply
 // continues, and returns that error under the Service's ID. Any other error stops it.
-func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
+func (p *Applier) Apply(ctx context.Context, index int) (rejected map[int]*apierrors.StatusError, err error) {
 	p.formerServices = maps.Clone(p.storedServices)
 	previous := p.state
 	rejected, err = p.moveTo(p.scenario.States[index], func(r Write) error { return p.send(ctx, r) })
@@ -75,7 +75,7 @@ func (p *Placement) Apply(ctx context.Context, index int) (rejected map[int]*api
 }
 
 // LostNodePort reports whether Service id requests a node port that a Service outside this scenario has taken. inUse holds all allocated node ports.
-func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
+func (p *Applier) LostNodePort(id int, inUse map[int32]bool) bool {
 	others := maps.Clone(inUse)
 	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {
@@ -87,7 +87,7 @@ func (p *Placement) LostNodePort(id int, inUse map[int32]bool) bool {
 }
 
 // ApplyWith is like Apply, but calls write to send each request. That callback must return the stored Service, or nil for other kinds of object.
-func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
+func (p *Applier) ApplyWith(index int, write func(Write) *corev1.Service) {
 	p.formerServices = maps.Clone(p.storedServices)
 	_, _ = p.moveTo(p.scenario.States[index], func(w Write) error { // errors come only from this callback, which returns none
 		stored := write(w)
@@ -101,7 +101,7 @@ func (p *Placement) ApplyWith(index int, write func(Write) *corev1.Service) {
 }
 
 // awaitIngress waits for a Service's load balancer address if it is expected to get one, and returns the Service.
-func (p *Placement) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
+func (p *Applier) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
 	if v := p.state.Service(id); !v.IsLoadBalancer() || !v.Provisioned || v.Pending || p.env.AwaitIngress == nil {
 		return svc
 	}
@@ -113,7 +113,7 @@ func (p *Placement) awaitIngress(id int, svc *corev1.Service) *corev1.Service {
 }
 
 // StatusOverwritten reports whether another controller has changed the load balancer IPs that the scenario wrote to the status of Service id.
-func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error) {
+func (p *Applier) StatusOverwritten(ctx context.Context, id int) (bool, error) {
 	written := p.writtenServices[id]
 	if written == nil || p.state.Service(id).Provisioned {
 		return false, nil
@@ -127,7 +127,7 @@ func (p *Placement) StatusOverwritten(ctx context.Context, id int) (bool, error)
 }
 
 // Remove deletes all the objects that have been created for the scenario.
-func (p *Placement) Remove(ctx context.Context) error {
+func (p *Applier) Remove(ctx context.Context) error {
 	_, err := p.moveTo(State{}, func(r Write) error { return p.send(ctx, r) })
 	return err
 }
@@ -171,7 +171,7 @@ func shellComments(events []string) (lines []string) {
 
 // Rehearse walks through the states of s with the object names, ports and addresses that p uses, but sends nothing. The three callbacks are called
 // for each API request, for each node change or idle period, and after each state.
-func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
+func (p *Applier) Rehearse(s Scenario, write func(object metav1.Object, removed bool), event func(string), done func(index int)) {
 	twin := p.env.Place(p.slot, s)
 	twin.nodePorts, twin.freeClusterIPs, twin.firstIngressIPs = maps.Clone(p.nodePorts), p.freeClusterIPs, p.firstIngressIPs
 	for i, state := range s.States {
@@ -191,7 +191,7 @@ func (p *Placement) Rehearse(s Scenario, write func(object metav1.Object, remove
 }
 
 // ServiceName returns metadata.name for the Service with the given ID.
-func (p *Placement) ServiceName(id int) string { return p.nameOf(id) }
+func (p *Applier) ServiceName(id int) string { return p.nameOf(id) }
 
 // Write is one API request. It creates Object, unless Patch or Remove is set.
 type Write struct {
@@ -202,7 +202,7 @@ type Write struct {
 	Remove bool
 }
 
-func (p *Placement) moveTo(state State, do func(Write) error) (map[int]*apierrors.StatusError, error) {
+func (p *Applier) moveTo(state State, do func(Write) error) (map[int]*apierrors.StatusError, error) {
 	replaced := func(id int) bool {
 		was, is := p.state.Service(id), state.Service(id)
 		return was != nil && is != nil && was.Incarnation != is.Incarnation
@@ -294,7 +294,7 @@ func canUpdateInPlace(old, next *corev1.Service) bool {
 }
 
 // putService writes the spec, then the status. The server clears the status of a Service that stops being a LoadBalancer.
-func (p *Placement) putService(id int, svc *corev1.Service, do func(Write) error) error {
+func (p *Applier) putService(id int, svc *corev1.Service, do func(Write) error) error {
 	first := svc.DeepCopy()
 	first.Status = corev1.ServiceStatus{}
 	if old := p.writtenServices[id]; old != nil && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
@@ -326,7 +326,7 @@ func createOrPatch[T metav1.Object](written map[int]T, id int, object T, status 
 	return nil
 }
 
-func (p *Placement) send(ctx context.Context, r Write) error {
+func (p *Applier) send(ctx context.Context, r Write) error {
 	if endpoints, ok := r.Object.(*corev1.Endpoints); ok {
 		var err error
 		if c := p.env.API.CoreV1().Endpoints(p.env.Namespace); r.Patch != nil {
@@ -369,7 +369,7 @@ func (p *Placement) send(ctx context.Context, r Write) error {
 }
 
 // recordStored saves the Service that the server returned. It sorts the ports into the order sent, because probes refer to ports by index.
-func (p *Placement) recordStored(id int, sent, stored *corev1.Service) {
+func (p *Applier) recordStored(id int, sent, stored *corev1.Service) {
 	index := func(port corev1.ServicePort) int {
 		return slices.IndexFunc(sent.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == port.Name })
 	}
@@ -378,7 +378,7 @@ func (p *Placement) recordStored(id int, sent, stored *corev1.Service) {
 }
 
 // inheritedServiceID returns the ID of the earlier Service whose cluster IPs and node ports the Service created by r takes over, or nil.
-func (p *Placement) inheritedServiceID(r Write) *int {
+func (p *Applier) inheritedServiceID(r Write) *int {
 	if _, ok := r.Object.(*corev1.Service); !ok || r.Remove || r.Patch != nil {
 		return nil
 	}

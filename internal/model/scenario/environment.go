@@ -86,7 +86,7 @@ func (e *Environment) Client(from From, node int) candidate.Client {
 }
 
 // Backend returns the backend pod with the given number. If the environment has no pods, it invents a pod with IPs unique to the Service.
-func (p *Placement) Backend(service, number int) candidate.Pod {
+func (p *Applier) Backend(service, number int) candidate.Pod {
 	if p.env.Backends != nil {
 		return p.env.Backends[number]
 	}
@@ -127,9 +127,9 @@ func (e *Environment) BackendsOf(scenarios []Scenario, hostPort func() int) map[
 	for i := range AllPods {
 		pod := candidate.Pod{Node: e.Nodes[i%Nodes].Name, Labels: Labels(i), Unready: i == UnreadyBackend, HostNetwork: i >= Backends}
 		if pod.HostNetwork {
-			pod.Ports = podPorts(BackendPort, e.HostPort)
+			pod.Ports = tcpAndUDPPodPorts(BackendPort, e.HostPort)
 		} else if secondPort {
-			pod.Ports = append(podPorts(BackendPort, BackendPort), podPorts(SecondBackendPort, SecondBackendPort)...)
+			pod.Ports = append(tcpAndUDPPodPorts(BackendPort, BackendPort), tcpAndUDPPodPorts(SecondBackendPort, SecondBackendPort)...)
 		}
 		if i < count || pod.HostNetwork && hosts {
 			pods[i] = pod
@@ -138,7 +138,7 @@ func (e *Environment) BackendsOf(scenarios []Scenario, hostPort func() int) map[
 	return pods
 }
 
-func podPorts(standsFor, number int32) (ports []candidate.PodPort) {
+func tcpAndUDPPodPorts(standsFor, number int32) (ports []candidate.PodPort) {
 	for _, protocol := range []corev1.Protocol{corev1.ProtocolTCP, corev1.ProtocolUDP} {
 		ports = append(ports, candidate.PodPort{Name: PortName(protocol, standsFor), Protocol: protocol, Number: int(number)})
 	}

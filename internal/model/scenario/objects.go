@@ -24,7 +24,7 @@ const unimplementedClass = "service-conformance/none"
 const firstDefaultPort = 1000
 
 // nameOf returns metadata.name for Service id, based on its settings in the current state, or else in the first state that has the Service.
-func (p *Placement) nameOf(id int) string {
+func (p *Applier) nameOf(id int) string {
 	if p.env.ServiceName != nil {
 		return p.env.ServiceName(id)
 	}
@@ -49,7 +49,7 @@ func (p *Placement) nameOf(id int) string {
 }
 
 // longNameLength returns the length to which a Service with LongName is padded. The length is safe for the port names of every state.
-func (p *Placement) longNameLength(id int) int {
+func (p *Applier) longNameLength(id int) int {
 	length := validation.DNS1035LabelMaxLength
 	for _, state := range p.scenario.States {
 		if v := state.Service(id); v != nil && p.env.MaxServiceName != nil {
@@ -61,7 +61,7 @@ func (p *Placement) longNameLength(id int) int {
 	return length
 }
 
-func (p *Placement) buildService(v *Service) *corev1.Service {
+func (p *Applier) buildService(v *Service) *corev1.Service {
 	svc := &corev1.Service{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Service"},
 		ObjectMeta: metav1.ObjectMeta{Name: p.nameOf(v.ID), Namespace: p.env.Namespace},
@@ -138,7 +138,7 @@ func nilIfZero[T comparable](value T) *T {
 	return &value
 }
 
-func (p *Placement) buildPort(v *Service, index int, port Port) corev1.ServicePort {
+func (p *Applier) buildPort(v *Service, index int, port Port) corev1.ServicePort {
 	out := corev1.ServicePort{
 		Name: port.Name, Protocol: port.Protocol, AppProtocol: nilIfZero(port.AppProtocol),
 		Port:       p.env.loadBalancerPort(cmp.Or(port.Number, int32(firstDefaultPort+(p.slot*MaxServices+v.ID)*maxUnnumberedPorts+index))),
@@ -165,14 +165,14 @@ func (p *Placement) buildPort(v *Service, index int, port Port) corev1.ServicePo
 	return out
 }
 
-func (p *Placement) externalIPsOf(number int, families []corev1.IPFamily) (ips []string) {
+func (p *Applier) externalIPsOf(number int, families []corev1.IPFamily) (ips []string) {
 	for _, family := range families {
 		ips = append(ips, nthAddress(p.env.Externals, family, (p.slot*Externals+number)%(Externals*p.env.Capacity())).String())
 	}
 	return ips
 }
 
-func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
+func (p *Applier) addLoadBalancer(svc *corev1.Service, v *Service) {
 	spec := &svc.Spec
 	if v.NoBalancerPorts {
 		spec.AllocateLoadBalancerNodePorts = new(false)
@@ -214,7 +214,7 @@ func (p *Placement) addLoadBalancer(svc *corev1.Service, v *Service) {
 	}
 }
 
-func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges []netip.Prefix) {
+func (p *Applier) sourceRanges(source Source, family corev1.IPFamily) (ranges []netip.Prefix) {
 	add := func(a netip.Addr) { ranges = append(ranges, netip.PrefixFrom(a, a.BitLen())) }
 	unused := netip.MustParsePrefix("203.0.113.0/24")
 	if family == corev1.IPv6Protocol {
@@ -244,7 +244,7 @@ func (p *Placement) sourceRanges(source Source, family corev1.IPFamily) (ranges 
 	return ranges
 }
 
-func (p *Placement) buildSlice(l *Slice) *discoveryv1.EndpointSlice {
+func (p *Applier) buildSlice(l *Slice) *discoveryv1.EndpointSlice {
 	family := p.env.Family(l.Family)
 	slice := &discoveryv1.EndpointSlice{
 		TypeMeta: metav1.TypeMeta{APIVersion: discoveryv1.SchemeGroupVersion.String(), Kind: "EndpointSlice"},
@@ -281,7 +281,7 @@ func (p *Placement) buildSlice(l *Slice) *discoveryv1.EndpointSlice {
 }
 
 // buildEndpoints returns the Endpoints object of the Mirrored Service id, with one subset for each of its non-empty slices.
-func (p *Placement) buildEndpoints(id int) *corev1.Endpoints {
+func (p *Applier) buildEndpoints(id int) *corev1.Endpoints {
 	object := &corev1.Endpoints{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Endpoints"}, ObjectMeta: metav1.ObjectMeta{Name: p.nameOf(id), Namespace: p.env.Namespace}}
 	for _, l := range p.state.Slices {
 		if l.Service != id || len(l.Endpoints) == 0 {
@@ -299,7 +299,7 @@ func (p *Placement) buildEndpoints(id int) *corev1.Endpoints {
 	return object
 }
 
-func (p *Placement) buildHints(e *Endpoint) *discoveryv1.EndpointHints {
+func (p *Applier) buildHints(e *Endpoint) *discoveryv1.EndpointHints {
 	if len(e.Zones)+len(e.Nodes) == 0 {
 		return nil
 	}

@@ -100,7 +100,7 @@ func (p Probe) String() string {
 }
 
 // Probe resolves a scenario probe to a real client and destination. It returns false if the address does not exist, or the client's node has left.
-func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
+func (p *Applier) Probe(probe Probe) (candidate.Probe, bool) {
 	svc := p.storedServices[probe.Service]
 	if probe.Former {
 		svc = p.formerServices[probe.Service]
@@ -143,13 +143,13 @@ func (p *Placement) Probe(probe Probe) (candidate.Probe, bool) {
 }
 
 // ClusterIP returns the cluster IP of Service id in the given family, or the zero Addr if it has none.
-func (p *Placement) ClusterIP(id int, family corev1.IPFamily) netip.Addr {
+func (p *Applier) ClusterIP(id int, family corev1.IPFamily) netip.Addr {
 	return nthAddress(parseAddresses(p.storedServices[id].Spec.ClusterIPs), family, 0)
 }
 
 // Claims reports whether a Service of the current state has the cluster IP or node port that a probe is sent to.
 // The API server may immediately reassign an address that one Service has released to another Service.
-func (p *Placement) Claims(probe candidate.Probe) bool {
+func (p *Applier) Claims(probe candidate.Probe) bool {
 	for _, svc := range p.storedServices {
 		for _, port := range svc.Spec.Ports {
 			if port.Protocol != probe.Protocol {

@@ -54,7 +54,7 @@ var otherFamilyRecordType = map[candidate.RecordType]candidate.RecordType{candid
 
 // Question converts q to a real DNS query. It returns false for a reverse lookup of an address that the Service does not have, or of an endpoint of a
 // Service that is not headless, because only the endpoints of a headless Service have documented names.
-func (p *Placement) Question(q Question) (candidate.Question, bool) {
+func (p *Applier) Question(q Question) (candidate.Question, bool) {
 	svc := p.storedServices[q.Service]
 	switch {
 	case q.Of == OfName:
@@ -81,4 +81,4 @@ func (p *Placement) Question(q Question) (candidate.Question, bool) {
 }
 
 // DNSName is the name of a Service, relative to the cluster domain.
-func (p *Placement) DNSName(id int) string { return p.nameOf(id) + "." + p.env.Namespace + ".svc" }
+func (p *Applier) DNSName(id int) string { return p.nameOf(id) + "." + p.env.Namespace + ".svc" }

@@ -19,8 +19,8 @@ const (
 	maxFalseAlarmProbability = 1e-9
 	// Tolerance is the timing error to allow, because a proxy may count only whole seconds.
 	Tolerance = time.Second
-	// requiredHoldCount is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
-	requiredHoldCount = 4
+	// requiredSameBackendCount is how many times, if time permits, a client must keep its backend within the timeout. Once could be chance.
+	requiredSameBackendCount = 4
 	// minExpiryRounds is how many times a session must expire before a round-robin proxy is sure to move its client, if no other client connects meanwhile.
 	minExpiryRounds = 4
 )
@@ -74,14 +74,14 @@ type Watch struct {
 	Connect func(indexes []int) []string
 	Random  *rand.Rand
 
-	// lastLeaderBackend maps each Session.Pool to the backend of the client that connected first in the previous round.
-	lastLeaderBackend map[any]string
+	// previousFirstBackend maps each Session.Pool to the backend of the client that connected first in the previous round.
+	previousFirstBackend map[any]string
 }
 
 // Run tests the sessions, and records the results in each Session, until every session has a result or Budget has elapsed.
 func (w *Watch) Run(all []Session) {
 	order := w.Random.Perm(len(all))
-	w.lastLeaderBackend = map[any]string{}
+	w.previousFirstBackend = map[any]string{}
 	first := w.connect(all, order)
 	start, paths := w.Now(), map[any]int{}
 	for _, i := range order {
@@ -137,7 +137,7 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 	var first, rest []int
 	led, backends := map[any]bool{}, map[int]string{}
 	for _, i := range due {
-		if s := &all[i]; !s.expectHold && !led[s.Pool] && (s.Backend == "" || s.Backend != w.lastLeaderBackend[s.Pool]) {
+		if s := &all[i]; !s.expectHold && !led[s.Pool] && (s.Backend == "" || s.Backend != w.previousFirstBackend[s.Pool]) {
 			first, led[s.Pool] = append(first, i), true
 		} else {
 			rest = append(rest, i)
@@ -149,7 +149,7 @@ func (w *Watch) connect(all []Session, due []int) map[int]string {
 		}
 	}
 	for _, i := range first {
-		w.lastLeaderBackend[all[i].Pool] = backends[i]
+		w.previousFirstBackend[all[i].Pool] = backends[i]
 	}
 	return backends
 }
@@ -177,7 +177,7 @@ func (s *Session) recordConnection(backend string, before, after time.Duration) 
 // scheduleNextConnection sets the time of the session's next connection, if a useful connection fits before the given end time.
 func (s *Session) scheduleNextConnection(end time.Duration, isNewSession bool) {
 	hold, expiry := s.beganAt+s.holdTestDelay(), s.lastUsedAt+s.expiryTestDelay()
-	mustHold := !s.expireOnly && s.Held < requiredHoldCount && (s.Held == 0 || s.Rounds < 2*requiredHoldCount)
+	mustHold := !s.expireOnly && s.Held < requiredSameBackendCount && (s.Held == 0 || s.Rounds < 2*requiredSameBackendCount)
 	s.dueAt, s.expectHold = 0, false
 	switch {
 	case s.MovedTo != "":

@@ -129,7 +129,7 @@ func (b *Builder) addSlice(l scenario.Slice) {
 func (d *Draft) buildSlice(number int) scenario.Slice {
 	l := scenario.Slice{ID: number*MaxNames + d.ID, Service: d.ID, Family: d.IPFamilies()[0], Endpoints: d.Endpoints}
 	for _, p := range d.Ports {
-		if p.Name != idlePort.Name {
+		if p.Name != portWithoutEndpoints.Name {
 			l.Ports = append(l.Ports, scenario.SlicePort{Name: new(p.Name), Protocol: p.Protocol, Number: cmp.Or(p.Target, scenario.BackendPort)})
 		}
 	}

@@ -140,10 +140,10 @@ func PortNumber(number int32) Setting {
 	}
 }
 
-var idlePort = TCP("idle", DefaultPort+2, 0)
+var portWithoutEndpoints = TCP("idle", DefaultPort+2, 0)
 
 // IdlePortFirst inserts a port without endpoints at the start of the Service's ports.
-func IdlePortFirst(d *Draft) { d.Ports = slices.Insert(d.Ports, 0, idlePort) }
+func IdlePortFirst(d *Draft) { d.Ports = slices.Insert(d.Ports, 0, portWithoutEndpoints) }
 
 // OnlyProtocol removes the ports of other protocols.
 func OnlyProtocol(protocol corev1.Protocol) Setting {

@@ -36,15 +36,15 @@ func (c *comparison) compareClusterIP() {
 	case old != "" && hasClusterIP(c.old):
 		c.expect(field, old, got, reasonAsBefore, spec.APIClusterIPImmutable, spec.AllocWellKnownStays, spec.APIClusterIPKept)
 	case sent == corev1.ClusterIPNone:
-		c.expect(field, sent, got, reasonAsRequested, c.withUpdateRequirements(spec.APIClusterIPNone)...)
+		c.expect(field, sent, got, reasonAsRequested, c.withExternalNameUpdateRequirements(spec.APIClusterIPNone)...)
 	case FamilyOf(sent) != "":
-		c.expect(field, canonicalIP(sent), canonicalIP(got), reasonAsRequested, c.withUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
+		c.expect(field, canonicalIP(sent), canonicalIP(got), reasonAsRequested, c.withExternalNameUpdateRequirements(spec.APIClusterIPChosen, spec.AllocStaticExact)...)
 	case sent == "" && FamilyOf(got) == "":
-		c.expect(field, "an allocated address", got, "", c.withUpdateRequirements(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
+		c.expect(field, "an allocated address", got, "", c.withExternalNameUpdateRequirements(spec.APIClusterIPAssigned, spec.AllocDynamicAssigned)...)
 	}
 }
 
-func (c *comparison) withUpdateRequirements(onCreate ...spec.ID) []spec.ID {
+func (c *comparison) withExternalNameUpdateRequirements(onCreate ...spec.ID) []spec.ID {
 	if c.Old == nil {
 		return onCreate
 	}

@@ -148,7 +148,7 @@ func (c *comparison) compareTrafficPolicies() {
 	const external = "spec.externalTrafficPolicy"
 	switch old, sent, got := c.old.ExternalTrafficPolicy, c.sent.ExternalTrafficPolicy, c.got.ExternalTrafficPolicy; {
 	case hasNodePorts(c.got):
-		c.expectSentOrDefault(external, old, sent, got, corev1.ServiceExternalTrafficPolicyCluster, c.externalPolicyDefaultIDs()...)
+		c.expectSentOrDefault(external, old, sent, got, corev1.ServiceExternalTrafficPolicyCluster, c.externalPolicyDefaultRequirements()...)
 	case len(c.got.ExternalIPs) == 0 || !hasClusterIP(c.got):
 		c.expectCleared(external, old, sent, got, spec.APIExternalTrafficPolicyCleared, spec.APIExternalTrafficPolicyExternal)
 	case c.PolicyOfExternalIPs:
@@ -163,7 +163,7 @@ func (c *comparison) compareTrafficPolicies() {
 	}
 }
 
-func (c *comparison) externalPolicyDefaultIDs() []spec.ID {
+func (c *comparison) externalPolicyDefaultRequirements() []spec.ID {
 	if c.got.Type == corev1.ServiceTypeNodePort {
 		return []spec.ID{spec.APIExternalTrafficPolicyDefaultNodePort, spec.APIExternalTrafficPolicyDefault}
 	}

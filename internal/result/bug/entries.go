@@ -13,7 +13,7 @@ import (
 func Entries(failures []Failure, e *Evidence) (all []Bug) {
 	for _, root := range mergeGroups(failures, e.passedRequirements, (*group).sharesTrigger) {
 		var entries []Bug
-		for _, part := range root.parts {
+		for _, part := range root.mergedGroups {
 			left := slices.DeleteFunc(slices.Clone(part.attributedCases), func(c attributedCase) bool { return slices.ContainsFunc(entries, c.matchesBug) })
 			if len(left) > 0 {
 				for _, p := range e.patternsFor(root, part, left) {
@@ -22,7 +22,7 @@ func Entries(failures []Failure, e *Evidence) (all []Bug) {
 			}
 		}
 		for _, b := range entries {
-			all = append(all, root.withRequirements(b, len(e.passes) > 0))
+			all = append(all, root.withRequirements(b, len(e.passedKinds) > 0))
 		}
 	}
 	return all
@@ -47,7 +47,7 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 			b.Also = SetOf(b.Also, Set(id))
 		}
 	}
-	for _, part := range g.parts {
+	for _, part := range g.mergedGroups {
 		for _, c := range part.attributedCases {
 			if !c.matchesBug(b) {
 				continue
@@ -68,12 +68,12 @@ func (g *group) withRequirements(b Bug, narrowedByPasses bool) Bug {
 
 // patternsFor returns patterns that match the failed cases in left. root is a merged group of failures, and part is the subgroup that these cases are in.
 func (e *Evidence) patternsFor(root, part *group, left []attributedCase) []Pattern {
-	certain, doubtful := e.passesRulingOut(left[0].Observed, slices.ContainsFunc(root.parts, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
+	certain, doubtful := e.passedCasesRulingOut(left[0].Observed, slices.ContainsFunc(root.mergedGroups, func(g *group) bool { return g.partlyAnswered && g.Observed == part.Observed }))
 	if len(certain)+len(doubtful) == 0 || !part.isTraffic() {
 		return part.patternsByTrigger(left)
 	}
-	s := patternSearch{basePattern: part.Pattern, certainPasses: certain, doubtfulPasses: doubtful}
-	for _, other := range root.parts {
+	s := patternSearch{basePattern: part.Pattern, surelyPassedCases: certain, possiblyLuckyCases: doubtful}
+	for _, other := range root.mergedGroups {
 		if other.Observed == part.Observed && other.isTraffic() {
 			s.basePattern.widen(other.Pattern)
 			s.cases = append(s.cases, other.attributedCases...)
@@ -116,9 +116,9 @@ func sortBySimplicity(cases []attributedCase) {
 // patternSearch finds patterns that match the failed cases but no passed case, by sequential covering. It repeatedly takes the simplest uncovered failed
 // case, and narrows the base pattern by the properties of that case that best separate the failed cases from the passed ones.
 type patternSearch struct {
-	basePattern                   Pattern
-	cases                         []attributedCase
-	certainPasses, doubtfulPasses []caseBitSet
+	basePattern                           Pattern
+	cases                                 []attributedCase
+	surelyPassedCases, possiblyLuckyCases []caseBitSet
 }
 
 // condition requires a setting, or excludes one kind of client or destination.
@@ -131,7 +131,7 @@ type condition struct {
 
 func (s *patternSearch) run() (all []Pattern) {
 	sortBySimplicity(s.cases)
-	s.certainPasses, s.doubtfulPasses = s.basePattern.excludedBits().filter(s.certainPasses), s.basePattern.excludedBits().filter(s.doubtfulPasses)
+	s.surelyPassedCases, s.possiblyLuckyCases = s.basePattern.excludedBits().filter(s.surelyPassedCases), s.basePattern.excludedBits().filter(s.possiblyLuckyCases)
 	kinds := make([]caseBitSet, len(s.cases))
 	for i, c := range s.cases {
 		kinds[i] = c.caseBits()
@@ -139,7 +139,7 @@ func (s *patternSearch) run() (all []Pattern) {
 	left := slices.Clone(kinds)
 	for len(left) > 0 {
 		seed := s.cases[slices.Index(kinds, left[0])]
-		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.certainPasses), kinds)
+		p := s.patternOf(chooseConditions(conditionsOf(seed.Facts), left, s.surelyPassedCases), kinds)
 		excluded := p.excludedBits()
 		all, left = append(all, p), slices.DeleteFunc(left[1:], func(kind caseBitSet) bool { return !excluded.overlaps(kind) })
 	}
@@ -227,7 +227,7 @@ func (s *patternSearch) patternOf(conditions []condition, failures []caseBitSet)
 	if excluded.overlaps(bitsByName["to"]) {
 		p.To = to
 	}
-	for doubtful := p.excludedBits().filter(s.doubtfulPasses); ; {
+	for doubtful := p.excludedBits().filter(s.possiblyLuckyCases); ; {
 		best, fewest := Pattern{}, len(doubtful)/2+1
 		for name, value := range s.cases[0].When.all {
 			if t := bitsOtherThan(name, value); !slices.Contains(unlikelyTriggers, name) && t.countNotExcluded(doubtful) < min(fewest, len(doubtful)) && t.countNotExcluded(failures) == len(failures) {

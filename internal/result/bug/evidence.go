@@ -11,13 +11,13 @@ import (
 type Evidence struct {
 	// passedRequirements is the set of requirements that passed in some check.
 	passedRequirements map[spec.ID]bool
-	passes             []passedKind
+	passedKinds        []passedCaseKind
 }
 
-type passedKind struct {
-	kind                 caseBitSet
-	rulesOut             Set
-	sampled, unconfirmed bool
+type passedCaseKind struct {
+	kind                            caseBitSet
+	rulesOut                        Set
+	fewEndpointChoices, unconfirmed bool
 	// alsoFailed is set if another case of the same kind failed.
 	alsoFailed bool
 }
@@ -31,7 +31,7 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 	for _, p := range passes {
 		if !seen[p] {
 			kind := Facts{When: p.When, From: p.From, To: p.To}.caseBits()
-			seen[p], e.passes = true, append(e.passes, passedKind{kind, p.RulesOut, p.Sampled, p.Unconfirmed, failedKinds[kind]})
+			seen[p], e.passedKinds = true, append(e.passedKinds, passedCaseKind{kind, p.RulesOut, p.Sampled, p.Unconfirmed, failedKinds[kind]})
 		}
 	}
 	return e
@@ -40,13 +40,13 @@ func NewEvidence(passed map[spec.ID]bool, passes []Pass, failed []Facts) *Eviden
 // endpointChoiceResults lists the results that depend on which endpoint the proxy happens to choose.
 var endpointChoiceResults = []string{NonEndpoint, RemoteEndpoint, UnreadyEndpoint, TerminatingEndpoint, WrongEndpoint, Unbalanced}
 
-// passesRulingOut returns the kinds of case that could have shown the given wrong result, but passed. Those that may have passed by chance are
+// passedCasesRulingOut returns the kinds of case that could have shown the given wrong result, but passed. Those that may have passed by chance are
 // returned separately, as doubtful. The parameter someEndpoints is set if the bug is known to affect only some endpoints.
-func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, doubtful []caseBitSet) {
-	for _, p := range e.passes {
+func (e *Evidence) passedCasesRulingOut(result string, someEndpoints bool) (certain, doubtful []caseBitSet) {
+	for _, p := range e.passedKinds {
 		switch {
 		case p.alsoFailed || !p.rulesOut.Has(result):
-		case p.unconfirmed, p.sampled && (someEndpoints || slices.Contains(endpointChoiceResults, result)):
+		case p.unconfirmed, p.fewEndpointChoices && (someEndpoints || slices.Contains(endpointChoiceResults, result)):
 			doubtful = append(doubtful, p.kind)
 		default:
 			certain = append(certain, p.kind)
@@ -59,7 +59,7 @@ func (e *Evidence) passesRulingOut(result string, someEndpoints bool) (certain, 
 func (e *Evidence) Passing(p Pattern) int {
 	kinds, excluded := map[caseBitSet]bool{}, p.excludedBits()
 	for _, result := range p.Observed.List() {
-		certain, _ := e.passesRulingOut(result, false)
+		certain, _ := e.passedCasesRulingOut(result, false)
 		for _, kind := range excluded.filter(certain) {
 			kinds[kind] = true
 		}

@@ -33,8 +33,8 @@ type group struct {
 	partlyAnswered    bool
 	// attributedCases holds the same cases as failedCases, but with their fine-grained settings.
 	attributedCases []attributedCase
-	// parts holds the merged groups, starting with a copy of this group from before the merge.
-	parts []*group
+	// mergedGroups holds the merged groups, starting with a copy of this group from before the merge.
+	mergedGroups []*group
 }
 
 // Group groups failures into bugs, for display. Their patterns may also match passed cases, so a baseline must use Entries instead. The parameter passed
@@ -63,7 +63,7 @@ func mergeGroups(failures []Failure, passed map[spec.ID]bool, mayMerge func(root
 	for _, g := range groups {
 		g.requirementPassed = passed[g.Requirement] || !hasOwnCheck[g.Requirement]
 		g.derivePattern()
-		g.parts = []*group{new(*g)}
+		g.mergedGroups = []*group{new(*g)}
 	}
 	slices.SortFunc(groups, func(a, b *group) int {
 		return cmp.Or(slices.Compare(a.sortKey(), b.sortKey()), cmp.Compare(a.Requirement, b.Requirement), cmp.Compare(a.Describe(), b.Describe()))
@@ -201,7 +201,7 @@ func (g *group) sharesTrigger(other *group) bool {
 }
 
 func (g *group) merge(other *group) {
-	g.parts = append(g.parts, other)
+	g.mergedGroups = append(g.mergedGroups, other)
 	for _, f := range other.failedCases {
 		g.widen(f.Pattern())
 	}

@@ -57,7 +57,7 @@ type trackedService struct {
 type endpoint struct {
 	candidate.Pod
 	terminating, hasHints bool
-	details               bug.Settings
+	detailSettings        bug.Settings
 	// ports are the ports of the EndpointSlice that lists this endpoint.
 	ports []discoveryv1.EndpointPort
 }

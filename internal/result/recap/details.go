@@ -138,7 +138,7 @@ func (r *Route) addEndpointDetails(s *trackedService) {
 	}
 	serving, ready, onNode := 0, 0, 0
 	for i, e := range r.endpoints {
-		r.When.Add(e.details)
+		r.When.Add(e.detailSettings)
 		for _, p := range e.ports {
 			r.When.Flag("unnumberedSlicePort", p.Port == nil)
 			r.When.Flag("unmatchedSlicePort", !slices.ContainsFunc(s.Spec.Ports, func(q corev1.ServicePort) bool { return q.Name == ptr.Deref(p.Name, "") }))

@@ -40,8 +40,8 @@ type Log struct {
 	serviceVersions []corev1.Service
 	pods            []*pod
 	steps           []string
-	// pastSetUp is set once the check has done more than create its initial objects.
-	pastSetUp bool
+	// isSetUpDone is set once the check has done more than create its initial objects.
+	isSetUpDone bool
 }
 
 type loggedObject struct {
@@ -57,7 +57,7 @@ type pod struct {
 
 // Did appends the description of a step that the check performed, unless it repeats the previous step.
 func (l *Log) Did(step string) {
-	l.pastSetUp = l.pastSetUp || len(l.objects) > 0
+	l.isSetUpDone = l.isSetUpDone || len(l.objects) > 0
 	if len(l.steps) == 0 || l.steps[len(l.steps)-1] != step {
 		l.steps = append(l.steps, step)
 	}
@@ -65,7 +65,7 @@ func (l *Log) Did(step string) {
 
 // addStepAfterSetUp is like Did, but ignores steps during the check's setup, because the failure context shows the resulting objects anyway.
 func (l *Log) addStepAfterSetUp(step string) {
-	if l.pastSetUp {
+	if l.isSetUpDone {
 		l.Did(step)
 	}
 }

@@ -79,15 +79,15 @@ func (f *failureIndex) add(o *Outcome, cidr string, v Verdict) {
 	e.commonSettings = slices.DeleteFunc(e.commonSettings, func(s string) bool { return !slices.Contains(o.Settings, s) || o.failsWithout(s) })
 }
 
-// destinationAddedBy maps a setting that only gives a Service another address, such as a node port, to that kind of destination.
-var destinationAddedBy = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
+// destinationKindBySetting maps a setting that only gives a Service another address, such as a node port, to that kind of destination.
+var destinationKindBySetting = map[string]string{"type=NodePort": ToNodePort, "type=LoadBalancer": ToLoadBalancer, "ingress": ToLoadBalancer, "externalIPs": ToExternalIP}
 
 // failsWithout reports whether a traffic case failed although it did not use the protocol or the address that the setting adds.
 func (o *Outcome) failsWithout(setting string) bool {
 	protocol, isProtocol := strings.CutPrefix(setting, "protocol=")
 	return slices.ContainsFunc(o.Observations, func(c Case) bool {
 		to := c.Destination
-		return !c.Met && to.Kind != "" && (isProtocol && to.Protocol != protocol || destinationAddedBy[setting] != "" && to.Kind != destinationAddedBy[setting])
+		return !c.Met && to.Kind != "" && (isProtocol && to.Protocol != protocol || destinationKindBySetting[setting] != "" && to.Kind != destinationKindBySetting[setting])
 	})
 }
 
@@ -113,10 +113,10 @@ func (f *failureIndex) hasSameWrongResult(base spec.ID, o *Outcome) bool {
 	return slices.ContainsFunc(o.Facts(false), func(c bug.Facts) bool { return f.stats[base].wrongResults[c.Observed] })
 }
 
-// canSpreadTo reports whether the failure of the prerequisite base can have caused outcome o of requirement id. It can if both show
+// canHaveCaused reports whether the failure of the prerequisite base can have caused outcome o of requirement id. It can if both show
 // the same wrong result, or if a chain of failed dependencies leads from id to base. If both are in one suite (spec.Area), the chain
 // may also include requirements that neither passed nor failed.
-func (f *failureIndex) canSpreadTo(base, id spec.ID, o *Outcome) bool {
+func (f *failureIndex) canHaveCaused(base, id spec.ID, o *Outcome) bool {
 	if f.policy.IgnoreDistance || o.State != Violated || f.hasSameWrongResult(base, o) {
 		return true
 	}
@@ -154,7 +154,7 @@ func (f *failureIndex) causesOf(r *Record, decisions []Decision, o *Outcome) []s
 func (f *failureIndex) failedPrerequisites(id spec.ID, cidr string, o *Outcome) []spec.ID {
 	failed := slices.DeleteFunc(slices.Clone(f.catalogue.Foundations(id)), func(base spec.ID) bool {
 		here, tested := f.failedOnCIDR[requirementOnCIDR{base, cidr}]
-		return !f.explains(base, o) || !f.canSpreadTo(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
+		return !f.explains(base, o) || !f.canHaveCaused(base, id, o) || tested && !here || Level(f.catalogue, base) < Level(f.catalogue, id)
 	})
 	return slices.DeleteFunc(slices.Clone(failed), func(base spec.ID) bool {
 		return slices.ContainsFunc(f.catalogue.Foundations(base), func(deeper spec.ID) bool { return slices.Contains(failed, deeper) })

@@ -20,7 +20,7 @@ func Decide(records []Record, claim Claim, policy Policy, catalogue *spec.Catalo
 	v.decideProfiles(&claim, catalogue, defined)
 	v.decideRun(&claim)
 	if v.Run.ExitCode() == 0 {
-		v.raiseObjections(records, policy)
+		v.downgradeIncompleteRun(records, policy)
 	}
 	v.ExitCode = v.Run.ExitCode()
 	return v
@@ -199,8 +199,8 @@ func (v *Verdicts) decideRun(claim *Claim) {
 	}
 }
 
-// raiseObjections changes a passing run to Unknown if its setup failed for some checks, or if it tested less than the policy requires.
-func (v *Verdicts) raiseObjections(records []Record, policy Policy) {
+// downgradeIncompleteRun changes a passing run to Unknown if its setup failed for some checks, or if it tested less than the policy requires.
+func (v *Verdicts) downgradeIncompleteRun(records []Record, policy Policy) {
 	var lost, untested []spec.ID
 	for i, r := range records {
 		for k, o := range r.Outcomes {

@@ -65,7 +65,7 @@ func (a *agent) prepare(ctx context.Context, r *Run) error {
 	return nil
 }
 
-func (a *agent) load(ctx context.Context, c *kindcluster.Cluster, tag string) error {
+func (a *agent) loadImage(ctx context.Context, c *kindcluster.Cluster, tag string) error {
 	if a.imageArchive == nil || c.HasImage(tag) {
 		return nil
 	}

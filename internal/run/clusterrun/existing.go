@@ -44,7 +44,7 @@ func (r *Run) lockExistingCluster(ctx context.Context, name string) error {
 			r.cidrs[i], err = discoverServiceCIDR(ctx, c.Kubeconfig)
 		}
 		if err == nil {
-			if err = r.agent.load(ctx, c, r.AgentImage); err != nil {
+			if err = r.agent.loadImage(ctx, c, r.AgentImage); err != nil {
 				err = r.exportLogsForError(ctx, i, c, err)
 			}
 		}

@@ -51,7 +51,7 @@ func (r *Run) testCluster(ctx context.Context, i int, c *readyCluster, err error
 	}
 	preparing.Wait()
 	result, err := r.testInChild(ctx, i, c.Cluster, outside, phase)
-	r.cleanUp(ctx, func() {
+	r.cleanUpNowOrOnClose(ctx, func() {
 		var undoing sync.WaitGroup
 		undoing.Go(remove)
 		if ctx.Err() == nil || r.usesExistingCluster || r.Keep { // an interrupted run that deletes the cluster need not remove the egress filter

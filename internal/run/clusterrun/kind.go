@@ -79,7 +79,7 @@ func (r *Run) createKind(ctx context.Context, i int, o kindcluster.Options) (*re
 	if !r.units[i].CarriesTraffic {
 		return &readyCluster{c, time.Since(start)}, nil
 	}
-	if err := r.agent.load(ctx, c, r.AgentImage); err != nil {
+	if err := r.agent.loadImage(ctx, c, r.AgentImage); err != nil {
 		return nil, errors.Join(r.exportLogsForError(ctx, i, c, err), c.Delete(context.WithoutCancel(ctx)))
 	}
 	return &readyCluster{c, time.Since(start)}, nil

@@ -51,8 +51,8 @@ func (r *Run) testInChild(ctx context.Context, i int, c *kindcluster.Cluster, ou
 	arguments := r.Arguments(settings)
 	cmd := exec.CommandContext(ctx, self, arguments...)
 	var stderr bytes.Buffer
-	stdout := &recordFilter{out: r.clusterOutput(i), onRecord: func(step record) {
-		r.progress.record(i, step)
+	stdout := &recordFilter{out: r.clusterOutput(i), onRecord: func(step progressRecord) {
+		r.progress.applyRecord(i, step)
 		phase.markFinished(step.Result.Key)
 	}}
 	cmd.Stdout, cmd.Stderr = stdout, io.MultiWriter(r.Err, &stderr)

@@ -40,7 +40,7 @@ type progress struct {
 	clustersBegun, clustersEnded int                        // numbers of clusters whose tests have begun and ended
 	testingSince                 time.Time                  // start of the current period in which some cluster is under test; zero if none is
 	runningByCluster             map[int]*durations.Running // running checks, keyed by cluster index
-	section                      string                     // heading of the cluster whose output was printed most recently
+	lastClusterHeading           string                     // heading of the cluster whose output was printed most recently
 	milestones                   milestones.Log
 	finishedCount                int
 	verdictCounts                map[check.Verdict]int
@@ -80,7 +80,7 @@ func (p *progress) show() (hide func()) {
 	}
 }
 
-func (p *progress) begin(i int) {
+func (p *progress) markClusterBegun(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.clustersBegun == p.clustersEnded {
@@ -89,8 +89,8 @@ func (p *progress) begin(i int) {
 	p.clustersBegun, p.runningByCluster[i] = p.clustersBegun+1, &durations.Running{}
 }
 
-// end records that the tests of the i-th cluster have ended, even if results are missing.
-func (p *progress) end(i int) {
+// markClusterEnded records that the tests of the i-th cluster have ended, even if results are missing.
+func (p *progress) markClusterEnded(i int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.clustersEnded++
@@ -101,8 +101,8 @@ func (p *progress) end(i int) {
 	delete(p.runningByCluster, i)
 }
 
-// record applies a progress record from the i-th cluster.
-func (p *progress) record(i int, r record) {
+// applyRecord applies a progress record from the i-th cluster.
+func (p *progress) applyRecord(i int, r progressRecord) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch expected, planned := p.pendingByCluster[i][r.Check]; {
@@ -220,8 +220,8 @@ func (a aboveProgressWriter) Write(b []byte) (int, error) {
 	defer a.p.mu.Unlock()
 	if len(b) > 0 {
 		a.p.erase()
-		if a.section != "" && a.section != a.p.section {
-			a.p.section = a.section
+		if a.section != "" && a.section != a.p.lastClusterHeading {
+			a.p.lastClusterHeading = a.section
 			fmt.Fprintf(a.w, "\n%s\n", a.section)
 		}
 		a.p.outputEndsMidLine = b[len(b)-1] != '\n'

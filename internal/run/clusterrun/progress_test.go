@@ -20,7 +20,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	const each = 2 * time.Minute
 	p := newProgress(&out, false, []pendingChecks{{"a": each, "b": each}, {"a": each, "b": each, "c": each}}, func() time.Time { return now })
 	cluster := 0
-	child := Relay{Out: &recordFilter{out: p.writerAboveProgress(&out), onRecord: func(r record) { p.record(cluster, r) }}}
+	child := Relay{Out: &recordFilter{out: p.writerAboveProgress(&out), onRecord: func(r progressRecord) { p.applyRecord(cluster, r) }}}
 	expect := func(want string) {
 		t.Helper()
 		p.draw()
@@ -36,7 +36,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	}
 	expect("cluster 1/2, 0/5 checks, 0s, about 11 min left; waiting for the cluster")
 
-	p.begin(0)
+	p.markClusterBegun(0)
 	now = now.Add(10 * time.Minute) // cluster setup
 	child.Event(check.Event{Check: "a"})
 	now = now.Add(6 * time.Minute) // check a is overdue, so the run seems slow and the estimate grows by a factor of 11/9
@@ -44,9 +44,9 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	finish("b", check.NonConformant)
 	expect("cluster 1/2, 1/5 checks, 1 failed, 16m0s, about 8 min left; running for 360 s: a")
 
-	p.end(0) // check a never gets a result
+	p.markClusterEnded(0) // check a never gets a result
 	cluster = 1
-	p.begin(1)
+	p.markClusterBegun(1)
 	child.Planned(pendingChecks{"a": each, "b": 2 * each})
 	finish("c", check.NotApplicable) // c is not planned, so it does not count as done
 	finish("a", check.NotJudged)
@@ -56,7 +56,7 @@ func TestProgressCoversAllClustersAndFollowsThePace(t *testing.T) {
 	child.Event(check.Event{Check: "b", Step: &check.Step{Done: 1200, Total: 4094, Unit: "addresses"}})
 	expect("cluster 2/2, 2/3 checks, 1 failed, 16m0s, about 6 min left; 1,200 of 4,094 addresses: b")
 
-	p.end(1)
+	p.markClusterEnded(1)
 	expect("cluster 2/2, 2/2 checks, 1 failed, 16m0s; cleaning up")
 }
 
@@ -64,8 +64,8 @@ func TestOutputOnATerminalAppearsAboveTheProgress(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()
 	p := newProgress(&out, true, []pendingChecks{{"a": 0}}, func() time.Time { return now })
-	p.begin(0)
-	p.record(0, record{Started: strings.Repeat("é", 100)})
+	p.markClusterBegun(0)
+	p.applyRecord(0, progressRecord{Started: strings.Repeat("é", 100)})
 	p.draw()
 	fmt.Fprint(p.writerAboveProgress(&out), "half")
 	p.draw()
@@ -102,7 +102,7 @@ func FuzzRecordFilter(f *testing.F) {
 	f.Add(recordPrefix+`{"truncated":`, uint(20))
 	f.Fuzz(func(t *testing.T, text string, cut uint) {
 		for line := range strings.Lines(text) {
-			if data, marked := strings.CutPrefix(line, recordPrefix); marked && json.Unmarshal([]byte(data), &record{}) == nil {
+			if data, marked := strings.CutPrefix(line, recordPrefix); marked && json.Unmarshal([]byte(data), &progressRecord{}) == nil {
 				t.Skip("the text contains a record")
 			}
 		}
@@ -112,7 +112,7 @@ func FuzzRecordFilter(f *testing.F) {
 		Relay{&stream}.Planned(pendingChecks{"a": 8})
 		stream.WriteString("last")
 		var planned []int
-		filter := &recordFilter{out: &out, onRecord: func(r record) { planned = append(planned, int(r.Planned["a"])) }}
+		filter := &recordFilter{out: &out, onRecord: func(r progressRecord) { planned = append(planned, int(r.Planned["a"])) }}
 		at := cut % uint(stream.Len())
 		io.WriteString(filter, stream.String()[:at])
 		io.WriteString(filter, stream.String()[at:])

@@ -12,8 +12,8 @@ import (
 	"github.com/service-conformance/conformance/internal/run/milestones"
 )
 
-// record is a progress message from a child process to its parent. The child prints it to standard output as one line: recordPrefix, then JSON.
-type record struct {
+// progressRecord is a progress message from a child process to its parent. The child prints it to standard output as one line: recordPrefix, then JSON.
+type progressRecord struct {
 	Planned pendingChecks `json:"planned,omitzero"`
 	// Started and Stopped are display names of checks.
 	Started string `json:"started,omitempty"`
@@ -33,23 +33,23 @@ const recordPrefix = "\x1e" // the ASCII record separator
 type Relay struct{ Out io.Writer }
 
 // Planned tells the parent which checks will run, and how long each is expected to take.
-func (r Relay) Planned(checks map[string]time.Duration) { r.send(record{Planned: checks}) }
+func (r Relay) Planned(checks map[string]time.Duration) { r.send(progressRecord{Planned: checks}) }
 
 // Event tells the parent that a check has started, made progress or stopped.
 func (r Relay) Event(e check.Event) {
 	if e.Result == nil && e.Postponed == "" {
-		r.send(record{Started: e.Titled(), Check: e.DisplayName(), Step: e.Step})
+		r.send(progressRecord{Started: e.Titled(), Check: e.DisplayName(), Step: e.Step})
 	} else {
-		r.send(record{Stopped: e.Titled()})
+		r.send(progressRecord{Stopped: e.Titled()})
 	}
 }
 
 // Verdict sends the verdict of a check.
 func (r Relay) Verdict(v *report.CheckVerdict) {
-	r.send(record{Check: check.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
+	r.send(progressRecord{Check: check.DisplayName(v.Check, v.ServiceCIDR), Verdict: v.Verdict, Known: v.KnownDeviation != nil, Result: milestones.ResultOf(v)})
 }
 
-func (r Relay) send(step record) {
+func (r Relay) send(step progressRecord) {
 	text, _ := json.Marshal(step) // cannot fail: a record holds only plain data
 	fmt.Fprintf(r.Out, "%s%s\n", recordPrefix, text)
 }
@@ -57,7 +57,7 @@ func (r Relay) send(step record) {
 // recordFilter is an io.Writer for a child's output. It passes progress records to onRecord, and writes all other complete lines to out.
 type recordFilter struct {
 	out            io.Writer
-	onRecord       func(record)
+	onRecord       func(progressRecord)
 	incompleteLine []byte
 }
 
@@ -72,7 +72,7 @@ func (f *recordFilter) Write(b []byte) (int, error) {
 			return len(b), nil
 		}
 		f.incompleteLine = rest
-		var step record
+		var step progressRecord
 		if data, marked := bytes.CutPrefix(line, []byte(recordPrefix)); marked && json.Unmarshal(data, &step) == nil {
 			f.onRecord(step)
 		} else {

@@ -156,9 +156,9 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 		return r.create(ctx, i)
 	}
 	runClusters(ctx, r.units, r.machine, create, func(ctx context.Context, i int, c *readyCluster, err error, phase *serialPhase) {
-		r.progress.begin(i)
+		r.progress.markClusterBegun(i)
 		result := r.testCluster(ctx, i, c, err, phase)
-		r.progress.end(i)
+		r.progress.markClusterEnded(i)
 		parts[i].Report = result
 		if r.multiCIDR {
 			parts[i].ServiceCIDR = r.cidrs[i]
@@ -167,7 +167,7 @@ func (r *Run) Judge(ctx context.Context, run report.Run) (*report.Report, error)
 			stop()
 		}
 	}, func(removing context.Context, c *readyCluster) {
-		r.cleanUp(ctx, func() { r.remove(removing, c) })
+		r.cleanUpNowOrOnClose(ctx, func() { r.deleteOrKeepCluster(removing, c) })
 	})
 	hide()
 	run.Duration = time.Since(run.Started)
@@ -260,8 +260,8 @@ func (r *Run) Close() {
 	}
 }
 
-// cleanUp calls f, or defers it to Close if ctx is canceled. An interrupted run writes its report first, as it may be killed during cleanup.
-func (r *Run) cleanUp(ctx context.Context, f func()) {
+// cleanUpNowOrOnClose calls f, or defers it to Close if ctx is canceled. An interrupted run writes its report first, as it may be killed during cleanup.
+func (r *Run) cleanUpNowOrOnClose(ctx context.Context, f func()) {
 	if ctx.Err() == nil {
 		f()
 		return
@@ -277,8 +277,8 @@ func (r *Run) recordHarnessError(err error) {
 	r.harnessErr = errors.Join(r.harnessErr, err)
 }
 
-// remove deletes a cluster that the run created. With Keep, it prints how to reach the cluster instead.
-func (r *Run) remove(ctx context.Context, c *readyCluster) {
+// deleteOrKeepCluster deletes a cluster that the run created. With Keep, it prints how to reach the cluster instead.
+func (r *Run) deleteOrKeepCluster(ctx context.Context, c *readyCluster) {
 	switch {
 	case r.usesExistingCluster:
 	case r.Keep:

@@ -26,8 +26,8 @@ type Order struct {
 // longCheckDuration is the duration above which a check is always scheduled early.
 const longCheckDuration = 150 * time.Second
 
-// queue holds the checks that compete for one extra API server, or for the nodes that checks can reserve. Any other check has a queue to itself.
-type queue struct {
+// checkQueue holds the checks that compete for one extra API server, or for the nodes that checks can reserve. Any other check has a queue to itself.
+type checkQueue struct {
 	items      []Item
 	freeAt     []time.Duration // when each server or node becomes free, in ascending order
 	timeLeft   time.Duration   // shortest possible time until the queue's last check ends
@@ -50,7 +50,7 @@ func (o Order) Priorities(items []Item) map[string]int {
 }
 
 // simulate simulates the workers running the queues. It adds each check to priorities, with a lower priority than all checks that started earlier.
-func (o Order) simulate(queues []*queue, priorities map[string]int) {
+func (o Order) simulate(queues []*checkQueue, priorities map[string]int) {
 	workers := make([]time.Duration, max(1, o.Workers))
 	var work time.Duration
 	for _, q := range queues {
@@ -62,7 +62,7 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		// Start long queues early, or they would finish last. A queue is long if it exceeds a third of each worker's remaining work: a fast
 		// machine shortens that work, but not the waits in the queue.
 		now, longQueueTime := workers[0], min(work/time.Duration(3*len(workers)), longCheckDuration)
-		q := slices.MinFunc(queues, func(a, b *queue) int {
+		q := slices.MinFunc(queues, func(a, b *checkQueue) int {
 			return cmp.Or(cmp.Compare(a.nextStartTime(now), b.nextStartTime(now)), boolToInt(b.hasStarted)-boolToInt(a.hasStarted),
 				cmp.Compare(max(b.timeLeft, longQueueTime), max(a.timeLeft, longQueueTime)), b.urgency-a.urgency)
 		})
@@ -75,16 +75,16 @@ func (o Order) simulate(queues []*queue, priorities map[string]int) {
 		slices.Sort(workers)
 		slices.Sort(q.freeAt)
 		q.items, q.timeLeft, q.hasStarted = q.items[1:], q.timeLeft-q.addedTime(item), true
-		queues = slices.DeleteFunc(queues, func(q *queue) bool { return len(q.items) == 0 })
+		queues = slices.DeleteFunc(queues, func(q *checkQueue) bool { return len(q.items) == 0 })
 	}
 }
 
-func (o Order) groupIntoQueues(items []Item) (all []*queue) {
+func (o Order) groupIntoQueues(items []Item) (all []*checkQueue) {
 	place := func(i Item) uint32 {
 		file, _, _ := strings.Cut(i.Location, ":")
 		return crc32.ChecksumIEEE(fmt.Append(nil, o.Seed, file))
 	}
-	byName := map[string]*queue{}
+	byName := map[string]*checkQueue{}
 	for _, item := range slices.SortedStableFunc(slices.Values(items), func(a, b Item) int { return cmp.Compare(place(a), place(b)) }) {
 		if item.Serial {
 			continue
@@ -96,7 +96,7 @@ func (o Order) groupIntoQueues(items []Item) (all []*queue) {
 		}
 		q := byName[name]
 		if q == nil {
-			q = &queue{freeAt: make([]time.Duration, size)}
+			q = &checkQueue{freeAt: make([]time.Duration, size)}
 			byName[name], all = q, append(all, q)
 		}
 		q.items, q.timeLeft = append(q.items, item), q.timeLeft+q.addedTime(item)
@@ -114,17 +114,17 @@ func (o Order) groupIntoQueues(items []Item) (all []*queue) {
 }
 
 // resourcesNeeded returns how many of the queue's servers or nodes a check occupies.
-func (q *queue) resourcesNeeded(i Item) int {
+func (q *checkQueue) resourcesNeeded(i Item) int {
 	_, exclusive := i.Scheduling()
 	return min(max(i.OwnNodes(), boolToInt(exclusive)), len(q.freeAt))
 }
 
 // addedTime returns how much a check adds to the time that the queue needs.
-func (q *queue) addedTime(i Item) time.Duration {
+func (q *checkQueue) addedTime(i Item) time.Duration {
 	return i.Alone * time.Duration(max(1, q.resourcesNeeded(i))) / time.Duration(len(q.freeAt))
 }
 
-func (q *queue) nextStartTime(now time.Duration) time.Duration {
+func (q *checkQueue) nextStartTime(now time.Duration) time.Duration {
 	return max(now, q.freeAt[max(1, q.resourcesNeeded(q.items[0]))-1])
 }
 

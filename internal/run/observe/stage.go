@@ -81,8 +81,8 @@ func (s *fixture) reachesBackend(ctx context.Context, from candidate.Client, to 
 	return s.connect(ctx, from, to).Pod == s.backend.PodName
 }
 
-// observeRejection records d as "reject" or "drop", depending on what happens to connections. If neither fits, it records fallback, unless that is empty.
-func (s *fixture) observeRejection(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, fallback string) {
+// recordRejectOrDrop records d as "reject" or "drop", depending on what happens to connections. If neither fits, it records fallback, unless that is empty.
+func (s *fixture) recordRejectOrDrop(ctx context.Context, d spec.Declarable, from candidate.Client, to netip.AddrPort, fallback string) {
 	ginkgo.GinkgoHelper()
 	// Kernels rate-limit ICMP errors, so one refusal among several attempts is enough. As in the checks, "unreachable" counts as a refusal unless
 	// the network responds that way for every unused address.

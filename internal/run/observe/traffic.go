@@ -46,7 +46,7 @@ func observeUDPFlows(ctx context.Context, s *fixture) {
 func observeNoEndpoints(ctx context.Context, s *fixture) {
 	svc := s.createService(ctx, nil)
 	s.awaitProxySync(ctx)
-	s.observeRejection(ctx, spec.NoEndpoints, s.client, svc.addr, "")
+	s.recordRejectOrDrop(ctx, spec.NoEndpoints, s.client, svc.addr, "")
 }
 
 func observeInternalLocal(ctx context.Context, s *fixture) {
@@ -57,7 +57,7 @@ func observeInternalLocal(ctx context.Context, s *fixture) {
 	nodeless.slice.Endpoints[0].NodeName = nil
 	s.UpdateSlice(ctx, nodeless.slice)
 	s.awaitProxySync(ctx)
-	s.observeRejection(ctx, spec.InternalLocalWithoutEndpoints, s.client, remote.addr, "")
+	s.recordRejectOrDrop(ctx, spec.InternalLocalWithoutEndpoints, s.client, remote.addr, "")
 	recordDeclaration(spec.NodelessEndpoints, ifElse(s.reachesBackend(ctx, s.client, nodeless.addr), "local", "remote"))
 }
 
@@ -71,13 +71,13 @@ func observeExternalLocal(ctx context.Context, s *fixture) {
 	s.Expect(ctx, "the Service is created", check.Case{From: from, To: at(0), Want: check.AnsweredBy(s.backend)})
 	s.Change(ctx, svc.Name, `{"spec":{"externalTrafficPolicy":"Local"}}`)
 	s.awaitProxySync(ctx)
-	s.observeRejection(ctx, spec.ExternalLocalWithoutEndpoints, from, at(0), "")
+	s.recordRejectOrDrop(ctx, spec.ExternalLocalWithoutEndpoints, from, at(0), "")
 }
 
 func observeUnusedPort(ctx context.Context, s *fixture) {
 	svc := s.createReachableService(ctx)
 	s.awaitProxySync(ctx)
-	s.observeRejection(ctx, spec.UnusedPort, s.client, check.ServiceAddress(svc.Service, servicePort+1), "network")
+	s.recordRejectOrDrop(ctx, spec.UnusedPort, s.client, check.ServiceAddress(svc.Service, servicePort+1), "network")
 }
 
 func observeNodePortLoopback(ctx context.Context, s *fixture) {

@@ -88,7 +88,7 @@ func (p *Plan) execute(ctx context.Context, t *Target, run report.Run, folder *r
 	if t.Scheduled {
 		e.schedule = newRunSchedule(p.Selection, &run)
 		if p.Quick == nil && !p.Essential { // --quick and --essential runs start their longest checks first instead
-			o.First = e.schedule.keysToFinishFirst()
+			o.First = e.schedule.checkKeysToFinishFirst()
 		}
 		o.Priorities = e.schedule.priorities(&o, t.SpareNodes)
 		if !p.Part && p.Earlier == nil { // the per-behavior status lines need all results, which a child process or a resumed run does not see

@@ -37,9 +37,9 @@ func newRunSchedule(s runner.Selection, run *report.Run) *runSchedule {
 	return o
 }
 
-// keysToFinishFirst returns the checks that must finish before the others start, or nil if they make up most of the run anyway. It leaves out
+// checkKeysToFinishFirst returns the checks that must finish before the others start, or nil if they make up most of the run anyway. It leaves out
 // traffic checks, because the other workers would be idle while the longest of those finishes.
-func (s *runSchedule) keysToFinishFirst() (keys []string) {
+func (s *runSchedule) checkKeysToFinishFirst() (keys []string) {
 	var together time.Duration
 	for key, item := range s.pendingItems {
 		if item.First && !item.Traffic {

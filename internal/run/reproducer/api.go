@@ -47,7 +47,7 @@ func (p *plan) planAPIScript(ctx context.Context, message, version string) error
 	if !passes(p.steps, p.cidrs, verificationRunCount) {
 		return noScriptErrorf("a correct server does not always pass the same requests, because they depend on its random choices")
 	}
-	if slices.ContainsFunc(p.steps, p.dependsOnRanges) {
+	if slices.ContainsFunc(p.steps, p.dependsOnClusterRanges) {
 		p.raiseClusterRequirement(transcript.SameRanges)
 	}
 	fits := func(cidrs []netip.Prefix) bool { return passes(p.steps, cidrs, otherCIDRRunCount) }
@@ -73,7 +73,7 @@ func (p *plan) raiseClusterRequirement(needs transcript.Needs) {
 	}
 }
 
-func (p *plan) dependsOnRanges(s *step) bool {
+func (p *plan) dependsOnClusterRanges(s *step) bool {
 	addresses, _ := p.literalAddressesAndPorts(s)
 	return len(addresses) > 0 || slices.ContainsFunc(s.bands, func(b band) bool { return b.kind == address })
 }
@@ -92,7 +92,7 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 	if p.expectBands(correct, fork, message) {
 		return nil
 	}
-	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.onlyFillsRange() {
+	if slices.ContainsFunc(p.steps, func(s *step) bool { return s.Concurrent }) && !p.concurrencyOnlyFillsRange() {
 		return noScriptErrorf("the check looks for a race between concurrent requests")
 	}
 	if at := slices.IndexFunc(p.steps, func(s *step) bool { return len(s.Expected) > 0 }); at >= 0 {
@@ -109,12 +109,12 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 	if fork < len(p.steps) {
 		s := p.steps[fork]
 		laterWrites := slices.ContainsFunc(p.steps[fork+1:], func(s *step) bool { return s.Request.Writes() })
-		if laterWrites && !p.onlyFillsRange() && !mentionsValue(message, strconv.Itoa(s.recordedResponse.Code)) && !mentionsValue(message, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]) {
+		if laterWrites && !p.concurrencyOnlyFillsRange() && !mentionsValue(message, strconv.Itoa(s.recordedResponse.Code)) && !mentionsValue(message, s.objectPath[strings.LastIndex(s.objectPath, "/")+1:]) {
 			return noScriptErrorf("the check compares a whole history of requests with a model")
 		}
 		p.steps = p.steps[:fork+1]
 		s.expectedConditions = []transcript.Condition{{Subject: transcript.Status, Operator: transcript.IsNot, Value: strconv.Itoa(s.recordedResponse.Code)}}
-		s.referenceNote = referenceValueNote(correct, s, transcript.Status)
+		s.referenceValueComment = referenceValueNote(correct, s, transcript.Status)
 		return nil
 	}
 	for i, s := range slices.Backward(p.steps) {
@@ -126,9 +126,9 @@ func (p *plan) setExpectations(correct []*runResponses, message string) error {
 	return noScriptErrorf("no single response shows the bug; the check relies on statistics, timing or the order of events")
 }
 
-// onlyFillsRange reports whether the check needs empty ranges, and its only concurrent requests are creates that ask for no specific address or node
+// concurrencyOnlyFillsRange reports whether the check needs empty ranges, and its only concurrent requests are creates that ask for no specific address or node
 // port. The order of such requests does not matter.
-func (p *plan) onlyFillsRange() bool {
+func (p *plan) concurrencyOnlyFillsRange() bool {
 	return p.clusterRequirement == transcript.EmptyRanges && len(p.steps) > 4 && !slices.ContainsFunc(p.steps, func(s *step) bool {
 		addresses, ports := p.literalAddressesAndPorts(s)
 		return s.Concurrent && (s.Request.Method != http.MethodPost || len(addresses)+len(ports) > 0)

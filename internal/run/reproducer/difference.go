@@ -65,7 +65,7 @@ func (p *plan) expectDifferences(correct []*runResponses, s *step, message strin
 		s.expectedConditions, s.anyConditionSuffices = append(s.expectedConditions, d.Not()), true
 	}
 	if len(found) > 0 {
-		s.referenceNote = referenceValueNote(correct, s, found[0].Subject)
+		s.referenceValueComment = referenceValueNote(correct, s, found[0].Subject)
 	}
 	return len(found) > 0
 }

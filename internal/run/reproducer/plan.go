@@ -39,9 +39,9 @@ type step struct {
 	objectPath string
 
 	// expectedConditions must all hold for a correct response or, if anyConditionSuffices is true, at least one must. Their values are templates.
-	expectedConditions   []transcript.Condition
-	anyConditionSuffices bool
-	referenceNote        string
+	expectedConditions    []transcript.Condition
+	anyConditionSuffices  bool
+	referenceValueComment string
 	// bands lists the ranges in which a correct server allocates the response's addresses and node ports.
 	bands []band
 	// mayDiverge is true if a correct server may accept a request that was rejected in the recording, or the reverse. If it does, the script passes at once.
@@ -203,9 +203,9 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 		s := &step{Step: recorded}
 		switch {
 		case s.Request != nil:
-			err = p.readRequest(s)
+			err = p.templatizeRequest(s)
 		case s.Pod != nil:
-			err = p.readPod(s)
+			err = p.validatePodAndAddVariables(s)
 		default:
 			p.chooseProbe(s)
 		}
@@ -219,7 +219,7 @@ func newPlan(t *transcript.Transcript) (*plan, error) {
 
 var errMalformed = noScriptErrorf("the transcript in the report is malformed")
 
-func (p *plan) readRequest(s *step) error {
+func (p *plan) templatizeRequest(s *step) error {
 	q := s.Request
 	if s.Response == nil || !requestLinePattern.MatchString(q.Method+" "+q.Target) || !headerValuePattern.MatchString(q.ContentType+q.Accept) || strings.Contains(q.Target, "..") {
 		return errMalformed

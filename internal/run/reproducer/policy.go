@@ -40,7 +40,7 @@ func mergeLabels(base, top map[string]string) map[string]string {
 	return all
 }
 
-func (w *scriptWriter) createNamespace(v *variable, traffic bool) {
+func (w *scriptWriter) writeCreateNamespace(v *variable, traffic bool) {
 	var own map[string]string
 	if traffic {
 		own = map[string]string{candidate.PodSecurityLabel: "privileged"}

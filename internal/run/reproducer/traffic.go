@@ -21,7 +21,7 @@ func familyOf(a netip.Addr) string {
 	return "IPv6"
 }
 
-func (p *plan) readPod(s *step) error {
+func (p *plan) validatePodAndAddVariables(s *step) error {
 	pod := s.Pod
 	if !dnsNamePattern.MatchString(pod.Name) || pod.Action != transcript.Start && p.podStartStep(pod.Name) == nil {
 		return errMalformed
@@ -58,7 +58,7 @@ func (p *plan) chooseProbe(s *step) {
 		probe := &s.Probes[i]
 		to, err := netip.ParseAddrPort(probe.To)
 		node := p.variableByValue[probe.Node]
-		if err != nil || p.podStartStep(probe.Pod) == nil && (node == nil || node.kind != nodeName) || !p.existsInScript(to.Addr()) {
+		if err != nil || p.podStartStep(probe.Pod) == nil && (node == nil || node.kind != nodeName) || !p.addressExistsInScript(to.Addr()) {
 			continue
 		}
 		score := 0
@@ -77,8 +77,8 @@ func (p *plan) chooseProbe(s *step) {
 	}
 }
 
-// existsInScript reports whether the recorded address exists when the script runs, because a variable holds it or a request assigns it to a Service.
-func (p *plan) existsInScript(a netip.Addr) bool {
+// addressExistsInScript reports whether the recorded address exists when the script runs, because a variable holds it or a request assigns it to a Service.
+func (p *plan) addressExistsInScript(a netip.Addr) bool {
 	inCluster := slices.ContainsFunc(p.cidrs, func(cidr netip.Prefix) bool { return cidr.Contains(a) })
 	return p.variableByValue[a.String()] != nil || p.isLiteral[a.String()] && (inCluster || candidate.IsExternal(a))
 }
@@ -124,7 +124,7 @@ func (p *plan) planTrafficScript() error {
 		if slices.ContainsFunc(p.variablesIn(s), func(v *variable) bool { return v.kind == address && v.family() == otherFamily }) {
 			p.raiseClusterRequirement(transcript.SameFamilies)
 		}
-		if p.dependsOnRanges(s) {
+		if p.dependsOnClusterRanges(s) {
 			p.raiseClusterRequirement(transcript.SameRanges)
 		}
 	}

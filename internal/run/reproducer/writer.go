@@ -55,7 +55,7 @@ func (p *plan) mainBody() string {
 	for i := 0; i < len(p.steps); i++ {
 		s := p.steps[i]
 		if s.Pod == nil || s.Pod.Action != transcript.Start {
-			w.awaitPods()
+			w.writeAwaitPods()
 		}
 		if len(w.startingPods) == 0 {
 			w.writeLine("")
@@ -103,7 +103,7 @@ func (w *scriptWriter) writePreconditions() {
 			w.writeLine("%s=$ns-%d", w.variableName(v), i+1)
 		}
 		if i == 0 || w.usedVariables[v] {
-			w.createNamespace(v, traffic)
+			w.writeCreateNamespace(v, traffic)
 		}
 	}
 	if slices.ContainsFunc(w.steps, func(s *step) bool { return strings.Contains(string(s.body), "finalizers") }) {
@@ -117,7 +117,7 @@ func (w *scriptWriter) writePreconditions() {
 	}
 	if traffic {
 		w.writePodSettings()
-		w.chooseNodes()
+		w.writeNodeSelection()
 	}
 }
 
@@ -254,8 +254,8 @@ func (w *scriptWriter) requestCommands(s *step) (lines []string) {
 		}
 		return lines
 	}
-	if s.referenceNote != "" {
-		add("%s", shellComment(s.referenceNote))
+	if s.referenceValueComment != "" {
+		add("%s", shellComment(s.referenceValueComment))
 	}
 	var conditions []string
 	for _, c := range s.expectedConditions {

@@ -16,8 +16,8 @@ const minConvergenceSeconds = 30
 // defaultPorts must match the default ports of start_pod in library.sh.
 var defaultPorts = []transcript.Port{{Name: "tcp", Protocol: "TCP", Number: 8080}, {Name: "udp", Protocol: "UDP", Number: 8080}}
 
-// chooseNodes writes the commands that pick a node of the user's cluster for each recorded node that the script uses.
-func (w *scriptWriter) chooseNodes() {
+// writeNodeSelection writes the commands that pick a node of the user's cluster for each recorded node that the script uses.
+func (w *scriptWriter) writeNodeSelection() {
 	add := func(node string) {
 		if node != "" && !slices.Contains(w.nodes, node) {
 			w.nodes = append(w.nodes, node)
@@ -85,7 +85,7 @@ func (w *scriptWriter) writePodStep(s *step) {
 	}
 }
 
-func (w *scriptWriter) awaitPods() {
+func (w *scriptWriter) writeAwaitPods() {
 	for _, s := range w.startingPods {
 		w.writeLine("await_pod %s", s.Pod.Name)
 		for _, v := range w.variablesToCapture(s) {

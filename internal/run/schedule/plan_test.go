@@ -147,7 +147,7 @@ func TestSimulatedRunsScaleOut(t *testing.T) {
 		t.Errorf("16 cores take %s, and 4 take %s", took[16], took[4])
 	}
 	for i, shard := range divideEvenly(Ordered(whole), 4) {
-		d := shardMachine.Time(Ordered(shard))
+		d := assumedShardMachine.Time(Ordered(shard))
 		t.Logf("shard %d/4: %.0f s on %d clusters", i+1, d.Seconds(), len(shard))
 		if d > took[2]/3 {
 			t.Errorf("that is more than a third of %s", took[2])

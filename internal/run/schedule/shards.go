@@ -10,8 +10,8 @@ import (
 	"github.com/service-conformance/conformance/framework/candidate"
 )
 
-// shardMachine is the machine that every shard assumes, because all shards must compute the same plan without communicating.
-var shardMachine = Machine{Cores: 2, Clusters: 2}
+// assumedShardMachine is the machine that every shard assumes, because all shards must compute the same plan without communicating.
+var assumedShardMachine = Machine{Cores: 2, Clusters: 2}
 
 // Shard returns the units of shard s, and a digest of the division into shards. Reports with different digests cannot be merged, because some checks
 // might be in none of them.
@@ -60,7 +60,7 @@ func packWithinLimit(units []Unit, n int, limit time.Duration) [][]Unit {
 		most := min(remaining, max(1, remaining-(n-1-p))) // leave one item for each later part
 		count := sort.Search(most, func(k int) bool {
 			head, _ := splitAfterItems(units, k+1)
-			return shardMachine.Time(Ordered(head)) > limit
+			return assumedShardMachine.Time(Ordered(head)) > limit
 		})
 		if count == 0 && remaining > 0 {
 			return nil

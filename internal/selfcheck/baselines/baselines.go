@@ -36,21 +36,21 @@ type Trial struct {
 	Out       io.Writer
 
 	baselineSizes                                                      []int
-	rerunPassRate, otherRequirementCatchRate, sameRequirementCatchRate tally
+	rerunPassRate, otherRequirementCatchRate, sameRequirementCatchRate successRate
 }
 
-type tally struct{ successes, attempts int }
+type successRate struct{ successes, attempts int }
 
-func (t *tally) add(good bool) {
+func (t *successRate) add(good bool) {
 	t.attempts++
 	if good {
 		t.successes++
 	}
 }
 
-func (t tally) String() string { return fmt.Sprintf("%d of %d", t.successes, t.attempts) }
+func (t successRate) String() string { return fmt.Sprintf("%d of %d", t.successes, t.attempts) }
 
-func (t tally) reachesPercent(percent int) bool { return 100*t.successes >= percent*t.attempts }
+func (t successRate) reachesPercent(percent int) bool { return 100*t.successes >= percent*t.attempts }
 
 var errNoFailure = errors.New("no fault failed a MUST")
 
@@ -109,7 +109,7 @@ func (t *Trial) Run(ctx context.Context, faults []*fault.Fault, n int) (ok bool,
 		if n > 0 && len(t.baselineSizes) == n || n == 0 && t.sameRequirementCatchRate.attempts >= t.Pairs {
 			break
 		}
-		if err := t.tryFault(ctx, f, n == 0); err != nil {
+		if err := t.evaluateBaselineOfFault(ctx, f, n == 0); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
@@ -174,7 +174,7 @@ func (t *Trial) runUntilFailure(ctx context.Context, s faultyReference, name str
 	return t.run(ctx, s, name, 1, flags...)
 }
 
-func (t *Trial) failsAlone(ctx context.Context, f *fault.Fault) (bool, error) {
+func (t *Trial) faultIsCaughtAlone(ctx context.Context, f *fault.Fault) (bool, error) {
 	code, err := t.runUntilFailure(ctx, referenceWithFault(f), "alone", f, "none")
 	return code == report.ExitNonConformant, err
 }
@@ -215,7 +215,7 @@ func (t *Trial) rerunWithOtherSeeds(ctx context.Context, s faultyReference, seed
 	return nil
 }
 
-func (t *Trial) tryFault(ctx context.Context, f *fault.Fault, onlyPair bool) error {
+func (t *Trial) evaluateBaselineOfFault(ctx context.Context, f *fault.Fault, onlyPair bool) error {
 	if onlyPair && len(t.secondFaultsFor(f, "same")) == 0 {
 		return nil
 	}
@@ -244,7 +244,7 @@ func (t *Trial) secondFaultsFor(f *fault.Fault, kind string) []*fault.Fault {
 }
 
 // trySecondFault injects f and a second fault, and runs with only f's failures listed as expected. It counts a success if the run fails, as it should.
-func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *tally) error {
+func (t *Trial) trySecondFault(ctx context.Context, f *fault.Fault, kind string, caught *successRate) error {
 	s := referenceWithFault(f)
 	for _, g := range t.secondFaultsFor(f, kind) {
 		code, err := t.runUntilFailure(ctx, s.withFault(g), kind, g, t.baselinePath(s))

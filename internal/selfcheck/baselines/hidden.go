@@ -14,9 +14,9 @@ import (
 
 // Hidden prints the faults whose failures the given expectations file hides. It reports whether at least 95% of the faults still fail.
 func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) (ok bool, err error) {
-	var caught tally
-	for _, f := range t.reachableFaults(faults) {
-		if err := t.tryWithExpectations(ctx, file, f, &caught); err != nil {
+	var caught successRate
+	for _, f := range t.faultsThatAffectChecks(faults) {
+		if err := t.recordWhetherFaultIsHidden(ctx, file, f, &caught); err != nil {
 			return false, fmt.Errorf("%s: %w", f.Name, err)
 		}
 	}
@@ -27,7 +27,7 @@ func (t *Trial) Hidden(ctx context.Context, file string, faults []*fault.Fault) 
 	return caught.reachesPercent(95), nil
 }
 
-func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.Fault, caught *tally) error {
+func (t *Trial) recordWhetherFaultIsHidden(ctx context.Context, file string, f *fault.Fault, caught *successRate) error {
 	s := referenceWithFault(f)
 	code, err := t.runUntilFailure(ctx, s, "with", f, file)
 	if err != nil || code == report.ExitNonConformant {
@@ -47,7 +47,7 @@ func (t *Trial) tryWithExpectations(ctx context.Context, file string, f *fault.F
 	if len(entries) == 0 {
 		return nil
 	}
-	if fails, err := t.failsAlone(ctx, f); err != nil || !fails {
+	if fails, err := t.faultIsCaughtAlone(ctx, f); err != nil || !fails {
 		return err
 	}
 	caught.add(false)

@@ -17,7 +17,7 @@ const faultsPerJobSet = 3
 // --quick and a full run. It reports whether all runs passed and reported nothing as fixed, and whether a fourth fault failed the run whenever it
 // changed a result. A non-empty suite limits both the faults and the runs.
 func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err error) {
-	var unfixed, caught tally
+	var unfixed, caught successRate
 	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
 		if int(draw) > 10*(len(t.baselineSizes)+2) {
 			return false, errNoFailure
@@ -49,7 +49,7 @@ func (t *Trial) Jobs(ctx context.Context, n int, suite string) (ok bool, err err
 }
 
 // runJobs does a --smoke, a --quick and a full run with the baseline, as CI would. It passes no seed, so each run uses the seed that the baseline records.
-func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *tally) error {
+func (t *Trial) runJobs(ctx context.Context, s faultyReference, unfixed *successRate) error {
 	first, err := t.openReport(s, "0")
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func requirementsReportedAsFixed(first, job *report.Report) (ids []string) {
 }
 
 // tryFourthFault adds the first of the given faults that can be combined with s. The given tally records whether the run fails despite the baseline.
-func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *tally) error {
+func (t *Trial) tryFourthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *successRate) error {
 	for _, f := range others {
 		code, err := t.runWithFlags(ctx, s.withFault(f), "fourth", []string{"--expectations", t.baselinePath(s), "--fail-fast"})
 		if err != nil {

@@ -26,15 +26,15 @@ func InTraffic(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return suiteOf(f) != "proxy" })
 }
 
-func (t *Trial) reachableFaults(faults []*fault.Fault) []*fault.Fault {
+func (t *Trial) faultsThatAffectChecks(faults []*fault.Fault) []*fault.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(f *fault.Fault) bool { return t.Unreached[f] })
 }
 
 // Sets records a baseline for each of n random sets of five traffic faults, and reports whether they met the quality thresholds.
 func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
-	var caught tally
+	var caught successRate
 	for draw := uint64(0); len(t.baselineSizes) < n; draw++ {
-		faults := t.reachableFaults(InTraffic(Shuffled(t.Seed<<16 + draw)))
+		faults := t.faultsThatAffectChecks(InTraffic(Shuffled(t.Seed<<16 + draw)))
 		var names []string
 		for _, f := range faults[:faultsPerSet] {
 			names = append(names, f.Name)
@@ -43,7 +43,7 @@ func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 		failed, err := t.recordBaseline(ctx, s, 0)
 		if err == nil && failed {
 			if err = t.rerunWithOtherSeeds(ctx, s, 1); err == nil {
-				err = t.trySixthFault(ctx, s, faults[faultsPerSet:][:maxSixthFaults], &caught)
+				err = t.testBaselineWithSixthFault(ctx, s, faults[faultsPerSet:][:maxSixthFaults], &caught)
 			}
 			fmt.Fprintln(t.Out)
 		}
@@ -59,7 +59,7 @@ func (t *Trial) Sets(ctx context.Context, n int) (ok bool, err error) {
 	return t.rerunPassRate.reachesPercent(94) && caught.reachesPercent(96), nil
 }
 
-func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *tally) error {
+func (t *Trial) testBaselineWithSixthFault(ctx context.Context, s faultyReference, others []*fault.Fault, caught *successRate) error {
 	before, err := t.openReport(s, "0")
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (t *Trial) trySixthFault(ctx context.Context, s faultyReference, others []*
 		return err
 	}
 	for _, f := range others {
-		if fails, err := t.failsAlone(ctx, f); err != nil {
+		if fails, err := t.faultIsCaughtAlone(ctx, f); err != nil {
 			return err
 		} else if !fails { // skip a fault that is not even caught alone, because a run with all six faults takes much longer
 			continue

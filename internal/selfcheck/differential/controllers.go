@@ -56,7 +56,7 @@ func (p *Pair) CompareControllers(ctx context.Context, slot int, s Story) ([]Tol
 		if step.want.code >= http.StatusBadRequest {
 			return nil, false, nil
 		}
-		found, err := awaitSameEndpoints(ctx, step.reference, step.other, cmp.Or(p.Following, defaultControllerTimeout))
+		found, err := awaitSameEndpoints(ctx, step.reference, step.realServerRun, cmp.Or(p.Following, defaultControllerTimeout))
 		for i := range found {
 			found[i].Request, found[i].Listed = step.request, true
 		}

@@ -59,7 +59,7 @@ type generator struct{ *rand.Rand }
 func RandomStory(r *rand.Rand) (s Story) {
 	t := generator{r}
 	for range maxStepsPerSequence {
-		r := t.request()
+		r := t.randomRequest()
 		s.Steps = append(s.Steps, r)
 		if strings.Contains(r.Body, "Foreground") || strings.Contains(r.Body, "Orphan") {
 			break // end the sequence: the garbage collector would act next, but only one of the two servers runs it
@@ -75,8 +75,8 @@ func (t generator) oneIn(n int) bool { return t.IntN(n) == 0 }
 
 func pick[T any](t generator, from ...T) T { return from[t.IntN(len(from))] }
 
-// name picks one of only three object names, so that requests often hit the same objects.
-func (t generator) name() string { return pick(t, "a", "a", "b", "b", "c") }
+// randomObjectName picks one of only three object names, so that requests often hit the same objects.
+func (t generator) randomObjectName() string { return pick(t, "a", "a", "b", "b", "c") }
 
 const (
 	jsonType            = "application/json"
@@ -105,11 +105,11 @@ type resourceKind struct {
 const cidrsPath, ipAddressesPath = "/apis/networking.k8s.io/v1/servicecidrs", "/apis/networking.k8s.io/v1/ipaddresses"
 
 var resourceKinds = []resourceKind{
-	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, generator.name, generator.randomService},
-	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, generator.name, generator.randomEndpointSlice},
-	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.name, generator.randomEndpoints},
-	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.name() }, generator.randomServiceCIDR},
-	{2, ipAddressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.address, generator.randomIPAddress},
+	{8, "/api/v1/namespaces/{namespace}/services", "v1", "Service", true, generator.randomObjectName, generator.randomService},
+	{2, "/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices", "discovery.k8s.io/v1", "EndpointSlice", false, generator.randomObjectName, generator.randomEndpointSlice},
+	{2, "/api/v1/namespaces/{namespace}/endpoints", "v1", "Endpoints", false, generator.randomObjectName, generator.randomEndpoints},
+	{1, cidrsPath, "networking.k8s.io/v1", "ServiceCIDR", false, func(t generator) string { return "{namespace}-" + t.randomObjectName() }, generator.randomServiceCIDR},
+	{2, ipAddressesPath, "networking.k8s.io/v1", "IPAddress", false, generator.randomAddressPlaceholder, generator.randomIPAddress},
 	{0, podsPath, "v1", "Pod", true, nil, nil},
 }
 
@@ -131,16 +131,16 @@ func (t generator) randomKind() *resourceKind {
 	panic("unreachable: n is below the sum")
 }
 
-// request generates a random request. A request without an Accept header is sometimes changed to ask for protobuf.
-func (t generator) request() Request {
-	r := t.baseRequest()
+// randomRequest generates a random request. A request without an Accept header is sometimes changed to ask for protobuf.
+func (t generator) randomRequest() Request {
+	r := t.randomBaseRequest()
 	if r.Accept == "" && t.oneIn(12) {
 		r.Accept = protobufType
 	}
 	return r
 }
 
-func (t generator) baseRequest() Request {
+func (t generator) randomBaseRequest() Request {
 	k := t.randomKind()
 	name := k.randomName(t)
 	query := url.Values{}
@@ -365,7 +365,7 @@ func (t generator) deleteRequest(path string) Request {
 	return Request{Request: "DELETE " + path, Type: jsonType, Body: string(data)}
 }
 
-func (t generator) address() string {
+func (t generator) randomAddressPlaceholder() string {
 	return pick(t, "{address 0}", "{address 0}", fmt.Sprintf("{address %d}", t.IntN(addressesPerSlot)), fmt.Sprintf("{address %d}", t.IntN(addressesPerSlot)))
 }
 
@@ -393,10 +393,10 @@ func (t generator) randomService(name string) map[string]any {
 		}
 	}
 	if t.oneIn(4) {
-		a := t.address()
+		a := t.randomAddressPlaceholder()
 		spec["clusterIP"] = a
 		if t.oneIn(3) {
-			spec["clusterIPs"] = []any{pick(t, a, a, t.address())}
+			spec["clusterIPs"] = []any{pick(t, a, a, t.randomAddressPlaceholder())}
 		}
 	}
 	set(30, "clusterIP", "10.97.0.1", "banana", "", "fd00:10:96::5")

@@ -82,9 +82,9 @@ type Pair struct {
 // Concurrent sequences run in different slots, and each slot has its own static addresses and node ports.
 const (
 	// Slots is the maximum number of concurrent sequences.
-	Slots                = 16
-	firstStaticOctet     = 16
-	firstPort, portLimit = 30000, 33000 // wider than the node port range, because a dry run may return numbers beyond it
+	Slots                  = 16
+	firstStaticIPLastOctet = 16
+	firstPort, portLimit   = 30000, 33000 // wider than the node port range, because a dry run may return numbers beyond it
 )
 
 // Ranges returns the Service CIDRs that both servers must have.
@@ -120,10 +120,10 @@ func startSequenceRun(ctx context.Context, server Server, slot int) (*sequenceRu
 	t.initialResourceVersion, _ = valueAt(made.object, "metadata.resourceVersion").(string)
 	texts := []string{"{namespace}", namespace}
 	for i := range addressesPerSlot {
-		texts = append(texts, fmt.Sprintf("{address %d}", i), t.address(i))
+		texts = append(texts, fmt.Sprintf("{address %d}", i), t.reservedAddress(i))
 	}
 	for i := range nodePortsPerSlot {
-		number := strconv.Itoa(t.port(i))
+		number := strconv.Itoa(t.reservedNodePort(i))
 		texts = append(texts, fmt.Sprintf(`"{port %d}"`, i), number, fmt.Sprintf(`{port %d}`, i), number)
 	}
 	for i := range subrangesPerSlot {
@@ -133,8 +133,8 @@ func startSequenceRun(ctx context.Context, server Server, slot int) (*sequenceRu
 	return t, nil
 }
 
-func (t *sequenceRun) address(i int) string {
-	return fmt.Sprintf("10.96.0.%d", firstStaticOctet+t.slot*addressesPerSlot+i)
+func (t *sequenceRun) reservedAddress(i int) string {
+	return fmt.Sprintf("10.96.0.%d", firstStaticIPLastOctet+t.slot*addressesPerSlot+i)
 }
 
 // subrange returns a part of the Service CIDR that no other slot uses.
@@ -142,7 +142,7 @@ func (t *sequenceRun) subrange(i int) string {
 	return []string{fmt.Sprintf("10.96.8.%d/28", t.slot*16), fmt.Sprintf("10.96.9.%d/29", t.slot*16), fmt.Sprintf("fd00:10:96::%x/120", 0x8000+t.slot*0x100)}[i]
 }
 
-func (t *sequenceRun) port(i int) int { return firstPort + t.slot*nodePortsPerSlot + i }
+func (t *sequenceRun) reservedNodePort(i int) int { return firstPort + t.slot*nodePortsPerSlot + i }
 
 // cleanUp deletes the sequence's objects and then its namespace, because not every server empties a deleted namespace.
 func (t *sequenceRun) cleanUp(ctx context.Context) error {
@@ -191,7 +191,7 @@ func (t *sequenceRun) cleanUp(ctx context.Context) error {
 func (t *sequenceRun) ownsObject(object any) bool {
 	name, _ := valueAt(object, "metadata.name").(string)
 	for i := range addressesPerSlot {
-		if name == t.address(i) {
+		if name == t.reservedAddress(i) {
 			return true
 		}
 	}
@@ -373,7 +373,7 @@ func (t *sequenceRun) normalizeText(text string) string {
 	}
 	return addressOrPortPattern.ReplaceAllStringFunc(text, func(found string) string {
 		for i := range addressesPerSlot {
-			if found == t.address(i) {
+			if found == t.reservedAddress(i) {
 				return fmt.Sprintf("{address %d}", i)
 			}
 		}
@@ -382,7 +382,7 @@ func (t *sequenceRun) normalizeText(text string) string {
 				return found
 			}
 			for i := range nodePortsPerSlot {
-				if number == t.port(i) {
+				if number == t.reservedNodePort(i) {
 					return fmt.Sprintf("{port %d}", i)
 				}
 			}
@@ -421,9 +421,9 @@ func (p *Pair) Compare(ctx context.Context, slot int, s Story) ([]Told, error) {
 
 // exchange is a request with the responses of both servers.
 type exchange struct {
-	reference, other *sequenceRun
-	request          Request
-	want, got        apiResponse
+	reference, realServerRun *sequenceRun
+	request                  Request
+	want, got                apiResponse
 }
 
 // runSequence sends each request to both servers and passes the responses to the callback after, which can end the sequence.

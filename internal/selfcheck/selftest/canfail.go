@@ -30,9 +30,9 @@ func (s *session) verifyChecksCanFail(ctx context.Context) {
 	}
 	items := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.CanFail, i.Name) })
 	slow := s.runInParallel(job{Lacks: s.Lacks, Record: true, Slow: true}, filter(items, func(i durations.Item) bool { return i.Slow }))
-	reach := map[*fault.Fault]reachedChecks{}
+	reach := map[*fault.Fault]affectedCheckSet{}
 	for _, f := range fault.All() {
-		reach[f] = reachedChecksOf(f, s.coverageRun(), slow)
+		reach[f] = affectedCheckSetOf(f, s.coverageRun(), slow)
 	}
 	var open []candidateFaults
 	for _, d := range check.All() {

@@ -27,7 +27,7 @@ type Card struct {
 	Table       catches.Table     `json:"-"`
 }
 
-func (c *Card) finish(o *Options) {
+func (c *Card) sortAndCountResults(o *Options) {
 	slices.SortFunc(c.Faults, func(a, b Score) int { return strings.Compare(a.Name, b.Name) })
 	c.Total, c.Caught = len(o.Faults), len(filter(c.Faults, func(s Score) bool { return s.Problem == "" }))
 	slices.Sort(c.NeverFailed)

@@ -38,8 +38,8 @@ func (c overriddenDeclarations) Describe() candidate.Description {
 	return what
 }
 
-// tryDeclaration sets the declaration d to each non-default value, and records which faults the checks then no longer catch.
-func (s *session) tryDeclaration(ctx context.Context, d spec.Declarable) {
+// testDeclaredValues sets the declaration d to each non-default value, and records which faults the checks then no longer catch.
+func (s *session) testDeclaredValues(ctx context.Context, d spec.Declarable) {
 	readers := filter(s.checks, func(i durations.Item) bool { return slices.Contains(s.faultlessRun().Readers[d], i.Key()) })
 	all := filter(fault.All(), func(f *fault.Fault) bool {
 		return slices.ContainsFunc(readers, func(i durations.Item) bool { return breaksAny(f, i.Requirements[:1]) })

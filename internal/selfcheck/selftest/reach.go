@@ -11,11 +11,11 @@ import (
 	"github.com/service-conformance/conformance/internal/run/durations"
 )
 
-// reachedChecks are the checks that a fault can affect, as recorded in runs without the fault.
-type reachedChecks map[string]bool
+// affectedCheckSet are the checks that a fault can affect, as recorded in runs without the fault.
+type affectedCheckSet map[string]bool
 
-func reachedChecksOf(f *fault.Fault, recorded ...*jobOutcome) reachedChecks {
-	names := reachedChecks{}
+func affectedCheckSetOf(f *fault.Fault, recorded ...*jobOutcome) affectedCheckSet {
+	names := affectedCheckSet{}
 	for _, o := range recorded {
 		for _, key := range o.Reach[f.Name] {
 			names[key] = true
@@ -24,13 +24,13 @@ func reachedChecksOf(f *fault.Fault, recorded ...*jobOutcome) reachedChecks {
 	return names
 }
 
-func (r reachedChecks) has(i durations.Item) bool {
+func (r affectedCheckSet) has(i durations.Item) bool {
 	return r[fault.Outside] || r[i.Name] || r[i.Key()] ||
 		slices.ContainsFunc(i.ServiceCIDRs, func(cidr string) bool { return r[check.DisplayName(i.Name, cidr)] })
 }
 
 // count returns the number of checks in the set, or MaxInt if the fault can affect every check.
-func (r reachedChecks) count() int {
+func (r affectedCheckSet) count() int {
 	if r[fault.Outside] {
 		return math.MaxInt
 	}
@@ -40,7 +40,7 @@ func (r reachedChecks) count() int {
 // affectedChecks filters the given checks to those that f can affect. The others give the same result with and without f. Nothing is recorded for slow
 // checks, so a slow fault is assumed to affect them all.
 func (s *session) affectedChecks(f *fault.Fault, checks []durations.Item) []durations.Item {
-	reach := reachedChecksOf(f, s.coverageRun())
+	reach := affectedCheckSetOf(f, s.coverageRun())
 	return filter(checks, func(i durations.Item) bool { return f.Slow && i.Slow || reach.has(i) })
 }
 
@@ -55,8 +55,8 @@ func Unreached(ctx context.Context, worker, checks []string) (map[*fault.Fault]b
 	return unreached, stop()
 }
 
-// auditReach verifies the record of which checks f can affect. It runs all other checks with f, and records any failure.
-func (s *session) auditReach(ctx context.Context, f *fault.Fault) {
+// verifyUnaffectedChecksPass verifies the record of which checks f can affect. It runs all other checks with f, and records any failure.
+func (s *session) verifyUnaffectedChecksPass(ctx context.Context, f *fault.Fault) {
 	j, reached := s.jobForFault(f), itemKeys(s.affectedChecks(f, s.checks))
 	j.Only = filter(itemKeys(s.checks), func(key string) bool { return !slices.Contains(reached, key) })
 	if j.Only == nil {

@@ -23,7 +23,7 @@ type Score struct {
 
 func breaksMust(f *fault.Fault) bool { return slices.ContainsFunc(f.Breaks, isMust) }
 
-func (s *session) scoreFault(ctx context.Context, f *fault.Fault) {
+func (s *session) testFaultIsCaught(ctx context.Context, f *fault.Fault) {
 	if i := slices.IndexFunc(s.Earlier.Faults, func(e Score) bool { return e.Fault != nil && e.Name == f.Name && e.Problem == "" }); i >= 0 {
 		s.recordResult(ctx, "", func(c *Card) { c.Faults = append(c.Faults, s.Earlier.Faults[i]) })
 		return

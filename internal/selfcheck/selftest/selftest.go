@@ -97,17 +97,17 @@ func Run(ctx context.Context, o Options) (*Card, error) {
 	if bad := describeNotPassed(s.faultlessRun().report(), false); len(bad) > 0 {
 		s.fail(fmt.Errorf("%w: %s", ErrUnsound, joinFirstFew(bad)))
 	}
-	forEachConcurrently(o.Faults, func(f *fault.Fault) { s.scoreFault(ctx, f) })
+	forEachConcurrently(o.Faults, func(f *fault.Fault) { s.testFaultIsCaught(ctx, f) })
 	forEachConcurrently(o.Setups, func(setup Setup) { s.testSetup(ctx, &setup) })
 	forEachConcurrently([]func(){
 		func() { forEachConcurrently(o.Lenient, func(f *fault.Fault) { s.testNonMustFault(ctx, f) }) },
 		func() { forEachConcurrently(o.Strict, func(f *fault.Fault) { s.testMustFault(ctx, f) }) },
 		func() { forEachConcurrently(o.Without, func(feature string) { s.testWithoutFeature(ctx, feature) }) },
-		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.tryDeclaration(ctx, d) }) },
-		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.auditReach(ctx, f) }) },
+		func() { forEachConcurrently(o.Declarations, func(d spec.Declarable) { s.testDeclaredValues(ctx, d) }) },
+		func() { forEachConcurrently(o.Audited, func(f *fault.Fault) { s.verifyUnaffectedChecksPass(ctx, f) }) },
 		func() { s.verifyChecksCanFail(ctx) },
 	}, func(part func()) { part() })
-	s.card.finish(&o)
+	s.card.sortAndCountResults(&o)
 	return &s.card, stop()
 }
 

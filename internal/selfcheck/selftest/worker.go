@@ -41,7 +41,7 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 		if running[i], err = prepareJob(&jobs[i]); err != nil {
 			return err
 		}
-		turns[i] = running[i].turn
+		turns[i] = running[i].runnerTurn
 		turns[i].Sink = func(e check.Event) {
 			finishBefore(i)
 			running[i].recordEvent(e)
@@ -57,9 +57,9 @@ func Work(ctx context.Context, in io.Reader, out io.Writer) (err error) {
 // runningJob is the state of a job in a worker.
 type runningJob struct {
 	jobOutcome
-	stopWhen *stopCondition
-	turn     runner.Turn
-	reach    *fault.Reach
+	stopWhen      *stopCondition
+	runnerTurn    runner.Turn
+	faultCoverage *fault.Reach
 }
 
 // prepareJob builds the reference for a job. The reference starts lazily, when the first check uses it.
@@ -71,8 +71,8 @@ func prepareJob(j *job) (*runningJob, error) {
 	}
 	w := &runningJob{stopWhen: j.Until, jobOutcome: jobOutcome{Readers: map[spec.Declarable][]string{}, Reach: map[string][]string{}}}
 	if j.Record {
-		w.reach = fault.NewReach()
-		faults = faults.RecordedBy(w.reach)
+		w.faultCoverage = fault.NewReach()
+		faults = faults.RecordedBy(w.faultCoverage)
 	}
 	var c candidate.Candidate
 	o := reference.Options{Faults: faults, Absent: without, Lacks: j.Lacks, Behaviors: j.Behaviors, Apart: true, Seed: seed}
@@ -94,14 +94,14 @@ func prepareJob(j *job) (*runningJob, error) {
 	}
 	known, what := &w.Run.Expectations, &w.Run.Candidate
 	selection.KnownBugs, selection.KnownDeviations = known.KnownBugs(what, time.Now()), known.Known(what, time.Now())
-	w.turn = runner.Turn{
+	w.runnerTurn = runner.Turn{
 		Options: runner.Options{Selection: selection, Candidate: overriddenDeclarations{c, j.Declared}, RunID: RunID, Seed: seed, Version: check.BuildVersion()},
 		Take:    func() bool { return !w.Caught },
 	}
 	if j.Only != nil {
-		w.turn.Only, w.turn.Priorities = map[string]bool{}, map[string]int{}
+		w.runnerTurn.Only, w.runnerTurn.Priorities = map[string]bool{}, map[string]int{}
 		for i, name := range j.Only {
-			w.turn.Only[name], w.turn.Priorities[name] = true, -i
+			w.runnerTurn.Only[name], w.runnerTurn.Priorities[name] = true, -i
 		}
 	}
 	return w, err
@@ -115,18 +115,18 @@ func (w *runningJob) recordEvent(e check.Event) {
 		}
 		running, w.Results, w.Caught = fault.Outside, append(w.Results, *e.Result), w.stopWhen != nil && w.stopWhen.isMetBy(e.Result, &w.Run)
 	}
-	if w.reach != nil {
-		w.reach.Begin(running)
+	if w.faultCoverage != nil {
+		w.faultCoverage.Begin(running)
 	}
 }
 
 func (w *runningJob) finish(ctx context.Context, out io.Writer) error {
-	if w.reach != nil {
+	if w.faultCoverage != nil {
 		for _, f := range fault.All() {
-			w.Reach[f.Name] = w.reach.Checks(f)
+			w.Reach[f.Name] = w.faultCoverage.Checks(f)
 		}
 	}
 	err := json.NewEncoder(out).Encode(&w.jobOutcome)
 	w.Results = nil
-	return errors.Join(err, w.turn.Candidate.Close(ctx))
+	return errors.Join(err, w.runnerTurn.Candidate.Close(ctx))
 }

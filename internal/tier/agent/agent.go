@@ -107,14 +107,14 @@ func startAgent(config Config) (*agent, error) {
 	if len(config.Ports) == 0 {
 		return a, nil
 	}
-	if err := a.listen(config.Ports); err != nil {
+	if err := a.restartBackends(config.Ports); err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
-// listen replaces the backends, and so resets their connections.
-func (a *agent) listen(ports []candidate.PodPort) (err error) {
+// restartBackends replaces the backends, and so resets their connections.
+func (a *agent) restartBackends(ports []candidate.PodPort) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.backend != nil {

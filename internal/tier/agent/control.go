@@ -84,7 +84,7 @@ var commandHandlers = map[string]func(ctx context.Context, a *agent, query url.V
 		if err := decodeStrict(body, &ports); err != nil {
 			return nil, statusErrorf(http.StatusBadRequest, "%w", err)
 		}
-		return struct{}{}, a.listen(ports)
+		return struct{}{}, a.restartBackends(ports)
 	},
 	PathServe: func(_ context.Context, a *agent, query url.Values, body []byte) (any, error) {
 		var in startBackendRequest

@@ -96,7 +96,7 @@ func (r *replyCache) runOnce(ctx context.Context, idText string, again bool, run
 		return nil, statusErrorf(http.StatusBadRequest, "identify the request in the query: ?%s=SENDER.NUMBER", requestIDParameter)
 	}
 	id := requestID{sender, serial}
-	e, isNew := r.find(id, again)
+	e, isNew := r.findOrReserve(id, again)
 	switch {
 	case e == nil:
 		return nil, statusErrorf(http.StatusGone, "the command may already have run, and its result is no longer known")
@@ -120,8 +120,8 @@ func (r *replyCache) runOnce(ctx context.Context, idText string, again bool, run
 	}
 }
 
-// find returns the reply for an ID. For a new ID, the caller must run the command and call finish. It returns nil if the reply may have been evicted.
-func (r *replyCache) find(id requestID, again bool) (_ *cachedReply, isNew bool) {
+// findOrReserve returns the reply for an ID. For a new ID, the caller must run the command and call finish. It returns nil if the reply may have been evicted.
+func (r *replyCache) findOrReserve(id requestID, again bool) (_ *cachedReply, isNew bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if e := r.byID[id]; e != nil || again && id.serial <= r.highestEvictedSerials[id.sender] {

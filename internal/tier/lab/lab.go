@@ -134,7 +134,7 @@ func New(ctx context.Context, o Options) (*Lab, error) {
 	if servers <= 0 {
 		servers = controlplane.ServersThatFit()
 	}
-	l.serverPool = apiservers.NewPool(servers, l.start)
+	l.serverPool = apiservers.NewPool(servers, l.startAPIServer)
 	return l, nil
 }
 
@@ -240,7 +240,7 @@ func (l *Lab) ControlPlane(ctx context.Context, q candidate.Request) (candidate.
 	return c, nil
 }
 
-func (l *Lab) start(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
+func (l *Lab) startAPIServer(ctx context.Context, r apiservers.Ranges) (apiservers.Server, error) {
 	e, err := l.ensureEtcd(ctx)
 	if err != nil {
 		return nil, err

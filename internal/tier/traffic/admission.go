@@ -39,7 +39,7 @@ func (a *probeSlot) renew() {
 	}
 }
 
-func (a *probeSlot) end() {
+func (a *probeSlot) releaseUnlessExpired() {
 	if a.expiryTimer.Stop() {
 		a.release()
 	}

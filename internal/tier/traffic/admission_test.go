@@ -12,7 +12,7 @@ func TestAProbeKeepsItsPlaceUntilARequestWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p Prober
 		a := p.acquireSlot(time.Second)
-		defer a.end()
+		defer a.releaseUnlessExpired()
 		for i, request := range []struct {
 			takes  time.Duration
 			active int

@@ -90,7 +90,7 @@ func (p *Prober) Send(ctx context.Context, in Namespace, probe candidate.Probe, 
 	probe.To = netip.AddrPortFrom(probe.To.Addr().Unmap(), probe.To.Port())
 	source := netip.AddrPortFrom(local.Unmap(), uint16(probe.SourcePort))
 	admitted := p.acquireSlot(probe.Timeout)
-	defer admitted.end()
+	defer admitted.releaseUnlessExpired()
 	outcomes := make([]candidate.Outcome, max(1, probe.Count))
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -334,8 +334,8 @@ func (c *connection) exchangeRequest(probe *candidate.Probe, o *candidate.Outcom
 	return c.exchangeLine(probe, o)
 }
 
-// markBroken marks the connection as unusable, because a response stopped partway. It does nothing after a reset, as later attempts then fail anyway.
-func (c *connection) markBroken(err error) {
+// markUnusable marks the connection as unusable, because a response stopped partway. It does nothing after a reset, as later attempts then fail anyway.
+func (c *connection) markUnusable(err error) {
 	if classifyError(err) != candidate.Reset {
 		c.unusableErr = fmt.Errorf("the connection is unusable after an incomplete response: %s", err.Error()) // not wrapped, so that later attempts are classified as Broken
 	}
@@ -370,7 +370,7 @@ func (c *connection) awaitLine(request string) (backendResponse, error) {
 		c.remainingResponseBytes = maxResponseBytes
 		line, err := c.reader.ReadSlice('\n')
 		if err != nil && len(line) > 0 {
-			c.markBroken(err)
+			c.markUnusable(err)
 		}
 		if err != nil {
 			return backendResponse{}, err
@@ -388,7 +388,7 @@ func (c *connection) readAndVerifyPayload(probe *candidate.Probe, a *backendResp
 	got := make([]byte, probe.Payload)
 	c.remainingResponseBytes = maxResponseBytes + len(got)
 	if _, err := io.ReadFull(c.reader, got); err != nil {
-		c.markBroken(err)
+		c.markUnusable(err)
 		return err
 	}
 	if a.Payload != probe.Payload || !bytes.Equal(got, pseudoRandomBytes(responsePayloadSeed(a.Request), len(got))) {
@@ -489,7 +489,7 @@ func (c *connection) exchangeHTTP(probe *candidate.Probe, o *candidate.Outcome) 
 			if c.lastReadErr != nil {
 				err = c.lastReadErr // the socket's error is the cause; the parser only reports an incomplete response
 			}
-			c.markBroken(err)
+			c.markUnusable(err)
 			return err
 		}
 		c.pendingResponseCount--

@@ -67,7 +67,7 @@ func (k *Kind) matches(path string) bool {
 		return k.pattern.Match(archiveListing(file))
 	}
 	head, err := io.ReadAll(io.LimitReader(file, maxTextBytes))
-	return err == nil && k.pattern.Match(head) && !editedSinceStamp(head)
+	return err == nil && k.pattern.Match(head) && !failsEmbeddedChecksum(head)
 }
 
 // archiveListing returns the name and the first bytes of each entry of a tar archive, which may be compressed.

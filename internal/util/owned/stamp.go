@@ -15,7 +15,7 @@ func Stamp(markdown []byte) []byte {
 	return fmt.Appendf(nil, "%s\n<!-- conformance sha256:%x -->\n", markdown, sha256.Sum256(markdown))
 }
 
-func editedSinceStamp(content []byte) bool {
+func failsEmbeddedChecksum(content []byte) bool {
 	at := stampRegexp.FindIndex(content)
 	return at != nil && string(Stamp(content[:at[0]])) != string(content)
 }

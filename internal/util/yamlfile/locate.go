@@ -56,14 +56,14 @@ func (l *errorLocator) visit(n *yaml.Node, t reflect.Type, field string) error {
 		if n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {
 			found = "the quoted text " + found
 		}
-		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.fileName, n.Line, collapseWhitespace(field), cmp.Or(typeNames[t.Kind()], "a whole number"), found)
+		return fmt.Errorf("%s:%d: %s must be %s, not %s", l.fileName, n.Line, collapseWhitespace(field), cmp.Or(typeDescriptionsForErrors[t.Kind()], "a whole number"), found)
 	case err != nil && yaml.Unmarshal(data, new(any)) == nil: // ignore errors caused by an alias to an anchor outside this node
 		return fmt.Errorf("%s:%d: %s", l.fileName, n.Line, trimLibraryPrefix(err))
 	}
 	return nil
 }
 
-var typeNames = map[reflect.Kind]string{
+var typeDescriptionsForErrors = map[reflect.Kind]string{
 	reflect.Bool: "true or false", reflect.String: "text", reflect.Slice: "a list", reflect.Struct: "a mapping", reflect.Map: "a mapping", reflect.Float64: "a number",
 }
 

@@ -31,7 +31,7 @@ func clientsWithDistinctIPs(ctx context.Context, net *check.Network) []candidate
 	return kit.ClientPods(ctx, net)
 }
 
-func countDifferences(a, b []candidate.PodName) int {
+func countDifferentPods(a, b []candidate.PodName) int {
 	n := 0
 	for i := range a {
 		if a[i] != b[i] {
@@ -115,7 +115,7 @@ var _ = ginkgo.Describe("session affinity", func() {
 				atB := kit.Settle(ctx, net, "every client has used the first port", b, pods...)
 				slices.Reverse(atB)
 				kit.Stay(ctx, net, "every client has used the second port too", a, atA)
-				return countDifferences(atA, atB)
+				return countDifferentPods(atA, atB)
 			}
 			differ := differOn("app")
 			check.Record("clients with different pods on the two ports", "%d of %d", differ, len(clients))

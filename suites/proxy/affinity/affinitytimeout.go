@@ -32,10 +32,10 @@ const (
 // affinityClients are the clients of a timeout test, with the outcome of each client's last connection.
 type affinityClients struct {
 	net *check.Network
-	// paths are pairs of a client and a destination. Each pair has its own affinity session.
-	paths        []check.Case
-	serviceNames []string
-	lastOutcomes []candidate.Outcome // the outcome of the last connection of each pair
+	// clientTargets are pairs of a client and a destination. Each pair has its own affinity session.
+	clientTargets []check.Case
+	serviceNames  []string
+	lastOutcomes  []candidate.Outcome // the outcome of the last connection of each pair
 }
 
 // servicesPerClientPod is how many Services each of three client pods connects to. Each pair of a pod and a Service has its own affinity
@@ -63,9 +63,9 @@ func newAffinityTimeoutFixture(ctx context.Context, net *check.Network) *affinit
 	return fixture
 }
 
-// newClients creates a Service with session affinity, and returns external clients with many source IPs for its node port. If the
-// environment has no such clients, newClients gets the same number of sessions from three client pods and several Services.
-func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name string, options ...check.ServiceOption) *affinityClients {
+// createServicesAndClients creates a Service with session affinity, and returns external clients with many source IPs for its node port. If the
+// environment has no such clients, createServicesAndClients gets the same number of sessions from three client pods and several Services.
+func (fixture *affinityTimeoutFixture) createServicesAndClients(ctx context.Context, name string, options ...check.ServiceOption) *affinityClients {
 	ginkgo.GinkgoHelper()
 	net, pods := fixture.net, fixture.pods
 	clients := &affinityClients{net: net}
@@ -78,11 +78,11 @@ func (fixture *affinityTimeoutFixture) newClients(ctx context.Context, name stri
 	var first []check.Case
 	if net.Has(spec.RoutedClient) {
 		all := kit.FromEach(kit.ManyClients(net.Node(0)), kit.OnNode(net, 0, expose(name, kit.OnNodePorts())), corev1.ProtocolTCP)
-		first, clients.paths = all[:warmUpClientCount], all[warmUpClientCount:]
+		first, clients.clientTargets = all[:warmUpClientCount], all[warmUpClientCount:]
 	} else {
 		for range servicesPerClientPod {
 			to := check.ServiceAddress(expose(net.Name(name)), kit.ExposedPort)
-			first, clients.paths = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.paths, kit.FromEach(fixture.measuredClients, to, corev1.ProtocolTCP)...)
+			first, clients.clientTargets = append(first, kit.FromEach(fixture.warmUpClients, to, corev1.ProtocolTCP)...), append(clients.clientTargets, kit.FromEach(fixture.measuredClients, to, corev1.ProtocolTCP)...)
 		}
 	}
 	// With a timeout of 1s, a session may expire between two requests. So accept a response from any pod; kit.Settle would require the same pod.
@@ -109,16 +109,16 @@ func (clients *affinityClients) setAffinityTimeout(ctx context.Context, timeout 
 // order, because round robin would otherwise give each client the same pod again.
 func (clients *affinityClients) connectAll(ctx context.Context) (before, now []candidate.Outcome) {
 	ginkgo.GinkgoHelper()
-	order := clients.net.Rand().Perm(len(clients.paths))
-	probes := make([]candidate.Probe, len(clients.paths))
+	order := clients.net.Rand().Perm(len(clients.clientTargets))
+	probes := make([]candidate.Probe, len(clients.clientTargets))
 	for k, i := range order {
-		probes[k] = candidate.Probe{From: clients.paths[i].From, To: clients.paths[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
+		probes[k] = candidate.Probe{From: clients.clientTargets[i].From, To: clients.clientTargets[i].To, Protocol: corev1.ProtocolTCP, Timeout: check.LossTimeout}
 	}
-	before, clients.lastOutcomes = clients.lastOutcomes, make([]candidate.Outcome, len(clients.paths))
+	before, clients.lastOutcomes = clients.lastOutcomes, make([]candidate.Outcome, len(clients.clientTargets))
 	for k, os := range clients.net.Send(ctx, probes...) {
 		clients.lastOutcomes[order[k]] = os[0]
 	}
-	for i, c := range clients.paths {
+	for i, c := range clients.clientTargets {
 		Expect(clients.lastOutcomes[i].Result).To(Equal(candidate.Answered), "connection from the client (%s, address %d) to %s", c.From, c.From.Address, c.To)
 	}
 	return before, clients.lastOutcomes
@@ -222,7 +222,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			expiryTested := false
 			fixture := newAffinityTimeoutFixture(ctx, net)
 			tryShortThenLongTimeout(func(timeout time.Duration) bool {
-				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
+				clients := fixture.createServicesAndClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
 				inTime := clients.expectAffinityKeptIfInTime(ctx, timeout*3/4-sessions.Tolerance, timeout)
 				if !expiryTested {
 					clients.expectAffinityExpired(ctx, timeout+time.Second, timeout)
@@ -239,7 +239,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			tryShortThenLongTimeout(func(timeout time.Duration) bool {
 				const steps = 4
 				step := timeout * 3 / 8
-				clients := fixture.newClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
+				clients := fixture.createServicesAndClients(ctx, serviceNameForTimeout(timeout), kit.StickyTime(int32(timeout/time.Second)))
 				_, first := clients.connectAll(ctx)
 				unbroken := make([]bool, len(first)) // whether the client has always reconnected within the timeout
 				for i := range unbroken {
@@ -286,11 +286,11 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			const day = 24 * time.Hour
 			fixed := net.Declared(spec.AffinityTimeout) == "fixed" // such a proxy ignores timeoutSeconds, but must still keep affinity for 1s
 			fixture := newAffinityTimeoutFixture(ctx, net)
-			long := fixture.newClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
+			long := fixture.createServicesAndClients(ctx, "long", kit.StickyTime(int32(day/time.Second)))
 			if fixed {
 				check.InPart("declared away: the implementation ignores timeoutSeconds", spec.ProxyAffinityTimeout)
 			} else {
-				fixture.newClients(ctx, "short", kit.StickyTime(1)).expectAffinityExpired(ctx, 2*time.Second, time.Second)
+				fixture.createServicesAndClients(ctx, "short", kit.StickyTime(1)).expectAffinityExpired(ctx, 2*time.Second, time.Second)
 			}
 			if fixed || !net.Has(spec.VirtualClock) {
 				long.expectAffinityKept(ctx, time.Second, day)
@@ -305,7 +305,7 @@ var _ = ginkgo.Describe("the sticky time", func() {
 			kit.SettableTimeout(net)
 			const short, long, between = time.Second, time.Hour, 2 * time.Second
 			fixture := newAffinityTimeoutFixture(ctx, net)
-			shortened, lengthened := fixture.newClients(ctx, "shortened", kit.StickyTime(3600)), fixture.newClients(ctx, "lengthened", kit.StickyTime(1))
+			shortened, lengthened := fixture.createServicesAndClients(ctx, "shortened", kit.StickyTime(3600)), fixture.createServicesAndClients(ctx, "lengthened", kit.StickyTime(1))
 			shortened.setAffinityTimeout(ctx, short)
 			lengthened.setAffinityTimeout(ctx, long)
 			kit.Settled(ctx, net, fixture.pods[1], kit.Hosts(net)...)
@@ -316,13 +316,13 @@ var _ = ginkgo.Describe("the sticky time", func() {
 	check.It(spec.ProxyAffinityTimeoutDefault, "keeps session affinity through 200 idle seconds with the default timeout", check.Long(), check.Timeout(6*time.Minute),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			newAffinityTimeoutFixture(ctx, net).newClients(ctx, "app").expectAffinityKept(ctx, 200*time.Second, 3*time.Hour)
+			newAffinityTimeoutFixture(ctx, net).createServicesAndClients(ctx, "app").expectAffinityKept(ctx, 200*time.Second, 3*time.Hour)
 		})
 
 	check.It(spec.ProxyAffinityTimeoutDefault, "expires session affinity after three idle hours by default", check.KeepsTimeline(), check.Needs(spec.VirtualClock),
 		func(ctx context.Context, net *check.Network) {
 			kit.SettableTimeout(net)
-			clients := newAffinityTimeoutFixture(ctx, net).newClients(ctx, "app")
+			clients := newAffinityTimeoutFixture(ctx, net).createServicesAndClients(ctx, "app")
 			clients.expectAffinityKept(ctx, 3*time.Hour-time.Minute, 3*time.Hour)
 			clients.expectAffinityExpired(ctx, 3*time.Hour+time.Minute, 3*time.Hour)
 		})

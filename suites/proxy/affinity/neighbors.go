@@ -51,10 +51,10 @@ func expectIdleSessionsExpire(ctx context.Context, net *check.Network, family co
 	for range servicesPerClientPod {
 		svc := net.Expose(ctx, kit.Exposed(net.Name("app"), kit.Selecting("app"), kit.Sticky(), kit.StickyTime(int32(neighborAffinityTimeout/time.Second)), check.WithFamilies(family)))
 		to := check.ServiceAddress(svc, kit.ExposedPort)
-		idle.paths = append(idle.paths, kit.FromEach(idlePods, to, corev1.ProtocolTCP)...)
-		busy.paths = append(busy.paths, kit.FromEach(busyPods, to, corev1.ProtocolTCP)...)
+		idle.clientTargets = append(idle.clientTargets, kit.FromEach(idlePods, to, corev1.ProtocolTCP)...)
+		busy.clientTargets = append(busy.clientTargets, kit.FromEach(busyPods, to, corev1.ProtocolTCP)...)
 	}
-	served := slices.Clone(busy.paths)
+	served := slices.Clone(busy.clientTargets)
 	for i := range served {
 		served[i].Want = check.AnsweredBy(pods...)
 	}
@@ -75,8 +75,8 @@ func expectIdleSessionsExpire(ctx context.Context, net *check.Network, family co
 			}
 		}
 	}
-	check.Record("beside a busy client", "%d of %d idle clients moved to another pod after %s (timeout %s)", moved, len(idle.paths), pause, neighborAffinityTimeout)
-	subject := check.As("idle clients that moved to another backend").Observed("none of %d", len(idle.paths)).Kind(bug.AffinityKept).
+	check.Record("beside a busy client", "%d of %d idle clients moved to another pod after %s (timeout %s)", moved, len(idle.clientTargets), pause, neighborAffinityTimeout)
+	subject := check.As("idle clients that moved to another backend").Observed("none of %d", len(idle.clientTargets)).Kind(bug.AffinityKept).
 		After("%s clients were idle for up to %s, while another pod on the node of each kept connecting; the session affinity timeout is %s", family, pause, neighborAffinityTimeout)
 	Expect(moved, subject).NotTo(BeZero(), "idle clients that moved to another pod, with an affinity timeout of %s", neighborAffinityTimeout)
 }

@@ -18,9 +18,9 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// createManualEndpoints creates a Service without a selector, and an Endpoints object for it with n unused addresses. The Service is
+// createServiceAndEndpoints creates a Service without a selector, and an Endpoints object for it with n unused addresses. The Service is
 // headless, so that proxies ignore it.
-func createManualEndpoints(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
+func createServiceAndEndpoints(ctx context.Context, net *check.Network, name string, n int, labels map[string]string) (*corev1.Service, *corev1.Endpoints) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.Exposed(name, kit.WithoutSelector(), check.Headless()))
 	subset := corev1.EndpointSubset{Ports: []corev1.EndpointPort{{Name: "tcp", Port: check.BackendPort, Protocol: corev1.ProtocolTCP}}}
@@ -68,7 +68,7 @@ func expectMirroredAddressCount(ctx context.Context, net *check.Network, svc *co
 
 var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors a manually created Endpoints object to EndpointSlices as it is updated and deleted", func(ctx context.Context, net *check.Network) {
-		svc, object := createManualEndpoints(ctx, net, "byhand", 3, nil)
+		svc, object := createServiceAndEndpoints(ctx, net, "byhand", 3, nil)
 		expectMirrored(ctx, net, svc, "the Endpoints object is created", object)
 		subset := &object.Subsets[0]
 		subset.Addresses, subset.NotReadyAddresses = subset.Addresses[:1], subset.Addresses[1:]
@@ -109,16 +109,16 @@ var _ = ginkgo.Describe("a hand-made Endpoints object", func() {
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "mirrors at most 1,000 addresses of an Endpoints object to EndpointSlices", func(ctx context.Context, net *check.Network) {
-		all, object := createManualEndpoints(ctx, net, "all", 1000, nil)
+		all, object := createServiceAndEndpoints(ctx, net, "all", 1000, nil)
 		expectMirrored(ctx, net, all, "an Endpoints object with 1000 addresses is created", object)
-		more, _ := createManualEndpoints(ctx, net, "more", 1001, nil)
+		more, _ := createServiceAndEndpoints(ctx, net, "more", 1001, nil)
 		expectMirroredAddressCount(ctx, net, more, "an Endpoints object with 1001 addresses is created", 1000)
 	})
 
 	check.It(spec.ProxySelectorlessEndpointsMirrored, "does not mirror an Endpoints object that has the skip-mirror label", func(ctx context.Context, net *check.Network) {
 		skip := map[string]string{discoveryv1.LabelSkipMirror: "true"}
-		skipped, _ := createManualEndpoints(ctx, net, "skipped", 2, skip)
-		svc, object := createManualEndpoints(ctx, net, "later", 2, nil)
+		skipped, _ := createServiceAndEndpoints(ctx, net, "skipped", 2, skip)
+		svc, object := createServiceAndEndpoints(ctx, net, "later", 2, nil)
 		expectMirrored(ctx, net, svc, "another Endpoints object is created", object)
 		Expect(kit.AddressesIn(kit.SlicesNaming(ctx, net, skipped))).To(BeEmpty(), "endpoints mirrored despite the skip-mirror label")
 		object.Labels = skip

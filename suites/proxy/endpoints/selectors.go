@@ -36,7 +36,7 @@ func awaitEndpointControllers(ctx context.Context, net *check.Network, app strin
 	kit.ExpectListed(ctx, net, later, "another Service is created", pods...)
 }
 
-func unmirroredSlices(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
+func listNonMirroredSlices(ctx context.Context, net *check.Network, svc *corev1.Service) []discoveryv1.EndpointSlice {
 	ginkgo.GinkgoHelper()
 	return slices.DeleteFunc(kit.SlicesNaming(ctx, net, svc), func(s discoveryv1.EndpointSlice) bool {
 		return s.Labels[discoveryv1.LabelManagedBy] == "endpointslicemirroring-controller.k8s.io"
@@ -189,6 +189,6 @@ var _ = ginkgo.Describe("the endpoints of a Service without a selector", func() 
 		slice := net.CreateSlice(ctx, net.Slice(svc, later))
 		net.SetReady(ctx, pods[0], false)
 		awaitEndpointControllers(ctx, net, "app", pods[0], later)
-		Expect(kit.AddressesIn(unmirroredSlices(ctx, net, svc))).To(ConsistOf(kit.AddressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
+		Expect(kit.AddressesIn(listNonMirroredSlices(ctx, net, svc))).To(ConsistOf(kit.AddressesOf(net.PrimaryFamily(), later)), "endpoints in non-mirrored EndpointSlices, of which %s is manually managed", slice.Name)
 	})
 })

@@ -48,9 +48,9 @@ func withContinuousTraffic(flows []check.Case) []check.Case {
 	return busy
 }
 
-// startFlowsOnceServed waits until new sockets get responses, and only then starts the long-lived flows in steady. A proxy that hooks
+// startFlowsWhenReachable waits until new sockets get responses, and only then starts the long-lived flows in steady. A proxy that hooks
 // into connect() picks a socket's endpoint only once, so a socket that connects before the proxy knows the Service would never work.
-func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, steady []check.Case) {
+func startFlowsWhenReachable(ctx context.Context, net *check.Network, what string, steady []check.Case) {
 	ginkgo.GinkgoHelper()
 	fresh := slices.Clone(steady)
 	for i := range fresh {
@@ -60,9 +60,9 @@ func startFlowsOnceServed(ctx context.Context, net *check.Network, what string, 
 	net.Expect(ctx, "UDP flows start", steady...)
 }
 
-// awaitSyncWithFlows waits until the clients' nodes have applied all earlier changes. Meanwhile it keeps sending on the UDP flows,
+// awaitSyncKeepingFlowsAlive waits until the clients' nodes have applied all earlier changes. Meanwhile it keeps sending on the UDP flows,
 // because an idle flow would expire by itself, and hide a proxy that fails to remove it.
-func awaitSyncWithFlows(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
+func awaitSyncKeepingFlowsAlive(ctx context.Context, net *check.Network, pod candidate.Pod, clients []candidate.Client, flows func(check.Want) []check.Case) {
 	ginkgo.GinkgoHelper()
 	anything := check.Want{Text: "anything", Shots: 1, Met: func([]candidate.Outcome) bool { return true }}
 	kit.EveryRequest(ctx, net, func() { kit.Settled(ctx, net, pod, clients...) }, flows(anything)...)
@@ -90,7 +90,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				slice.Endpoints = net.Slice(svc, listed...).Endpoints
 				slice = net.UpdateSlice(ctx, slice)
 			}
-			startFlowsOnceServed(ctx, net, "the Service is created with one endpoint", steady(check.AnsweredBy(pods[0])))
+			startFlowsWhenReachable(ctx, net, "the Service is created with one endpoint", steady(check.AnsweredBy(pods[0])))
 			list(pods...)
 			net.Expect(ctx, "another endpoint is added", append(steady(check.AnsweredBy(pods...)),
 				kit.ClusterIPCalls(svc, check.AnsweredByEach(pods...), clients...)...)...)
@@ -111,7 +111,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				}
 				return cases
 			}
-			startFlowsOnceServed(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
+			startFlowsWhenReachable(ctx, net, "the Service is created", connected(check.AnsweredBy(old)))
 			slice.Endpoints = net.Slice(svc, next).Endpoints
 			net.UpdateSlice(ctx, slice)
 			net.Remove(ctx, old)
@@ -153,10 +153,10 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 				}
 				return toUDPFlows(net, cases)
 			}
-			startFlowsOnceServed(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			startFlowsWhenReachable(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			slice.Endpoints = nil
 			net.UpdateSlice(ctx, slice) // the removed pod keeps running
-			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
+			awaitSyncKeepingFlowsAlive(ctx, net, pods[1], clients, steady)
 			net.ExpectWithin(ctx, "its only endpoint is removed", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 
@@ -168,7 +168,7 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			callers := []candidate.Client{client, check.Host(node.Name)}
 			svc := kit.ExposeSelectorless(ctx, net, "app")
 			slice := net.CreateSlice(ctx, net.Slice(svc, pods[0]))
-			startFlowsOnceServed(ctx, net, "a Service is created", toUDPFlows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
+			startFlowsWhenReachable(ctx, net, "a Service is created", toUDPFlows(net, kit.ToClusterIP(svc, check.AnsweredBy(pods[0]), callers...)))
 
 			check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 			slice.Endpoints = net.Slice(svc, pods[1]).Endpoints
@@ -216,9 +216,9 @@ var _ = ginkgo.Describe("a steady flow of UDP", func() {
 			steady := func(want check.Want) []check.Case {
 				return toUDPFlows(net, kit.ToClusterIP(svc, want, append(slices.Clone(clients), check.Host(net.Node(2)))...))
 			}
-			startFlowsOnceServed(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
+			startFlowsWhenReachable(ctx, net, "the Service is created", steady(check.AnsweredBy(pods[0])))
 			net.Unexpose(ctx, svc.Name)
-			awaitSyncWithFlows(ctx, net, pods[1], clients, steady)
+			awaitSyncKeepingFlowsAlive(ctx, net, pods[1], clients, steady)
 			net.ExpectWithin(ctx, "the Service is deleted", staleFlowTimeout, kit.Once(steady(check.NotBy(pods...)))...)
 		})
 })

@@ -29,8 +29,8 @@ func wantRoundRobinOrder(pods ...candidate.Pod) check.Want {
 	}}
 }
 
-// setUpIPVSScheduler adds a node that uses the given IPVS scheduler, a client pod on that node, and a Service with three backends.
-func setUpIPVSScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
+// setUpServiceWithIPVSScheduler adds a node that uses the given IPVS scheduler, a client pod on that node, and a Service with three backends.
+func setUpServiceWithIPVSScheduler(ctx context.Context, net *check.Network, scheduler string) (candidate.Node, candidate.Client, []candidate.Pod, *corev1.Service) {
 	ginkgo.GinkgoHelper()
 	node, client := addIPVSNodeWithClient(ctx, net, candidate.ProxyConfiguration{Scheduler: scheduler})
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(1), net.Node(2))
@@ -43,7 +43,7 @@ func setUpIPVSScheduler(ctx context.Context, net *check.Network, scheduler strin
 // connections than all the others, it must get every short connection, and also the next long-lived one.
 func leastConnectionsCheckBody(scheduler string) check.TrafficBody {
 	return func(ctx context.Context, net *check.Network) {
-		_, from, pods, svc := setUpIPVSScheduler(ctx, net, scheduler)
+		_, from, pods, svc := setUpServiceWithIPVSScheduler(ctx, net, scheduler)
 		to := check.ServiceAddress(svc, kit.ExposedPort)
 		net.Expect(ctx, "the Service is created", check.Case{From: from, To: to, Want: check.AnsweredBy(pods...), Shots: 2})
 		kit.Settled(ctx, net, pods[0], from)
@@ -66,7 +66,7 @@ func leastConnectionsCheckBody(scheduler string) check.TrafficBody {
 var _ = ginkgo.Describe("the IPVS scheduler", func() {
 	check.It(spec.ProxyIPVSSchedulerRr, "chooses endpoints in round-robin order with the IPVS scheduler rr",
 		func(ctx context.Context, net *check.Network) {
-			_, client, pods, svc := setUpIPVSScheduler(ctx, net, "rr")
+			_, client, pods, svc := setUpServiceWithIPVSScheduler(ctx, net, "rr")
 			net.Expect(ctx, "the Service is created", check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: wantRoundRobinOrder(pods...)})
 		})
 
@@ -76,7 +76,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerDh, "sends all connections for a cluster IP to one endpoint with the IPVS scheduler dh", check.Needs(spec.RoutedClient),
 		func(ctx context.Context, net *check.Network) {
-			node, client, pods, svc := setUpIPVSScheduler(ctx, net, "dh")
+			node, client, pods, svc := setUpServiceWithIPVSScheduler(ctx, net, "dh")
 			clients := append(kit.ManyClients(node.Name)[:4], client, net.ClientPod(ctx, node.Name))
 			cases := func(want check.Want) []check.Case {
 				var cases []check.Case
@@ -92,7 +92,7 @@ var _ = ginkgo.Describe("the IPVS scheduler", func() {
 
 	check.It(spec.ProxyIPVSSchedulerSh, "chooses the endpoint by client IP with the IPVS scheduler sh",
 		func(ctx context.Context, net *check.Network) {
-			node, _, pods, svc := setUpIPVSScheduler(ctx, net, "sh")
+			node, _, pods, svc := setUpServiceWithIPVSScheduler(ctx, net, "sh")
 			at := kit.NodePortsAt(kit.PrimaryOf(net, node), node.Name, svc, check.Want{})[0].To
 			cases := kit.FromEach(kit.ManyClients(node.Name), at, corev1.ProtocolTCP)
 			chosen := kit.Settle(ctx, net, "the Service is created", cases, pods...)

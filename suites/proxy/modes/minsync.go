@@ -17,10 +17,10 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-// expectSyncRate asserts that the proxy synced at most once per period between the two metrics snapshots.
-func expectSyncRate(before, after *metricsSnapshot, period time.Duration) {
+// expectAtMostOneSyncPerPeriod asserts that the proxy synced at most once per period between the two metrics snapshots.
+func expectAtMostOneSyncPerPeriod(before, after *metricsSnapshot, period time.Duration) {
 	ginkgo.GinkgoHelper()
-	took := maxTimeBetween(before, after)
+	took := timeSpannedByScrapes(before, after)
 	bound := float64(int(took/period) + 1)
 	first := before.sumByFamily(syncDurationMetric+"_count", nil)
 	syncs := map[string]float64{}
@@ -45,7 +45,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
 			var gaps []time.Duration
 			check.Deciding(func() {
-				gaps = s.runChangeSeries(ctx, node.Name, 2, period+check.ConvergenceBound)
+				gaps = s.measureSyncIntervals(ctx, node.Name, 2, period+check.ConvergenceBound)
 				Expect(gaps).To(HaveLen(2), "intervals between changes that took effect in time")
 			}, spec.ProxySyncMinPeriodDelay)
 			check.Deciding(func() {
@@ -84,7 +84,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 					calls(pods[rounds%len(pods)])...)
 			}, spec.ProxySyncMergesChanges)
 			after := scrapeMetrics(ctx, net, node.Name)
-			check.Deciding(func() { expectSyncRate(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
+			check.Deciding(func() { expectAtMostOneSyncPerPeriod(before, after, period) }, spec.ProxySyncMergesChanges, spec.ProxySyncMinPeriod)
 		})
 
 	check.It(spec.ProxySyncMinPeriodDefault, "defaults minSyncPeriod to 1s and syncs without delay when it is 0s", check.OwnNodes(2),
@@ -105,7 +105,7 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			// Both nodes are measured at once, each with its own Service. Changes to the other node's Service do not alter a node's measured sync intervals:
 			// its proxy applies them in the same sync as the measured changes, or after the same delay.
 			unsetBefore, zeroBefore := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
-			runAllSeries(ctx, net, unset, zero)
+			runChangeSeriesConcurrently(ctx, net, unset, zero)
 			unsetAfter, zeroAfter := scrapeMetrics(ctx, net, unset.node), scrapeMetrics(ctx, net, zero.node)
 			check.Deciding(func() {
 				shortest := slices.Min(unset.syncIntervals)
@@ -133,8 +133,8 @@ var _ = ginkgo.Describe("minSyncPeriod", func() {
 			quickly := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, MinSyncPeriod: "200ms", SyncPeriod: "20s"})
 			s := createSwitchableServiceAndWait(ctx, net, "app", slowly.Name, quickly.Name)
 			before := scrapeMetrics(ctx, net, slowly.Name)
-			s.runChangeSeries(ctx, quickly.Name, changes, check.ConvergenceBound)
+			s.measureSyncIntervals(ctx, quickly.Name, changes, check.ConvergenceBound)
 			after := scrapeMetrics(ctx, net, slowly.Name)
-			expectSyncRate(before, after, slow)
+			expectAtMostOneSyncPerPeriod(before, after, slow)
 		})
 })

@@ -117,8 +117,8 @@ func pollChanges(ctx context.Context, net *check.Network, changes []*pendingChan
 	return found
 }
 
-// changeAndWait switches the endpoint and waits until the node uses the new pod. The check fails if that takes longer than timeout.
-func (s *switchableService) changeAndWait(ctx context.Context, node string, timeout time.Duration) {
+// switchEndpointAndWait switches the endpoint and waits until the node uses the new pod. The check fails if that takes longer than timeout.
+func (s *switchableService) switchEndpointAndWait(ctx context.Context, node string, timeout time.Duration) {
 	ginkgo.GinkgoHelper()
 	change := []*pendingChange{s.startChange(ctx, node, timeout)}
 	for pollChanges(ctx, s.net, change)[0] == nil {
@@ -137,16 +137,16 @@ type endpointChangeSeries struct {
 	syncIntervals []time.Duration // upper bounds on the time between the syncs of consecutive changes
 }
 
-// runChangeSeries makes one endpoint change, then the given number more. It returns upper bounds on the time between the node's syncs.
-func (s *switchableService) runChangeSeries(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
+// measureSyncIntervals makes one endpoint change, then the given number more. It returns upper bounds on the time between the node's syncs.
+func (s *switchableService) measureSyncIntervals(ctx context.Context, node string, changes int, timeout time.Duration) []time.Duration {
 	ginkgo.GinkgoHelper()
 	p := &endpointChangeSeries{switchableService: s, node: node, changeCount: changes, timeout: timeout}
-	runAllSeries(ctx, s.net, p)
+	runChangeSeriesConcurrently(ctx, s.net, p)
 	return p.syncIntervals
 }
 
-// runAllSeries runs several series of endpoint changes at the same time, and fills in the syncIntervals of each.
-func runAllSeries(ctx context.Context, net *check.Network, series ...*endpointChangeSeries) {
+// runChangeSeriesConcurrently runs several series of endpoint changes at the same time, and fills in the syncIntervals of each.
+func runChangeSeriesConcurrently(ctx context.Context, net *check.Network, series ...*endpointChangeSeries) {
 	ginkgo.GinkgoHelper()
 	running, last := slices.Clone(series), map[*endpointChangeSeries]*changeEffectWindow{}
 	var changes []*pendingChange

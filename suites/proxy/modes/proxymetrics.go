@@ -135,7 +135,7 @@ func (m *metricsSnapshot) sumForFamily(family corev1.IPFamily, name string, labe
 	return sums[string(family)] + sums[""]
 }
 
-// maxTimeBetween returns the time from the start of the first scrape to the end of the second.
-func maxTimeBetween(first, second *metricsSnapshot) time.Duration {
+// timeSpannedByScrapes returns the time from the start of the first scrape to the end of the second.
+func timeSpannedByScrapes(first, second *metricsSnapshot) time.Duration {
 	return second.receivedAt.Sub(first.requestedAt)
 }

@@ -112,7 +112,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			node := net.AddNode(ctx, candidate.ProxyConfiguration{Mode: candidate.IPTables, SyncPeriod: "10m"})
 			other := createSwitchableServiceAndWait(ctx, net, "other", node.Name)
 			s := createSwitchableServiceAndWait(ctx, net, "app", node.Name)
-			s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
+			s.switchEndpointAndWait(ctx, node.Name, check.ConvergenceBound)
 			// Count only the primary IP family. Restores of the other family fail unpredictably, whenever other checks change their Services.
 			failures := func(m *metricsSnapshot, name string) float64 { return m.sumForFamily(net.PrimaryFamily(), name, nil) }
 			compare := func(now *metricsSnapshot, operator string, then *metricsSnapshot, when string) {
@@ -140,7 +140,7 @@ var _ = ginkgo.Describe("the metrics of failed restores", func() {
 			net.Expect(ctx, "another change is made", s.currentEndpointCase(node.Name), other.currentEndpointCase(node.Name))
 			settled := scrapeMetrics(ctx, net, node.Name)
 			for range 3 {
-				s.changeAndWait(ctx, node.Name, check.ConvergenceBound)
+				s.switchEndpointAndWait(ctx, node.Name, check.ConvergenceBound)
 			}
 			compare(scrapeMetrics(ctx, net, node.Name), "==", settled, "after successful updates")
 		})

@@ -49,7 +49,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 			s := createSwitchableServiceAndWait(ctx, net, "app", node)
 			// The Service is served by now, so every sync that is counted from here on began after its creation.
 			before := scrapeMetrics(ctx, net, node)
-			s.runChangeSeries(ctx, node, changes-1, check.ConvergenceBound)
+			s.measureSyncIntervals(ctx, node, changes-1, check.ConvergenceBound)
 			var after *metricsSnapshot
 			var syncs float64
 			check.Converge(ctx, "the last of several syncs is counted", check.ConvergenceBound, func(g Gomega) {
@@ -57,7 +57,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				syncs = after.sumForFamily(family, syncDurationMetric+"_count", nil) - before.sumForFamily(family, syncDurationMetric+"_count", nil)
 				g.Expect(syncs).To(BeNumerically(">=", changes), "syncs counted during %d changes, each made after the previous one took effect", changes)
 			})
-			took := max(maxTimeBetween(begun, after), time.Since(begunHere)) // the implementation's clock may be simulated, so allow for real time too
+			took := max(timeSpannedByScrapes(begun, after), time.Since(begunHere)) // the implementation's clock may be simulated, so allow for real time too
 			sum := after.sumForFamily(family, syncDurationMetric+"_sum", nil) - before.sumForFamily(family, syncDurationMetric+"_sum", nil)
 			check.Record("syncs by the proxy on "+node, "%v in %s, with a total duration of %v s", syncs, took, sum)
 			Expect(sum).To(BeNumerically(">", 0), "total duration of %v syncs, in seconds", syncs)
@@ -133,7 +133,7 @@ var _ = ginkgo.Describe("the metrics of syncs", func() {
 				g.Expect(count).To(BeNumerically(">", before.sumForFamily(family, programmingDurationMetric+"_count", nil)),
 					"endpoint changes programmed on %s", node.Name)
 			})
-			mean, longest := after.sumForFamily(family, programmingDurationMetric+"_sum", nil)/count, max(maxTimeBetween(begun, after), time.Since(begunHere))+timestampPrecision
+			mean, longest := after.sumForFamily(family, programmingDurationMetric+"_sum", nil)/count, max(timeSpannedByScrapes(begun, after), time.Since(begunHere))+timestampPrecision
 			check.Record("endpoint changes programmed", "%v, with a mean latency of %v s", count, mean)
 			Expect(mean).To(And(BeNumerically(">", 0), BeNumerically("<=", longest.Seconds())),
 				"mean programming latency in seconds; the node is %s old", longest)

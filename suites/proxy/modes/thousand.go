@@ -28,20 +28,20 @@ type scaleTestService struct {
 
 // pickTenPods returns ten of the twelve given pods, as the endpoints of the i-th Service. The selection repeats every 60 Services.
 func pickTenPods(all []candidate.Pod, i int) []candidate.Pod {
-	first := i % kit.TenOf
-	second := (first + 1 + i/kit.TenOf%5) % kit.TenOf
+	first := i % kit.ScaleBackendCount
+	second := (first + 1 + i/kit.ScaleBackendCount%5) % kit.ScaleBackendCount
 	ten := slices.Delete(slices.Clone(all), max(first, second), max(first, second)+1)
 	return slices.Delete(ten, min(first, second), min(first, second)+1)
 }
 
-func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Pod {
+func startScaleTestPods(ctx context.Context, net *check.Network) []candidate.Pod {
 	ginkgo.GinkgoHelper()
 	var ports []candidate.PodPort
-	for i := range kit.PortsOfEach {
-		ports = append(ports, candidate.PodPort{Name: fmt.Sprintf("tcp-%d", i), Protocol: corev1.ProtocolTCP, Number: kit.FirstOfPorts + i})
+	for i := range kit.ScalePortsPerBackend {
+		ports = append(ports, candidate.PodPort{Name: fmt.Sprintf("tcp-%d", i), Protocol: corev1.ProtocolTCP, Number: kit.ScaleFirstTargetPort + i})
 	}
-	pods := make([]candidate.Pod, kit.TenOf)
-	check.Concurrently(kit.TenOf, func(i int) {
+	pods := make([]candidate.Pod, kit.ScaleBackendCount)
+	check.Concurrently(kit.ScaleBackendCount, func(i int) {
 		pods[i] = net.Start(ctx, candidate.Pod{Node: net.Node(i % kit.NodeCount(net)), Ports: ports})
 	})
 	if slices.ContainsFunc(pods, func(p candidate.Pod) bool { return p.Name == "" }) { // one of the goroutines has failed
@@ -52,7 +52,7 @@ func startSharedBackends(ctx context.Context, net *check.Network) []candidate.Po
 
 func createScaleTestService(ctx context.Context, net *check.Network, all []candidate.Pod, i int) *scaleTestService {
 	ginkgo.GinkgoHelper()
-	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.FirstOfPorts+i%kit.PortsOfEach)
+	port := check.Port("tcp", corev1.ProtocolTCP, kit.ExposedPort, kit.ScaleFirstTargetPort+i%kit.ScalePortsPerBackend)
 	m := &scaleTestService{pods: pickTenPods(all, i), svc: net.Expose(ctx, check.Service(net.Name("app"), kit.WithoutSelector(), check.WithPorts(port), net.InBulk(ctx)))}
 	m.slice = net.CreateSlice(ctx, net.Slice(m.svc, m.pods...))
 	return m
@@ -83,7 +83,7 @@ func (m *scaleTestService) clusterIPCases(want check.Want, clients ...candidate.
 
 // exactEndpointCases returns cases that expect a response from every endpoint, and from no other pod.
 func (m *scaleTestService) exactEndpointCases(clients ...candidate.Client) []check.Case {
-	return m.targetPortCases(kit.ExactlyBy(kit.TenOf, m.pods...), clients...)
+	return m.targetPortCases(kit.ExactlyBy(kit.ScaleBackendCount, m.pods...), clients...)
 }
 
 // singleProbeCases returns cases that send one probe from each client to each Service.
@@ -110,9 +110,9 @@ func createThousandServices(ctx context.Context, net *check.Network, pods []cand
 	return all
 }
 
-// tryChangeWithOneService picks at random which of the 1,000 Services to update later, and returns its index. It tries that endpoint update now,
+// tryUpdateBeforeScalingUp picks at random which of the 1,000 Services to update later, and returns its index. It tries that endpoint update now,
 // on a temporary copy of that Service alone, so that a bug that is unrelated to scale fails quickly and is not reported as a scale failure.
-func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
+func tryUpdateBeforeScalingUp(ctx context.Context, net *check.Network, pods []candidate.Pod, clients []candidate.Client) int {
 	ginkgo.GinkgoHelper()
 	const what = "the endpoints of a single Service are replaced"
 	index := net.Rand().IntN(kit.Thousand - 1)
@@ -120,7 +120,7 @@ func tryChangeWithOneService(ctx context.Context, net *check.Network, pods []can
 	net.Expect(ctx, "a single Service with 10 endpoints is created", alone.exactEndpointCases(clients...)...)
 	alone.replaceEndpoints(ctx, net, pods, kit.Thousand)
 	noOther := check.AnsweredBy(alone.pods...)
-	noOther.Shots = kit.ExactlyBy(kit.TenOf, alone.pods...).Shots // enough requests to hit a removed endpoint that is still in use
+	noOther.Shots = kit.ExactlyBy(kit.ScaleBackendCount, alone.pods...).Shots // enough requests to hit a removed endpoint that is still in use
 	check.Deciding(func() { net.Expect(ctx, what, alone.clusterIPCases(noOther, clients...)...) }, spec.ProxyEndpointRemoved)
 	check.Deciding(func() { net.Expect(ctx, what, alone.exactEndpointCases(clients...)...) }, spec.ProxyEndpointAdded)
 	net.Unexpose(ctx, alone.svc.Name)
@@ -147,8 +147,8 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
-			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
-			changed := tryChangeWithOneService(ctx, net, pods, clients)
+			pods, clients := startScaleTestPods(ctx, net), kit.ClientPods(ctx, net)
+			changed := tryUpdateBeforeScalingUp(ctx, net, pods, clients)
 			all := createThousandServices(ctx, net, pods, clients)
 			some := []*scaleTestService{all[0], all[kit.Thousand-1]}
 			for range 10 {
@@ -166,8 +166,8 @@ var _ = ginkgo.Describe("a thousand Services of ten endpoints", func() {
 		check.MayFail(spec.ProxyEndpointAdded, spec.ProxyEndpointRemoved, spec.ProxyManyServices),
 		func(ctx context.Context, net *check.Network) {
 			net.NeedAddresses(ctx, kit.Thousand)
-			pods, clients := startSharedBackends(ctx, net), kit.ClientPods(ctx, net)
-			changed := tryChangeWithOneService(ctx, net, pods, clients)
+			pods, clients := startScaleTestPods(ctx, net), kit.ClientPods(ctx, net)
+			changed := tryUpdateBeforeScalingUp(ctx, net, pods, clients)
 			expectChangesAtScale(ctx, net, createThousandServices(ctx, net, pods, clients), changed, pods, clients, check.ConvergenceBound)
 			check.Shown(spec.ProxyScale)
 		})

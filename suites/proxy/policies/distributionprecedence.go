@@ -28,7 +28,7 @@ var _ = ginkgo.Describe("what trafficDistribution gives way to", func() {
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode, in.otherZoneNode)
-			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
+			svc := createServiceWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			client := net.ClientPod(ctx, in.baseNode)
 			net.SetReady(ctx, pods[0], false)
 			net.Expect(ctx, "the client's node has no ready endpoint", kit.ClusterIPCalls(svc, kit.OnlyBy(4, pods[1]), client, client)...)

@@ -24,13 +24,13 @@ func wantHealthResponse(svc *corev1.Service, localEndpoints int) check.Want {
 	content := check.Want{
 		Text: fmt.Sprintf("a JSON body with the Service name and %d local endpoints, and weight %d", localEndpoints, localEndpoints), Shots: 1,
 		Met: func(os []candidate.Outcome) bool {
-			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !reportsLocalEndpoints(o.HTTP, svc, localEndpoints) })
+			return !slices.ContainsFunc(os, func(o candidate.Outcome) bool { return !healthResponseReportsCount(o.HTTP, svc, localEndpoints) })
 		},
 	}
 	return check.AllOf(kit.Health(localEndpoints), content)
 }
 
-func reportsLocalEndpoints(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
+func healthResponseReportsCount(a *candidate.HTTPAnswer, svc *corev1.Service, local int) bool {
 	if a == nil {
 		return false
 	}

@@ -33,7 +33,7 @@ var _ = ginkgo.Describe("the zone of a node", func() {
 		a, b := z.backends[0], z.backends[1]
 		node := net.AddNode(ctx, candidate.ProxyConfiguration{})
 		client := net.ClientPod(ctx, node.Name)
-		svc, _ := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, z.zoneNames[0]), endpointWithZoneHint(net, b, z.zoneNames[1]))
+		svc, _ := createServiceWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, z.zoneNames[0]), endpointWithZoneHint(net, b, z.zoneNames[1]))
 		reach := func(what string, want check.Want) {
 			ginkgo.GinkgoHelper()
 			net.Expect(ctx, what, kit.ClusterIPCalls(svc, want, client, check.Host(node.Name))...)

@@ -67,19 +67,19 @@ func (m stateSetFilter) String() string {
 	return stateSetName(m.requiredStates) + ", not " + stateSetName(m.excludedStates)
 }
 
-// stateSetServices holds one Service for each set of endpoint states that the filter selects. A Service has one endpoint on the first
+// endpointStateServices holds one Service for each set of endpoint states that the filter selects. A Service has one endpoint on the first
 // node for each state in its set, and optionally a ready endpoint on the second node. All the Services share the same pods.
-type stateSetServices struct {
+type endpointStateServices struct {
 	stateSetFilter
 	readyPod, drainingPod candidate.Pod
 	services              []*corev1.Service
 	firstNodePods         []candidate.Pod
 }
 
-func newStateSetServices(ctx context.Context, net *check.Network, filter stateSetFilter, readyElsewhere bool, options ...check.ServiceOption) *stateSetServices {
+func createEndpointStateServices(ctx context.Context, net *check.Network, filter stateSetFilter, readyElsewhere bool, options ...check.ServiceOption) *endpointStateServices {
 	ginkgo.GinkgoHelper()
 	pods := net.Backends(ctx, "app", net.Node(0), net.Node(0), net.Node(0), net.Node(0), net.Node(1))
-	m := &stateSetServices{stateSetFilter: filter, readyPod: pods[0], drainingPod: pods[1], firstNodePods: pods[:4]}
+	m := &endpointStateServices{stateSetFilter: filter, readyPod: pods[0], drainingPod: pods[1], firstNodePods: pods[:4]}
 	var stateSets []int
 	for stateSet := range stateSetCount {
 		if stateSet&filter.requiredStates == filter.requiredStates && stateSet&filter.excludedStates == 0 {
@@ -111,27 +111,27 @@ func newStateSetServices(ctx context.Context, net *check.Network, filter stateSe
 
 // expectTraffic asserts two things for every Service: traffic from a pod on the i-th node to the cluster IP meets wantInternal, and
 // traffic from an external client to the first node's node port meets wantExternal.
-func (m *stateSetServices) expectTraffic(ctx context.Context, net *check.Network, i int, wantInternal, wantExternal check.Want) {
+func (m *endpointStateServices) expectTraffic(ctx context.Context, net *check.Network, i int, wantInternal, wantExternal check.Want) {
 	ginkgo.GinkgoHelper()
 	client := net.ClientPod(ctx, net.Node(i))
 	m.expectCasesAfterSync(ctx, net, client, append(m.clusterIPCases(client, wantInternal), m.nodePortCases(net, wantExternal)...))
 }
 
-func (m *stateSetServices) clusterIPCases(client candidate.Client, want check.Want) (cases []check.Case) {
+func (m *endpointStateServices) clusterIPCases(client candidate.Client, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: client, To: check.ServiceAddress(svc, kit.ExposedPort), Want: want})
 	}
 	return cases
 }
 
-func (m *stateSetServices) nodePortCases(net *check.Network, want check.Want) (cases []check.Case) {
+func (m *endpointStateServices) nodePortCases(net *check.Network, want check.Want) (cases []check.Case) {
 	for _, svc := range m.services {
 		cases = append(cases, check.Case{From: check.Outside(net.Node(0)), To: kit.OnNodePort(net, 0, svc, 1), Protocol: corev1.ProtocolUDP, Want: want})
 	}
 	return cases
 }
 
-func (m *stateSetServices) expectCasesAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
+func (m *endpointStateServices) expectCasesAfterSync(ctx context.Context, net *check.Network, client candidate.Client, cases []check.Case) {
 	ginkgo.GinkgoHelper()
 	// A case that expects no response would pass even before the proxies have seen these Services. So also wait until they serve a newer Service.
 	cases = append(cases, kit.CaughtUp(ctx, net, m.readyPod, client, check.Host(net.Node(0)))...)
@@ -141,13 +141,13 @@ func (m *stateSetServices) expectCasesAfterSync(ctx context.Context, net *check.
 var _ = ginkgo.Describe("a terminating endpoint", func() {
 	check.It(spec.ProxyTerminatingLocalUsed, "uses a serving, terminating endpoint with a Local traffic policy when the node has no ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expectTraffic(ctx, net, 0, kit.OnlyBy(4, m.drainingPod), kit.OnlyBy(4, m.drainingPod))
 		})
 
 	check.It(spec.ProxyTerminatingLocalUsed, "does not use a terminating endpoint that is not serving with a Local traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, true, kit.InternalLocal, kit.ExternalLocal)
 			client, none := net.ClientPod(ctx, net.Node(0)), check.NotBy(m.firstNodePods...)
 			m.expectCasesAfterSync(ctx, net, client, append(
 				addNoResponseCases(spec.ProxyInternalLocalDrops, m.clusterIPCases(client, none)...), addNoResponseCases(spec.ProxyExternalLocalDrops, m.nodePortCases(net, none)...)...))
@@ -155,25 +155,25 @@ var _ = ginkgo.Describe("a terminating endpoint", func() {
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Local traffic policy while the node has a ready one", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{requiredStates: stateReady}, true, kit.InternalLocal, kit.ExternalLocal)
 			m.expectTraffic(ctx, net, 0, kit.OnlyBy(5, m.readyPod), kit.OnlyBy(5, m.readyPod))
 		})
 
 	check.It(spec.ProxyTerminatingAvoided, "avoids terminating endpoints with a Cluster traffic policy while a ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateReady}, false)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{requiredStates: stateReady}, false)
 			m.expectTraffic(ctx, net, 2, kit.OnlyBy(4, m.readyPod), kit.OnlyBy(4, m.readyPod))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "uses a serving, terminating endpoint with a Cluster traffic policy when no ready one exists", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, false)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{requiredStates: stateDraining, excludedStates: stateReady}, false)
 			m.expectTraffic(ctx, net, 2, kit.OnlyBy(3, m.drainingPod), kit.OnlyBy(3, m.drainingPod))
 		})
 
 	check.It(spec.ProxyTerminatingClusterUsed, "does not use a terminating endpoint that is not serving with a Cluster traffic policy", check.Backends(4),
 		func(ctx context.Context, net *check.Network) {
-			m := newStateSetServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, false)
+			m := createEndpointStateServices(ctx, net, stateSetFilter{excludedStates: stateReady | stateDraining}, false)
 			none := check.Unanswered()
 			m.expectTraffic(ctx, net, 2, none, none)
 		})

@@ -35,9 +35,9 @@ func newTwoZoneFixture(ctx context.Context, net *check.Network) *twoZoneFixture 
 	return z
 }
 
-// exposeWithHints creates a NodePort Service and an EndpointSlice with the given endpoints, which should have hints. It also sets
+// createServiceWithHints creates a NodePort Service and an EndpointSlice with the given endpoints, which should have hints. It also sets
 // trafficDistribution, because a proxy may ignore the hints of a Service that did not ask for them.
-func exposeWithHints(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
+func createServiceWithHints(ctx context.Context, net *check.Network, name, distribution string, endpoints ...discoveryv1.Endpoint) (*corev1.Service, *discoveryv1.EndpointSlice) {
 	ginkgo.GinkgoHelper()
 	svc := net.Expose(ctx, kit.WithHintsEnabled(net, kit.Exposed(name, kit.WithoutSelector(), kit.OnNodePorts(), withTrafficDistribution(distribution))))
 	slice := net.Slice(svc)
@@ -86,7 +86,7 @@ var _ = ginkgo.Describe("topology hints", func() {
 			if node.Zone != own {
 				check.Abort("node %s is in zone %q, not in %s", node.Name, node.Zone, own)
 			}
-			svc, slice := exposeWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, own), endpointWithZoneHint(net, b, other))
+			svc, slice := createServiceWithHints(ctx, net, "app", corev1.ServiceTrafficDistributionPreferClose, endpointWithZoneHint(net, a, own), endpointWithZoneHint(net, b, other))
 			for range 2 {
 				check.Must(net.OwnNodes().StopProxy(ctx, node.Name))
 				check.Must(net.OwnNodes().StartProxy(ctx, node.Name, candidate.ProxyConfiguration{}))

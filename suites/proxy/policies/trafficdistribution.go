@@ -18,7 +18,7 @@ import (
 	"github.com/service-conformance/conformance/internal/engine/kit"
 )
 
-func exposeWithDistribution(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
+func createServiceWithDistribution(ctx context.Context, net *check.Network, app, distribution string) *corev1.Service {
 	ginkgo.GinkgoHelper()
 	return net.Expose(ctx, kit.Exposed(app, check.With(func(s *corev1.Service) { s.Spec.TrafficDistribution = &distribution })))
 }
@@ -46,7 +46,7 @@ func expectSameZonePreferred(ctx context.Context, net *check.Network, distributi
 	ginkgo.GinkgoHelper()
 	in := newZoneLayout(net)
 	pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode)
-	svc := exposeWithDistribution(ctx, net, "app", distribution)
+	svc := createServiceWithDistribution(ctx, net, "app", distribution)
 	near, far := net.ClientPod(ctx, in.baseNode), net.ClientPod(ctx, in.otherZoneNode)
 	calls := func(wantNear, wantFar check.Want) []check.Case {
 		at := check.ServiceAddress(svc, kit.ExposedPort)
@@ -78,7 +78,7 @@ var _ = ginkgo.Describe("trafficDistribution", func() {
 		func(ctx context.Context, net *check.Network) {
 			in := newZoneLayout(net)
 			pods := net.Backends(ctx, "app", in.baseNode, in.sameZoneNode, in.otherZoneNode)
-			svc := exposeWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
+			svc := createServiceWithDistribution(ctx, net, "app", corev1.ServiceTrafficDistributionPreferSameNode)
 			near, neighbor, far := net.ClientPod(ctx, in.baseNode), net.ClientPod(ctx, in.sameZoneNode), net.ClientPod(ctx, in.otherZoneNode)
 			calls := func(wantNear check.Want) []check.Case {
 				at := check.ServiceAddress(svc, kit.ExposedPort)

@@ -18,7 +18,7 @@ type requirementOnCIDR struct {
 
 // failureIndex indexes the failed requirements that no known deviation covers.
 type failureIndex struct {
-	*run
+	*verdictBuilder
 	failedOn, hasVerdictOn map[requirementOnCIDR]bool
 	failedAnywhere         map[spec.ID]bool
 	violationsByFeature    map[string][]violation
@@ -68,7 +68,7 @@ func (d *failureIndex) levelRank(id spec.ID) int { return verdict.Level(d.catalo
 // markBlocked marks the failures that other requirements explain. A check cannot test a requirement that depends on a failed requirement.
 // Dependencies have no cycles, so at least one failure always remains, and blocking never makes a run look better. A known deviation
 // neither blocks nor is blocked, because it has its own explanation.
-func (r *run) markBlocked() {
+func (r *verdictBuilder) markBlocked() {
 	d := &failureIndex{r, map[requirementOnCIDR]bool{}, map[requirementOnCIDR]bool{}, map[spec.ID]bool{}, map[string][]violation{}, map[string]bool{}, map[string][]spec.ID{}}
 	for i := range r.checks {
 		d.addCheck(&r.checks[i])
@@ -76,11 +76,11 @@ func (r *run) markBlocked() {
 	for i := range r.checks {
 		d.blockCheck(&r.checks[i])
 	}
-	r.resolveBlockedRoots()
+	r.resolveRootCauses()
 }
 
-// resolveBlockedRoots replaces each root cause that is itself blocked (through a feature that its checks use) with the root causes behind it.
-func (r *run) resolveBlockedRoots() {
+// resolveRootCauses replaces each root cause that is itself blocked (through a feature that its checks use) with the root causes behind it.
+func (r *verdictBuilder) resolveRootCauses() {
 	open, by := map[spec.ID]bool{}, map[spec.ID][]spec.ID{}
 	for i := range r.checks {
 		x := &r.checks[i]
@@ -115,7 +115,7 @@ func (r *run) resolveBlockedRoots() {
 
 func (d *failureIndex) blockCheck(x *Check) {
 	failed := x.Verdict == check.NonConformant || x.Verdict == check.Unknown && x.Reason != check.Interrupted
-	if len(d.failedAnywhere) == 0 && !d.isSelfDiagnosed(x) || !failed || x.Known {
+	if len(d.failedAnywhere) == 0 && !d.identifiedFailedRequirement(x) || !failed || x.Known {
 		return
 	}
 	left := false // whether some requirement remains unblocked
@@ -136,9 +136,9 @@ func (d *failureIndex) blockCheck(x *Check) {
 	}
 }
 
-// isSelfDiagnosed reports whether the check itself identified which requirement failed. If so, that failure also blocks the check's other,
+// identifiedFailedRequirement reports whether the check itself identified which requirement failed. If so, that failure also blocks the check's other,
 // inconclusive requirements.
-func (d *failureIndex) isSelfDiagnosed(x *Check) bool {
+func (d *failureIndex) identifiedFailedRequirement(x *Check) bool {
 	return !d.NoScope && x.Failure != nil && x.Failure.Diagnosed
 }
 
@@ -151,10 +151,10 @@ func (d *failureIndex) blockers(x *Check, id spec.ID, on check.Verdict) []spec.I
 	case on == check.Unknown: // the check ended before it reached this requirement
 		for _, v := range f.Violated {
 			deeper := d.failedPrerequisites(requirementOnCIDR{v, x.ServiceCIDR})
-			if d.isSelfDiagnosed(x) {
+			if d.identifiedFailedRequirement(x) {
 				deeper = d.blockers(x, v, check.NonConformant)
 			}
-			if d.levelRank(v) < d.levelRank(id) || !d.failedAt(requirementOnCIDR{v, x.ServiceCIDR}) && !d.isSelfDiagnosed(x) {
+			if d.levelRank(v) < d.levelRank(id) || !d.failedAt(requirementOnCIDR{v, x.ServiceCIDR}) && !d.identifiedFailedRequirement(x) {
 				continue
 			}
 			by = append(by, deeper...)

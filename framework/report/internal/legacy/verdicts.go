@@ -14,7 +14,7 @@ import (
 // because of a known deviation. Later reports say "not tested".
 const LastUnreachedUnknown = 9
 
-type run struct {
+type verdictBuilder struct {
 	Format
 	verdict.Verdicts
 	checks           []Check
@@ -26,7 +26,7 @@ type run struct {
 // Decide replaces verdict.Decide for reports below revision 3. It returns the verdicts of the requirements, the profiles and the run, and
 // marks the checks that are blocked. The parameter unreachedUnknown selects the rule that LastUnreachedUnknown describes.
 func (f Format) Decide(checks []Check, claim verdict.Claim, catalogue *spec.Catalogue, unreachedUnknown bool) *verdict.Verdicts {
-	r := &run{Format: f, checks: checks, claim: claim, catalogue: catalogue, unreachedUnknown: unreachedUnknown}
+	r := &verdictBuilder{Format: f, checks: checks, claim: claim, catalogue: catalogue, unreachedUnknown: unreachedUnknown}
 	r.markBlocked()
 	musts := r.decideRequirements()
 	r.decideProfiles()
@@ -34,7 +34,7 @@ func (f Format) Decide(checks []Check, claim verdict.Claim, catalogue *spec.Cata
 	return &r.Verdicts
 }
 
-func (r *run) verdictOn(c *Check, id spec.ID) check.Verdict {
+func (r *verdictBuilder) verdictOn(c *Check, id spec.ID) check.Verdict {
 	switch on := c.VerdictOn(id); {
 	case len(c.BlockedBy[id]) > 0:
 		return check.Blocked
@@ -51,7 +51,7 @@ func worseVerdict[A, B ~string](a A, b B) verdict.Verdict {
 }
 
 // decideRequirements fills in r.Requirements. It returns the worst verdict of a MUST requirement, ignoring known deviations.
-func (r *run) decideRequirements() (musts verdict.Verdict) {
+func (r *verdictBuilder) decideRequirements() (musts verdict.Verdict) {
 	byID, passed, musts := map[spec.ID]*verdict.Requirement{}, map[spec.ID]bool{}, verdict.NotApplicable
 	for _, c := range r.checks {
 		for _, id := range c.Requirements {
@@ -92,7 +92,7 @@ func (r *run) decideRequirements() (musts verdict.Verdict) {
 	return musts
 }
 
-func (r *run) decideProfiles() {
+func (r *verdictBuilder) decideProfiles() {
 	members := map[spec.Profile][]*verdict.Requirement{}
 	for _, q := range r.Requirements {
 		if q.Profile != "" && q.Verdict != verdict.NotApplicable {
@@ -135,7 +135,7 @@ func (r *run) decideProfiles() {
 func isUntestedMust(q *verdict.Requirement) bool { return q.Level == spec.Must && q.Incomplete }
 
 // addCompositeProfile adds the verdict of a composite profile, if it is claimed by name or all its parts have a verdict.
-func (r *run) addCompositeProfile(whole spec.Profile) {
+func (r *verdictBuilder) addCompositeProfile(whole spec.Profile) {
 	sum, found, complete := verdict.Group{Name: string(whole), Verdict: verdict.NotTested}, 0, true
 	for _, g := range r.Profiles {
 		if !slices.Contains(whole.Parts(), spec.Profile(g.Name)) {
@@ -157,7 +157,7 @@ func (r *run) addCompositeProfile(whole spec.Profile) {
 	}
 }
 
-func (r *run) decideRun(musts verdict.Verdict) verdict.Verdict {
+func (r *verdictBuilder) decideRun(musts verdict.Verdict) verdict.Verdict {
 	v, ownDeviation := musts, false
 	if r.claim.Unfinished {
 		v = worseVerdict(v, verdict.Unknown)
@@ -181,7 +181,7 @@ func (r *run) decideRun(musts verdict.Verdict) verdict.Verdict {
 }
 
 // hasUntestedClaim reports whether a profile that is claimed by name, or a part of such a profile, was not tested.
-func (r *run) hasUntestedClaim() bool {
+func (r *verdictBuilder) hasUntestedClaim() bool {
 	untested := func(part spec.Profile) bool {
 		return !slices.ContainsFunc(r.Profiles, func(g verdict.Group) bool { return g.Name == string(part) && g.Verdict != verdict.NotTested })
 	}

@@ -10,18 +10,18 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// A circumstance is one value of a dimension, such as spec.type=NodePort, under which a traffic Rule must hold. A dimension's first value is its default.
-type circumstance struct {
+// A ruleDimensionValue is one value of a dimension, such as spec.type=NodePort, under which a traffic Rule must hold. A dimension's first value is its default.
+type ruleDimensionValue struct {
 	name string
 	set  func(*draft)
 	// prerequisites names the values of other dimensions that this value depends on, as "dimension=value".
 	prerequisites []string
 	// validIf, if set, reports whether this value is valid for the Service as built from the earlier dimensions.
-	validIf func(*draft) bool
-	needs   []spec.ID
+	validIf            func(*draft) bool
+	neededRequirements []spec.ID
 	// updatedFrom, if set, names the "dimension=value" that the Service is created with, before an update changes it.
-	updatedFrom     string
-	timeoutRuleOnly bool
+	updatedFrom                string
+	onlyForAffinityTimeoutRule bool
 }
 
 func nameList(names ...string) []string { return names }
@@ -55,100 +55,100 @@ var (
 	drainingEndpoint       = endpointWith(false, true, true)
 )
 
-type circumstanceDimension struct {
+type ruleDimension struct {
 	dimension string
-	values    []circumstance
+	values    []ruleDimensionValue
 }
 
 // updateDimension returns a yes/no dimension: whether a field is updated from the value was to the value is while the traffic rule under test applies.
 // If several such dimensions are "yes", one request makes all their updates.
-func updateDimension(dimension, was, is string, prerequisites ...string) circumstanceDimension {
-	updated := circumstance{name: "yes", updatedFrom: dimension + "=" + was, prerequisites: append(nameList(otherFieldsUpdated, dimension+"="+is), prerequisites...)}
-	return circumstanceDimension{"update of " + dimension, []circumstance{{name: "no"}, updated}}
+func updateDimension(dimension, was, is string, prerequisites ...string) ruleDimension {
+	updated := ruleDimensionValue{name: "yes", updatedFrom: dimension + "=" + was, prerequisites: append(nameList(otherFieldsUpdated, dimension+"="+is), prerequisites...)}
+	return ruleDimension{"update of " + dimension, []ruleDimensionValue{{name: "no"}, updated}}
 }
 
-// circumstances lists the Service properties that each traffic Rule is tested across, in the order in which they are applied to a draft Service.
-var circumstances = [...]circumstanceDimension{
-	{"spec.type", []circumstance{
+// ruleDimensions lists the Service properties that each traffic Rule is tested across, in the order in which they are applied to a draft Service.
+var ruleDimensions = [...]ruleDimension{
+	{"spec.type", []ruleDimensionValue{
 		{name: "ClusterIP"},
-		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, needs: requirements(spec.ProxyNodePortReachable)},
-		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, needs: requirements(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable)},
+		{name: "NodePort", set: func(d *draft) { d.Type = corev1.ServiceTypeNodePort }, neededRequirements: requirements(spec.ProxyNodePortReachable)},
+		{name: "LoadBalancer", set: func(d *draft) { d.Type = corev1.ServiceTypeLoadBalancer }, neededRequirements: requirements(spec.ProxyNodePortReachable, spec.ProxyLoadBalancerReachable)},
 	}},
-	{"spec.ipFamilies", []circumstance{
+	{"spec.ipFamilies", []ruleDimensionValue{
 		{name: "primary"},
-		{name: "both", set: setFamilies("46"), needs: dualStackRequirements},
-		{name: "both-reversed", set: setFamilies("64"), needs: dualStackRequirements},
-		{name: "secondary", set: setFamilies("6"), needs: dualStackRequirements},
-		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, needs: dualStackRequirements},
+		{name: "both", set: setFamilies("46"), neededRequirements: dualStackRequirements},
+		{name: "both-reversed", set: setFamilies("64"), neededRequirements: dualStackRequirements},
+		{name: "secondary", set: setFamilies("6"), neededRequirements: dualStackRequirements},
+		{name: "PreferDualStack", set: func(d *draft) { d.Families, d.PreferDualStack = "46", true }, neededRequirements: dualStackRequirements},
 	}},
-	{"spec.ports", []circumstance{
+	{"spec.ports", []ruleDimensionValue{
 		{name: "TCP", set: setPorts("T")},
-		{name: "UDP", set: setPorts("U"), needs: udpRequirements},
+		{name: "UDP", set: setPorts("U"), neededRequirements: udpRequirements},
 		{name: "two", set: setPorts("TT")},
-		{name: "same-number", set: func(d *draft) { setPorts("UT")(d); d.Ports[1].Number = defaultPort }, needs: udpRequirements},
+		{name: "same-number", set: func(d *draft) { setPorts("UT")(d); d.Ports[1].Number = defaultPort }, neededRequirements: udpRequirements},
 		{name: "three", set: setPorts("TTT")},
-		{name: "five", set: setPorts("TUUTT"), needs: udpRequirements},
+		{name: "five", set: setPorts("TUUTT"), neededRequirements: udpRequirements},
 	}},
-	{"spec.ports.port", []circumstance{{name: "80"}, portNumberCircumstance(443), portNumberCircumstance(53), portNumberCircumstance(scenario.BackendPort), portNumberCircumstance(1), portNumberCircumstance(65535)}},
-	{"spec.ports.name", []circumstance{
+	{"spec.ports.port", []ruleDimensionValue{{name: "80"}, portNumberValue(443), portNumberValue(53), portNumberValue(scenario.BackendPort), portNumberValue(1), portNumberValue(65535)}},
+	{"spec.ports.name", []ruleDimensionValue{
 		{name: "short"},
 		{name: "none", set: editEachPort(func(p *scenario.Port) { p.Name = "" }), prerequisites: nameList("spec.ports=TCP")},
 		{name: "longest", set: editEachPort(func(p *scenario.Port) { p.Name = portNameVariants[2](p.Name) })},
 	}},
-	{"spec.ports.appProtocol", []circumstance{{name: "none"}, {name: "custom", set: editEachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
-	{"spec.externalIPs", []circumstance{
+	{"spec.ports.appProtocol", []ruleDimensionValue{{name: "none"}, {name: "custom", set: editEachPort(func(p *scenario.Port) { p.AppProtocol = "example.com/custom" })}}},
+	{"spec.externalIPs", []ruleDimensionValue{
 		{name: "none"},
-		{name: "one", set: setExternalIPs(0), needs: externalIPRequirements},
-		{name: "two", set: setExternalIPs(1, 0), prerequisites: nameList(primaryFamily), needs: externalIPRequirements},
-		{name: "three", set: setExternalIPs(2, 0, 1), prerequisites: nameList(primaryFamily), needs: externalIPRequirements},
-		{name: "two-of-each-family", set: setExternalIPs(0, 1), prerequisites: nameList(bothFamilies), needs: externalIPRequirements},
+		{name: "one", set: setExternalIPs(0), neededRequirements: externalIPRequirements},
+		{name: "two", set: setExternalIPs(1, 0), prerequisites: nameList(primaryFamily), neededRequirements: externalIPRequirements},
+		{name: "three", set: setExternalIPs(2, 0, 1), prerequisites: nameList(primaryFamily), neededRequirements: externalIPRequirements},
+		{name: "two-of-each-family", set: setExternalIPs(0, 1), prerequisites: nameList(bothFamilies), neededRequirements: externalIPRequirements},
 	}},
-	{"status.loadBalancer.ingress.ip", []circumstance{
+	{"status.loadBalancer.ingress.ip", []ruleDimensionValue{
 		{name: "none"},
 		{name: "one", set: addIngresses(3), prerequisites: nameList(loadBalancerType)},
-		ingressesCircumstance("two", primaryFamily, 3, 2),
-		ingressesCircumstance("three", primaryFamily, 3, 1, 2),
-		ingressesCircumstance("two-of-each-family", bothFamilies, 2, 3),
+		ingressIPsValue("two", primaryFamily, 3, 2),
+		ingressIPsValue("three", primaryFamily, 3, 1, 2),
+		ingressIPsValue("two-of-each-family", bothFamilies, 2, 3),
 	}},
-	{"status.loadBalancer.ingress.ipMode", []circumstance{
+	{"status.loadBalancer.ingress.ipMode", []ruleDimensionValue{
 		{name: "default"},
-		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerIPModeProxy)},
+		{name: "Proxy", set: setIPMode(corev1.LoadBalancerIPModeProxy), prerequisites: nameList(oneIngress), neededRequirements: requirements(spec.ProxyLoadBalancerIPModeProxy)},
 	}},
-	{"status.loadBalancer.ingress.hostname", []circumstance{
+	{"status.loadBalancer.ingress.hostname", []ruleDimensionValue{
 		{name: "none"},
 		{name: "set", set: func(d *draft) { d.Ingress[0].Hostname = true }, prerequisites: nameList(oneIngress)},
 		{name: "without-an-ip", set: func(d *draft) { d.HostnameIngress = true }, prerequisites: nameList(oneIngress)},
 	}},
-	{"spec.loadBalancerSourceRanges", []circumstance{
+	{"spec.loadBalancerSourceRanges", []ruleDimensionValue{
 		{name: "none"},
-		{name: "external-client", set: setSourceRange(scenario.FirstExternal), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRanges)},
-		{name: "everybody", set: setSourceRange(scenario.Everybody), prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
-		sourceRangesCircumstance(2), sourceRangesCircumstance(3), sourceRangesCircumstance(4),
+		{name: "external-client", set: setSourceRange(scenario.FirstExternal), prerequisites: nameList(oneIngress), neededRequirements: requirements(spec.ProxyLoadBalancerSourceRanges)},
+		{name: "everybody", set: setSourceRange(scenario.Everybody), prerequisites: nameList(oneIngress), neededRequirements: requirements(spec.ProxyLoadBalancerSourceRangesZero)},
+		sourceRangeCountValue(2), sourceRangeCountValue(3), sourceRangeCountValue(4),
 	}},
-	{"spec.allocateLoadBalancerNodePorts", []circumstance{
-		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, prerequisites: nameList(oneIngress), needs: requirements(spec.ProxyLoadBalancerWithoutNodePorts)},
+	{"spec.allocateLoadBalancerNodePorts", []ruleDimensionValue{
+		{name: "true"}, {name: "false", set: func(d *draft) { d.NoBalancerPorts = true }, prerequisites: nameList(oneIngress), neededRequirements: requirements(spec.ProxyLoadBalancerWithoutNodePorts)},
 	}},
-	{"fields of other types", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Leftovers = true }, validIf: func(d *draft) bool { return !d.IsLoadBalancer() }}}},
-	{"spec.internalTrafficPolicy", []circumstance{
-		{name: "Cluster"}, {name: "Local", set: func(d *draft) { d.InternalLocal = true }, needs: requirements(spec.ProxyInternalLocalNodeEndpoints)},
+	{"fields of other types", []ruleDimensionValue{{name: "none"}, {name: "set", set: func(d *draft) { d.Leftovers = true }, validIf: func(d *draft) bool { return !d.IsLoadBalancer() }}}},
+	{"spec.internalTrafficPolicy", []ruleDimensionValue{
+		{name: "Cluster"}, {name: "Local", set: func(d *draft) { d.InternalLocal = true }, neededRequirements: requirements(spec.ProxyInternalLocalNodeEndpoints)},
 	}},
-	{"spec.externalTrafficPolicy", []circumstance{
+	{"spec.externalTrafficPolicy", []ruleDimensionValue{
 		{name: "Cluster"},
-		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, validIf: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, needs: requirements(spec.ProxyExternalLocalNodeEndpoints)},
+		{name: "Local", set: func(d *draft) { d.ExternalLocal = true }, validIf: func(d *draft) bool { return d.Type != "" || len(d.External) > 0 }, neededRequirements: requirements(spec.ProxyExternalLocalNodeEndpoints)},
 	}},
-	{"spec.sessionAffinity", []circumstance{{name: "None"}, {name: "ClientIP", set: func(d *draft) { d.Affinity = true }, needs: requirements(spec.ProxyAffinityClientIP)}}},
-	{"timeoutSeconds", []circumstance{{name: "default"}, timeoutCircumstance(1), timeoutCircumstance(6), timeoutCircumstance(1800), timeoutCircumstance(86400)}},
-	{"spec.trafficDistribution", []circumstance{
+	{"spec.sessionAffinity", []ruleDimensionValue{{name: "None"}, {name: "ClientIP", set: func(d *draft) { d.Affinity = true }, neededRequirements: requirements(spec.ProxyAffinityClientIP)}}},
+	{"timeoutSeconds", []ruleDimensionValue{{name: "default"}, affinityTimeoutValue(1), affinityTimeoutValue(6), affinityTimeoutValue(1800), affinityTimeoutValue(86400)}},
+	{"spec.trafficDistribution", []ruleDimensionValue{
 		{name: "none"},
-		distributionCircumstance("PreferClose", spec.ProxyTrafficDistributionSameZone),
-		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // PreferSameZone needs the Kubernetes release that added PreferSameNode
-		distributionCircumstance(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
+		trafficDistributionValue("PreferClose", spec.ProxyTrafficDistributionSameZone),
+		trafficDistributionValue(corev1.ServiceTrafficDistributionPreferSameZone, spec.ProxyTrafficDistributionSameNode), // PreferSameZone needs the Kubernetes release that added PreferSameNode
+		trafficDistributionValue(corev1.ServiceTrafficDistributionPreferSameNode, spec.ProxyTrafficDistributionSameNode),
 	}},
-	{"metadata.name", []circumstance{{name: "short"}, {name: "longest", set: func(d *draft) { d.LongName = true }}}},
-	{"metadata.labels", []circumstance{{name: "none"}, {name: "set", set: func(d *draft) { d.Labeled = true }}, {name: "managed", set: func(d *draft) { d.Managed = true }}}},
+	{"metadata.name", []ruleDimensionValue{{name: "short"}, {name: "longest", set: func(d *draft) { d.LongName = true }}}},
+	{"metadata.labels", []ruleDimensionValue{{name: "none"}, {name: "set", set: func(d *draft) { d.Labeled = true }}, {name: "managed", set: func(d *draft) { d.Managed = true }}}},
 
 	// Each name gives the number of endpoints on nodes 0, 1 and 2.
-	{"endpoints.addresses", []circumstance{
+	{"endpoints.addresses", []ruleDimensionValue{
 		{name: "2+1+0", set: setPods(0, 1, 3)},
 		{name: "1+1+0", set: setPods(1, 0)},
 		{name: "2+0+0", set: setPods(0, 3)},
@@ -156,66 +156,66 @@ var circumstances = [...]circumstanceDimension{
 		{name: "0+2+2", set: setPods(1, 4, 2, 5)},
 		{name: "2+2+2", set: setPods(2, 1, 0, 3, 4, 5)},
 	}},
-	{"backends", []circumstance{
-		{name: "pod-network"}, {name: "host-network", set: useHostNetwork, prerequisites: nameList("endpoints.addresses=1+1+0"), needs: requirements(HostBackends)},
+	{"backends", []ruleDimensionValue{
+		{name: "pod-network"}, {name: "host-network", set: useHostNetwork, prerequisites: nameList("endpoints.addresses=1+1+0"), neededRequirements: requirements(HostBackends)},
 	}},
-	{"spec.selector", []circumstance{
+	{"spec.selector", []ruleDimensionValue{
 		{name: "none"},
-		{name: "two-pods", set: setSelector(scenario.FrontHalf), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), needs: selectorRequirements},
-		{name: "two-labels", set: setSelector(scenario.TwoLabels), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), needs: selectorRequirements},
-		{name: "every-node", set: setSelector(scenario.AllBackends), prerequisites: nameList("endpoints.addresses=2+1+0"), needs: selectorRequirements},
-		{name: "host-network", set: setSelector(scenario.HostNetwork), prerequisites: nameList("backends=host-network"), needs: selectorRequirements},
+		{name: "two-pods", set: setSelector(scenario.FrontHalf), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), neededRequirements: selectorRequirements},
+		{name: "two-labels", set: setSelector(scenario.TwoLabels), prerequisites: nameList("endpoints.addresses=1+1+0", "backends=pod-network"), neededRequirements: selectorRequirements},
+		{name: "every-node", set: setSelector(scenario.AllBackends), prerequisites: nameList("endpoints.addresses=2+1+0"), neededRequirements: selectorRequirements},
+		{name: "host-network", set: setSelector(scenario.HostNetwork), prerequisites: nameList("backends=host-network"), neededRequirements: selectorRequirements},
 	}},
-	{"spec.ports.targetPort", []circumstance{
+	{"spec.ports.targetPort", []ruleDimensionValue{
 		{name: "number"},
-		targetPortCircumstance(80), targetPortCircumstance(40000),
-		{name: "name", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=two-pods"), needs: requirements(spec.ProxyTargetPortName)},
-		{name: "name-in-host-network", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=host-network"), needs: requirements(spec.ProxyTargetPortName)},
+		ignoredTargetPortValue(80), ignoredTargetPortValue(40000),
+		{name: "name", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=two-pods"), neededRequirements: requirements(spec.ProxyTargetPortName)},
+		{name: "name-in-host-network", set: editEachPort(func(p *scenario.Port) { p.TargetByName = true }), prerequisites: nameList("spec.selector=host-network"), neededRequirements: requirements(spec.ProxyTargetPortName)},
 	}},
-	{"spec.publishNotReadyAddresses", []circumstance{
-		{name: "false"}, {name: "true", set: func(d *draft) { d.PublishNotReady = true }, needs: requirements(spec.ProxyPublishNotReadyTraffic)},
+	{"spec.publishNotReadyAddresses", []ruleDimensionValue{
+		{name: "false"}, {name: "true", set: func(d *draft) { d.PublishNotReady = true }, neededRequirements: requirements(spec.ProxyPublishNotReadyTraffic)},
 	}},
-	{"endpoints.conditions", []circumstance{
+	{"endpoints.conditions", []ruleDimensionValue{
 		{name: "ready"},
-		extraEndpointCircumstance("one-unready", 2, endpointWith(false, false, false), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpointCircumstance("one-terminated", 2, endpointWith(false, false, true), spec.ProxyUnreadyEndpointAvoided),
-		extraEndpointCircumstance("one-terminating", 4, drainingEndpoint, spec.ProxyTerminatingAvoided),
-		extraEndpointCircumstance("terminating-alone-on-its-node", 2, drainingEndpoint, spec.ProxyTerminatingLocalUsed),
+		extraEndpointValue("one-unready", 2, endpointWith(false, false, false), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpointValue("one-terminated", 2, endpointWith(false, false, true), spec.ProxyUnreadyEndpointAvoided),
+		extraEndpointValue("one-terminating", 4, drainingEndpoint, spec.ProxyTerminatingAvoided),
+		extraEndpointValue("terminating-alone-on-its-node", 2, drainingEndpoint, spec.ProxyTerminatingLocalUsed),
 		{name: "only-ready-set", set: editEachEndpoint(func(e *scenario.Endpoint) { e.Serving, e.Terminating = nil, nil }), validIf: hasNoSelector},
 		{
 			name: "all-terminating", set: editEachEndpoint(func(e *scenario.Endpoint) { e.Ready, e.Terminating = new(false), new(true) }), validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"),
-			needs: requirements(spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed),
+			neededRequirements: requirements(spec.ProxyTerminatingLocalUsed, spec.ProxyTerminatingClusterUsed),
 		},
 	}},
-	{"endpoints.nodeName", []circumstance{
+	{"endpoints.nodeName", []ruleDimensionValue{
 		{name: "set"},
 		{name: "unset", validIf: hasNoSelector, set: editEachEndpoint(func(e *scenario.Endpoint) { e.Node = scenario.NoNode })},
 	}},
-	{"endpoints.hostname", []circumstance{{name: "none"}, {name: "set", validIf: hasNoSelector, set: editEachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
-	{"endpoints.hints", []circumstance{
+	{"endpoints.hostname", []ruleDimensionValue{{name: "none"}, {name: "set", validIf: hasNoSelector, set: editEachEndpoint(func(e *scenario.Endpoint) { e.Hostname = fmt.Sprint("host-", e.Pod) })}}},
+	{"endpoints.hints", []ruleDimensionValue{
 		{name: "none"},
 		{name: "zone", validIf: hasNoSelector, prerequisites: nameList("spec.trafficDistribution=PreferClose"), set: editEachEndpoint(func(e *scenario.Endpoint) { e.Zones = []int{e.Pod % scenario.Nodes} })},
 		{name: "node", validIf: hasNoSelector, prerequisites: nameList("spec.trafficDistribution=PreferSameNode"), set: editEachEndpoint(func(e *scenario.Endpoint) {
 			e.Zones, e.Nodes = []int{e.Pod % scenario.Nodes}, []int{e.Pod % scenario.Nodes}
 		})},
 	}},
-	{"slices", []circumstance{
+	{"slices", []ruleDimensionValue{
 		{name: "one"},
 		{name: "one-per-endpoint", set: func(d *draft) { d.slicePerEndpoint = true }, validIf: hasNoSelector},
 		{name: "like-the-controller", set: func(d *draft) { d.mimicsController = true }, validIf: hasNoSelector},
 		{
 			name: "mirrored", set: func(d *draft) { d.Mirrored = true }, validIf: func(d *draft) bool { return hasNoSelector(d) && canBeMirrored(d) },
-			prerequisites: nameList("history=created with it"), needs: requirements(spec.ProxySelectorlessEndpointsMirrored),
+			prerequisites: nameList("history=created with it"), neededRequirements: requirements(spec.ProxySelectorlessEndpointsMirrored),
 		},
 	}},
 
-	{"history", []circumstance{
+	{"history", []ruleDimensionValue{
 		{name: "created with it"},
 		{name: "updated to it"},
-		{name: "recreated with it", needs: requirements(spec.ProxyServiceRecreated)},
-		{name: "recreated as it was", needs: requirements(spec.ProxyServiceRecreated)},
+		{name: "recreated with it", neededRequirements: requirements(spec.ProxyServiceRecreated)},
+		{name: "recreated as it was", neededRequirements: requirements(spec.ProxyServiceRecreated)},
 		{name: "created after its EndpointSlices", validIf: hasNoSelector},
-		{name: "given a longer timeout", updatedFrom: "timeoutSeconds=1", timeoutRuleOnly: true},
+		{name: "given a longer timeout", updatedFrom: "timeoutSeconds=1", onlyForAffinityTimeoutRule: true},
 		{name: "updated in other fields"},
 	}},
 	updateDimension("spec.type", "NodePort", "LoadBalancer", "spec.allocateLoadBalancerNodePorts=true"),
@@ -236,15 +236,15 @@ var circumstances = [...]circumstanceDimension{
 	updateDimension("spec.publishNotReadyAddresses", "false", "true"),
 }
 
-func ingressesCircumstance(name, families string, numbers ...int) circumstance {
-	return circumstance{name: name, set: addIngresses(numbers...), prerequisites: nameList(loadBalancerType, families), validIf: func(d *draft) bool {
+func ingressIPsValue(name, families string, numbers ...int) ruleDimensionValue {
+	return ruleDimensionValue{name: name, set: addIngresses(numbers...), prerequisites: nameList(loadBalancerType, families), validIf: func(d *draft) bool {
 		return !slices.ContainsFunc(d.External, func(n int) bool { return slices.Contains(numbers, n) })
 	}}
 }
 
-// sourceRangesCircumstance returns a dimension value with the given number of loadBalancerSourceRanges, of which only the last allows the clients.
-func sourceRangesCircumstance(count int) circumstance {
-	return circumstance{name: fmt.Sprint(count), prerequisites: nameList(oneIngress, primaryFamily), needs: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
+// sourceRangeCountValue returns a dimension value with the given number of loadBalancerSourceRanges, of which only the last allows the clients.
+func sourceRangeCountValue(count int) ruleDimensionValue {
+	return ruleDimensionValue{name: fmt.Sprint(count), prerequisites: nameList(oneIngress, primaryFamily), neededRequirements: requirements(spec.ProxyLoadBalancerSourceRangesZero), set: func(d *draft) {
 		for i := 1; i < count; i++ {
 			d.Sources = append(d.Sources, scenario.Unused(i))
 		}
@@ -252,9 +252,9 @@ func sourceRangesCircumstance(count int) circumstance {
 	}}
 }
 
-// targetPortCircumstance returns a dimension value that sets the targetPort of a selectorless Service. Proxies must use the EndpointSlices' port instead.
-func targetPortCircumstance(number int32) circumstance {
-	return circumstance{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, needs: requirements(spec.ProxyTargetPortNumber)}
+// ignoredTargetPortValue returns a dimension value that sets the targetPort of a selectorless Service. Proxies must use the EndpointSlices' port instead.
+func ignoredTargetPortValue(number int32) ruleDimensionValue {
+	return ruleDimensionValue{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) { p.Target = number }), validIf: hasNoSelector, neededRequirements: requirements(spec.ProxyTargetPortNumber)}
 }
 
 // setPorts returns a function that adds a TCP port for each T in protocols, and a UDP port for each U.
@@ -270,20 +270,20 @@ func setPorts(protocols string) func(*draft) {
 	}
 }
 
-func portNumberCircumstance(number int32) circumstance {
-	return circumstance{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) {
+func portNumberValue(number int32) ruleDimensionValue {
+	return ruleDimensionValue{name: fmt.Sprint(number), set: editEachPort(func(p *scenario.Port) {
 		if p.Number == defaultPort {
 			p.Number = number
 		}
 	})}
 }
 
-func timeoutCircumstance(seconds int32) circumstance {
-	return circumstance{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, prerequisites: nameList(clientIPAffinity), needs: requirements(spec.ProxyAffinityTimeout), timeoutRuleOnly: seconds < 60}
+func affinityTimeoutValue(seconds int32) ruleDimensionValue {
+	return ruleDimensionValue{name: fmt.Sprint(seconds), set: func(d *draft) { d.AffinityTimeout = seconds }, prerequisites: nameList(clientIPAffinity), neededRequirements: requirements(spec.ProxyAffinityTimeout), onlyForAffinityTimeoutRule: seconds < 60}
 }
 
-func distributionCircumstance(name string, requirement spec.ID) circumstance {
-	return circumstance{name: name, set: func(d *draft) { d.Distribution = name }, needs: requirements(requirement)}
+func trafficDistributionValue(name string, requirement spec.ID) ruleDimensionValue {
+	return ruleDimensionValue{name: name, set: func(d *draft) { d.Distribution = name }, neededRequirements: requirements(requirement)}
 }
 
 func setSelector(s scenario.Selector) func(*draft) { return func(d *draft) { d.Selector = s } }
@@ -300,10 +300,10 @@ func editEachEndpoint(edit func(*scenario.Endpoint)) func(*draft) {
 	}
 }
 
-// extraEndpointCircumstance returns a dimension value that lists the given pod first in the EndpointSlice, with the template's conditions.
-func extraEndpointCircumstance(name string, pod int, template scenario.Endpoint, requirement spec.ID) circumstance {
+// extraEndpointValue returns a dimension value that lists the given pod first in the EndpointSlice, with the template's conditions.
+func extraEndpointValue(name string, pod int, template scenario.Endpoint, requirement spec.ID) ruleDimensionValue {
 	template.Pod = pod
-	return circumstance{name: name, validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"), needs: requirements(requirement), set: func(d *draft) {
+	return ruleDimensionValue{name: name, validIf: hasNoSelector, prerequisites: nameList("endpoints.addresses=2+1+0"), neededRequirements: requirements(requirement), set: func(d *draft) {
 		d.pods = append([]int{pod}, d.pods...)
 		editEachEndpoint(func(e *scenario.Endpoint) {
 			if e.Pod == pod {

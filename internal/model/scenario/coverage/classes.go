@@ -151,7 +151,7 @@ func makeLoadBalancer(d *draft) {
 // Scenario builds the class's scenario. Each state also probes the addresses that it has just removed from the Service.
 func (c *Class) Scenario() (s scenario.Scenario) {
 	for i, set := range c.states {
-		d, _ := assignment{}.draft(nil)
+		d, _ := chosenValues{}.draft(nil)
 		set(d)
 		state := d.buildState(d.IPFamilies())
 		state.Probes = c.buildProbes(&state, d)
@@ -229,7 +229,7 @@ func BackendsChangingHands() (scenarios []scenario.Scenario) {
 		for i, listed := range [][2][]int{{{0}, {2}}, {{1}, {2}}, {{1}, {gained}}} {
 			var state scenario.State
 			for id, pods := range listed {
-				d, _ := assignment{}.draft(nil)
+				d, _ := chosenValues{}.draft(nil)
 				d.ID, d.sliceServiceID, d.pods = id, id, pods
 				slice := d.buildSlices(4)[0]
 				slice.ID += id

@@ -42,7 +42,7 @@ func ConditionsWithHints(supported func(needs []spec.ID) bool) (scenarios []scen
 			if !supported(routing.needs) || !supported(requirements(state.needs)) {
 				continue
 			}
-			d, _ := assignment{}.draft(nil)
+			d, _ := chosenValues{}.draft(nil)
 			d.Distribution, d.InternalLocal, d.PublishNotReady, d.pods = routing.distribution, routing.local, state.publishNotReady, []int{0, 1, 2, 3}
 			if supported(requirements(spec.ProxyDualStackAddresses)) {
 				d.Families = "46"

@@ -14,9 +14,9 @@ import (
 // plannedCluster is the cluster that the plan assumes. A check recomputes the expected outcomes for the real cluster.
 var plannedCluster = oracle.Cluster{Zones: [scenario.Nodes]string{"a", "a", "b"}, NodelessEndpoints: "remote", UDPFlows: "follow"}
 
-// A goal is a combination of up to three features that some probe should cover, padded with 0. A feature is a number that stands for a
+// A coverageGoal is a combination of up to three features that some probe should cover, padded with 0. A feature is a number that stands for a
 // dimension's value (such as spec.type=NodePort), a property of a probe (such as its protocol), or an effect of an update (the constants below).
-type goal [3]uint8
+type coverageGoal [3]uint8
 
 // These number the effects that an update can have on traffic. The plan covers each of the first three for every tested change of a field's value.
 const (
@@ -62,7 +62,7 @@ func probeFeatures(v *scenario.Service, p scenario.Probe) []uint8 {
 // probeOption is a probe that a scenario could send, with the coverage goals that it would meet.
 type probeOption struct {
 	probe scenario.Probe
-	goals []goal
+	goals []coverageGoal
 }
 
 // possibleProbes lists every possible probe of the state's first Service. If flows is true, that includes UDP sockets kept open across states.
@@ -149,7 +149,7 @@ func combinationProbeOptions(r *Row, strength int) (options []probeOption) {
 			}
 		}
 		if isInClusterSourceRangeDrop(&out) {
-			options = append(options, probeOption{p, []goal{{backendStops, probeFeatures(&d.Service, p)[0]}}})
+			options = append(options, probeOption{p, []coverageGoal{{backendStops, probeFeatures(&d.Service, p)[0]}}})
 			continue
 		}
 		matters := len(features)
@@ -181,8 +181,8 @@ func isInClusterSourceRangeDrop(out *oracle.Outcome) bool {
 	return out.Backends == 0 && out.Health == 0 && slices.Contains(out.Requirements(), spec.ProxyLoadBalancerSourceRangesInCluster)
 }
 
-func sortedGoal(a, b, c uint8) goal {
-	g := goal{a, b, c}
+func sortedGoal(a, b, c uint8) coverageGoal {
+	g := coverageGoal{a, b, c}
 	slices.Sort(g[:])
 	return g
 }
@@ -223,11 +223,11 @@ func updateProbeOptions(r *Row, dimension int) (options []probeOption) {
 			kind = backendStops
 		default:
 			for _, effect := range effects {
-				o.goals = append(o.goals, goal{effect, valueFeature(dimension, r.before[dimension]), valueFeature(dimension, r.values[dimension])})
+				o.goals = append(o.goals, coverageGoal{effect, valueFeature(dimension, r.before[dimension]), valueFeature(dimension, r.values[dimension])})
 			}
 		}
 		for _, f := range probeFeatures(&addressed.Services[0], p) {
-			o.goals = append(o.goals, goal{kind, f})
+			o.goals = append(o.goals, coverageGoal{kind, f})
 		}
 		options = append(options, o)
 	}

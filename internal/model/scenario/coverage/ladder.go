@@ -22,7 +22,7 @@ const sessionsPerTimeout = 24
 func (l *Lifecycle) Ladder(supported func(needs []spec.ID) bool) (all []scenario.Scenario) {
 	// add appends a scenario whose Service has each optional "dimension=value" that is supported, and returns its number of sessions.
 	add := func(timeout int32, external int, optional ...string) int {
-		s, _ := setting{}.add(clientIPAffinity, allSixBackends)
+		s, _ := serviceConfig{}.add(clientIPAffinity, allSixBackends)
 		state, ok := s.addSupported(supported, append(optional, bothFamilies)...).buildState(supported)
 		if !ok {
 			return 0

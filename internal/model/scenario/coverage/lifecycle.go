@@ -89,7 +89,7 @@ func (l *Lifecycle) Extend(s scenario.Scenario, variant int, steps ...Step) scen
 			next = l.stateAfterDelete(s, variant, updated || slices.Contains(steps, Recreate))
 		case Recreate:
 			next = cloneObjects(&s.States[len(s.States)-2])
-			next.Probes = l.pathProbes(&next, 0, variant)
+			next.Probes = l.probePerAddressKind(&next, 0, variant)
 		case Replace, ReplaceInPlace, HandOver:
 			next = l.stateAfterReplace(s, variant, step)
 		case MoveFlows:
@@ -121,8 +121,8 @@ func addProbes(s *scenario.State, probes ...scenario.Probe) {
 	}
 }
 
-// pathClients lists groups of clients for each kind of address. pathProbes rotates through the first group that has a usable client.
-var pathClients = map[scenario.To][][]scenario.From{
+// clientsByAddressKind lists groups of clients for each kind of address. probePerAddressKind rotates through the first group that has a usable client.
+var clientsByAddressKind = map[scenario.To][][]scenario.From{
 	scenario.ToClusterIP: {{scenario.FromPod, scenario.FromPod, scenario.FromHost}},
 	scenario.ToNodePort:  {{scenario.FromOutside, scenario.FromPod}},
 	scenario.ToExternal:  {{scenario.FromOutside}, {scenario.FromPod}},
@@ -130,12 +130,12 @@ var pathClients = map[scenario.To][][]scenario.From{
 	scenario.ToHealth:    {{scenario.FromOutside}, {scenario.FromPod}},
 }
 
-// pathProbes returns one Brief probe for each kind of address and IP family on which Service id must respond.
-func (l *Lifecycle) pathProbes(state *scenario.State, id, variant int) (paths []scenario.Probe) {
+// probePerAddressKind returns one Brief probe for each kind of address and IP family on which Service id must respond.
+func (l *Lifecycle) probePerAddressKind(state *scenario.State, id, variant int) (paths []scenario.Probe) {
 	v := state.Service(id)
 	for _, family := range v.IPFamilies() {
 		for _, to := range destinationKinds {
-			for _, clients := range pathClients[to] {
+			for _, clients := range clientsByAddressKind[to] {
 				if all := l.answeredProbeVariants(state, scenario.Probe{Service: id, To: to, Family: family, Brief: true}, clients); len(all) > 0 {
 					// Step through the variants by 7, which has no factor in common with the numbers of clients, nodes and ports, so that all of them vary.
 					paths = append(paths, all[7*(variant+len(paths))%len(all)])
@@ -196,7 +196,7 @@ func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlice
 		next.Slices = slices.DeleteFunc(next.Slices, func(l scenario.Slice) bool { return l.Service == 0 })
 		next.SlicesFirst = variant%4 == 2
 	}
-	for _, p := range l.pathProbes(before, 0, variant) {
+	for _, p := range l.probePerAddressKind(before, 0, variant) {
 		if p.To != scenario.ToHealth { // skip the health check port: another check's Service could reuse it and give the same response
 			addProbes(before, p)
 			p.Former = true
@@ -204,7 +204,7 @@ func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlice
 		}
 	}
 	if before.Service(1) != nil && len(next.Probes) > 0 { // a second Service shared the external addresses, and must still be reachable on them
-		shared := slices.DeleteFunc(l.pathProbes(before, 1, variant), func(p scenario.Probe) bool { return p.To != scenario.ToExternal && p.To != scenario.ToIngress })
+		shared := slices.DeleteFunc(l.probePerAddressKind(before, 1, variant), func(p scenario.Probe) bool { return p.To != scenario.ToExternal && p.To != scenario.ToIngress })
 		addProbes(before, shared...)
 		addProbes(&next, shared...)
 	}
@@ -214,7 +214,7 @@ func (l *Lifecycle) stateAfterDelete(s scenario.Scenario, variant int, keepSlice
 func (l *Lifecycle) stateAfterReplace(s scenario.Scenario, variant int, step Step) scenario.State {
 	before := lastState(s)
 	next := cloneObjects(before)
-	next.Probes, next.SlicesFirst = l.pathProbes(before, 0, variant), variant%2 == 1
+	next.Probes, next.SlicesFirst = l.probePerAddressKind(before, 0, variant), variant%2 == 1
 	addProbes(before, next.Probes...)
 	v := next.Service(0)
 	v.Incarnation, v.Inherits = v.Incarnation+1, nil
@@ -247,7 +247,7 @@ func (l *Lifecycle) addSuccessor(before, next *scenario.State, variant int) {
 		slice.ID += 100
 		next.Slices = append(next.Slices, slice)
 	}
-	addProbes(next, l.pathProbes(next, successorID, variant)...)
+	addProbes(next, l.probePerAddressKind(next, successorID, variant)...)
 	template := scenario.Probe{To: scenario.ToClusterIP, Family: d.IPFamilies()[0], Brief: true, SamePort: true}
 	for _, p := range l.answeredProbeVariants(before, template, []scenario.From{scenario.FromPod}) {
 		if l.Inherit && old.Ports[p.Port].Protocol == corev1.ProtocolTCP {
@@ -283,7 +283,7 @@ func (l *Lifecycle) stateAfterMoveFlows(s scenario.Scenario, variant int) scenar
 			}
 		}
 	}
-	for _, p := range l.pathProbes(&next, 0, variant) {
+	for _, p := range l.probePerAddressKind(&next, 0, variant) {
 		p.Port = slices.IndexFunc(next.Service(0).Ports, func(p scenario.Port) bool { return p.Protocol == corev1.ProtocolUDP })
 		if p.Port < 0 || p.To == scenario.ToHealth {
 			continue

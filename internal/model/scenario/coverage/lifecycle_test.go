@@ -64,7 +64,7 @@ func TestEveryValueOfThePairsIsDeletedAndRecreated(t *testing.T) {
 		for dimension, d := range Dimensions {
 			for i := range d.values {
 				chosen := uint8(i + 1)
-				if name := (assignment{}).with(dimension, chosen).String(); isUsedInPairs(&d.values[i]) && !features[valueFeature(dimension, chosen)] && !slices.Contains(exempt, name) {
+				if name := (chosenValues{}).with(dimension, chosen).String(); isUsedInPairs(&d.values[i]) && !features[valueFeature(dimension, chosen)] && !slices.Contains(exempt, name) {
 					t.Errorf("%s is not tested with %s", id, name)
 				}
 			}
@@ -112,7 +112,7 @@ func TestEveryUpdatedServiceThatAnswersIsDeleted(t *testing.T) {
 	for _, g := range Plan() {
 		for i, r := range rowsOf(t, &g) {
 			s, _ := r.Scenario(func([]spec.ID) bool { return true })
-			if g.Kind != Update || !slices.ContainsFunc(permissiveLifecycle.pathProbes(lastState(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
+			if g.Kind != Update || !slices.ContainsFunc(permissiveLifecycle.probePerAddressKind(lastState(s), 0, i), func(p scenario.Probe) bool { return p.To != scenario.ToHealth }) {
 				continue
 			}
 			states := permissiveLifecycle.Extend(s, i, g.Epilogue(i, &r)...).States

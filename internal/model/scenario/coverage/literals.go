@@ -25,9 +25,9 @@ var portNameVariants = []func(string) string{
 	},
 }
 
-// withPortLiterals returns a copy of s in which Service 0 has the port number and port names that serial, the scenario's position in the plan, selects.
+// withRotatedPortNumberAndNames returns a copy of s in which Service 0 has the port number and port names that serial, the scenario's position in the plan, selects.
 // No expected outcome depends on them. A provisioned load balancer keeps its port number, because some implementations open that port on the nodes.
-func withPortLiterals(s scenario.Scenario, serial int) scenario.Scenario {
+func withRotatedPortNumberAndNames(s scenario.Scenario, serial int) scenario.Scenario {
 	s = scenario.Clone(s)
 	rename := func(name *string) {
 		if name != nil && (*name == "tcp" || *name == "udp") {

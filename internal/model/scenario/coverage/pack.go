@@ -5,7 +5,7 @@ import "slices"
 // addProtocolAndFamilyProbes adds probes to a dimension's update rows, so that each update is tested over both protocols, and setting, changing
 // and clearing the field are each tested in both IP families. It adds no rows, and makes a row dual-stack only where needed.
 func addProtocolAndFamilyProbes(rows []Row, dimension int) []Row {
-	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateProbeOptions(r, dimension) }, covered: map[goal]bool{}}
+	s := &coveringSearch{options: func(r *Row) []probeOption { return pairedUpdateProbeOptions(r, dimension) }, covered: map[coverageGoal]bool{}}
 	for i := range rows {
 		for _, o := range s.options(&rows[i]) {
 			for _, g := range o.goals {
@@ -48,7 +48,7 @@ func pairedUpdateProbeOptions(r *Row, dimension int) (options []probeOption) {
 		features, paired := probeFeatures(&addressed.Services[0], o.probe), probeOption{probe: o.probe}
 		for _, g := range o.goals {
 			if family, protocol := features[2], features[3]; g[2] != 0 { // only a goal for an effect of the update has three elements; skip the others
-				paired.goals = append(paired.goals, goal{g[0], protocol, transition}, goal{g[0], family, kind})
+				paired.goals = append(paired.goals, coverageGoal{g[0], protocol, transition}, coverageGoal{g[0], family, kind})
 			}
 		}
 		options = append(options, paired)

@@ -111,9 +111,9 @@ func probeFlags(p *scenario.Probe) []probeFlag {
 	return []probeFlag{{" former", &p.Former}, {" unconnected", &p.Unconnected}, {" flow", &p.Flow}}
 }
 
-const allDefaultsText = "defaults"
+const allDefaultsRowText = "defaults"
 
-func (a assignment) String() string {
+func (a chosenValues) String() string {
 	var values []string
 	for i, chosen := range a {
 		if chosen != 0 {
@@ -121,7 +121,7 @@ func (a assignment) String() string {
 		}
 	}
 	if values == nil {
-		return allDefaultsText
+		return allDefaultsRowText
 	}
 	return strings.Join(values, " ")
 }
@@ -129,7 +129,7 @@ func (a assignment) String() string {
 func parseRow(line string) (r Row, err error) {
 	values, probes, _ := strings.Cut(line, probeListSeparator)
 	if before, after, ok := strings.Cut(values, updateSeparator); ok {
-		r.before, values = &assignment{}, after
+		r.before, values = &chosenValues{}, after
 		if err := r.before.parse(before); err != nil {
 			return r, err
 		}
@@ -148,8 +148,8 @@ func parseRow(line string) (r Row, err error) {
 	return r, r.values.parse(values)
 }
 
-func (a *assignment) parse(text string) error {
-	for field := range strings.FieldsSeq(strings.TrimPrefix(text, allDefaultsText)) {
+func (a *chosenValues) parse(text string) error {
+	for field := range strings.FieldsSeq(strings.TrimPrefix(text, allDefaultsRowText)) {
 		name, valueName, _ := strings.Cut(field, "=")
 		i := dimensionIndex(name)
 		if i < 0 || Dimensions[i].valueNumber(valueName) == 0 {

@@ -22,7 +22,7 @@ func rowsOf(t *testing.T, g *Group) []Row {
 }
 
 // addCoveredGoals records the goals that the probes of r meet in the given set. It fails the test if a probe meets no goal.
-func addCoveredGoals(t *testing.T, covered map[goal]bool, r *Row, options []probeOption) {
+func addCoveredGoals(t *testing.T, covered map[coverageGoal]bool, r *Row, options []probeOption) {
 	t.Helper()
 	for _, p := range r.probes {
 		i := slices.IndexFunc(options, func(o probeOption) bool { return o.probe == p })
@@ -35,8 +35,8 @@ func addCoveredGoals(t *testing.T, covered map[goal]bool, r *Row, options []prob
 	}
 }
 
-func combinationsCovered(t *testing.T, kind Kind, strength int) (covered map[goal]bool, scenarios int) {
-	covered = map[goal]bool{}
+func combinationsCovered(t *testing.T, kind Kind, strength int) (covered map[coverageGoal]bool, scenarios int) {
+	covered = map[coverageGoal]bool{}
 	for _, g := range Plan() {
 		if g.Kind == kind {
 			for _, r := range rowsOf(t, &g) {
@@ -81,17 +81,17 @@ func updatesCovered(t *testing.T) (updated, scenarios int, uncovered []string) {
 		if g < 0 {
 			t.Fatalf("the plan has no updates of %s; run make plan", d.Name)
 		}
-		covered := map[goal]bool{}
+		covered := map[coverageGoal]bool{}
 		for _, r := range rowsOf(t, &Plan()[g]) {
 			addCoveredGoals(t, covered, &r, updateProbeOptions(&r, i))
 			scenarios++
 		}
 		for _, transition := range d.transitions() {
 			from, to := valueFeature(i, transition[0]), valueFeature(i, transition[1])
-			if covered[goal{backendStarts, from, to}] || covered[goal{backendStops, from, to}] || covered[goal{behaviorChanges, from, to}] {
+			if covered[coverageGoal{backendStarts, from, to}] || covered[coverageGoal{backendStops, from, to}] || covered[coverageGoal{behaviorChanges, from, to}] {
 				updated++
 			} else {
-				uncovered = append(uncovered, fmt.Sprint(assignment{}.with(i, transition[0]), " -> ", assignment{}.with(i, transition[1])))
+				uncovered = append(uncovered, fmt.Sprint(chosenValues{}.with(i, transition[0]), " -> ", chosenValues{}.with(i, transition[1])))
 			}
 		}
 	}

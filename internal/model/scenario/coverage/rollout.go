@@ -9,7 +9,7 @@ import (
 
 // rolloutStates returns the states of a rollout of a Service with session affinity, probed by the same clients throughout. In order: an endpoint is
 // added, the traffic policies become Local and change back, an endpoint terminates, up to two are removed, and the original endpoints return.
-func (p *Planner) rolloutStates(s setting, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
+func (p *Planner) rolloutStates(s serviceConfig, start scenario.State, clients []scenario.Probe) (states []scenario.State) {
 	start = scenario.Clone(start)
 	now, v := start, start.Service(0)
 	step := func(change func(*scenario.State)) {
@@ -28,8 +28,8 @@ func (p *Planner) rolloutStates(s setting, start scenario.State, clients []scena
 		step(addEndpoint)
 	}
 	step(func(state *scenario.State) {
-		_, state.Service(0).InternalLocal = s.replace(choiceByName[internalLocal]).buildState(p.Supported)
-		_, state.Service(0).ExternalLocal = s.replace(choiceByName[externalLocal]).buildState(p.Supported)
+		_, state.Service(0).InternalLocal = s.replace(valueIndexByName[internalLocal]).buildState(p.Supported)
+		_, state.Service(0).ExternalLocal = s.replace(valueIndexByName[externalLocal]).buildState(p.Supported)
 	})
 	step(func(state *scenario.State) { *state.Service(0) = *v })
 	if len(pods) == 0 {
@@ -90,7 +90,7 @@ func addEndpoint(state *scenario.State) {
 
 // rolloutsOfEachSize returns a rollout scenario for each initial number of endpoints. It uses many clients, as a few could keep their pods by chance.
 func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
-	s, _ := setting{}.add(clientIPAffinity, allSixBackends)
+	s, _ := serviceConfig{}.add(clientIPAffinity, allSixBackends)
 	s = s.addSupported(p.Supported, nodePortType, bothFamilies, "spec.ports=same-number")
 	for count := 1; count <= scenario.Backends; count++ {
 		state, ok := s.buildState(p.Supported)
@@ -110,9 +110,9 @@ func (p *Planner) rolloutsOfEachSize() (all []scenario.Scenario) {
 // singleUpdateScenarios returns scenarios in which affinity sessions must survive an update of one other field. The other scenarios update many
 // fields at once, and any one of those fields may allow a client to change backends.
 func (p *Planner) singleUpdateScenarios() (all []scenario.Scenario) {
-	for _, c := range allChoices {
-		s, fits := setting{}.add(clientIPAffinity, c.String())
-		if !fits || c.circumstance().updatedFrom == "" {
+	for _, c := range allValueIndexes {
+		s, fits := serviceConfig{}.add(clientIPAffinity, c.String())
+		if !fits || c.definition().updatedFrom == "" {
 			continue
 		}
 		before, on, _, ok := p.buildRuleStates(s.addSupported(p.Supported, allSixBackends, nodePortType))

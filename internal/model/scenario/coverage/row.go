@@ -9,21 +9,21 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario"
 )
 
-// assignment selects a value for each of Dimensions: 0 for the default, or else the 1-based position in Dimension.values.
-type assignment [len(Dimensions)]uint8
+// chosenValues selects a value for each of Dimensions: 0 for the default, or else the 1-based position in Dimension.values.
+type chosenValues [len(Dimensions)]uint8
 
-func (a assignment) with(dimension int, v uint8) assignment {
+func (a chosenValues) with(dimension int, v uint8) chosenValues {
 	a[dimension] = v
 	return a
 }
 
 // Row is one line of plan.txt, which describes one scenario: a value for each dimension, and the probes to send.
 type Row struct {
-	values assignment
+	values chosenValues
 	// before holds the values before the update, or nil if the row has no update. They differ from Row.values in one dimension and its dependents.
-	before *assignment
+	before *chosenValues
 	probes []scenario.Probe
-	// serial is the 1-based position of the row in the plan. It selects the row's port number and port names; see withPortLiterals.
+	// serial is the 1-based position of the row in the plan. It selects the row's port number and port names; see withRotatedPortNumberAndNames.
 	serial int
 }
 
@@ -58,7 +58,7 @@ func readyEndpoint() scenario.Endpoint {
 }
 
 // draft builds a draft from a's values. It also returns the assignment minus the values that are invalid or filtered out.
-func (a assignment) draft(keep func(*dimensionValue) bool) (*draft, assignment) {
+func (a chosenValues) draft(keep func(*dimensionValue) bool) (*draft, chosenValues) {
 	d := &draft{
 		Service: scenario.Service{Families: "4", Ports: []scenario.Port{
 			{Name: "tcp", Protocol: corev1.ProtocolTCP, Number: defaultPort}, {Name: "udp", Protocol: corev1.ProtocolUDP, Number: defaultPort},
@@ -158,7 +158,7 @@ func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 	case slicesFirst:
 		return []scenario.State{{Slices: last.Slices}, last}
 	case createdByUpdate:
-		plain, _ := assignment{}.draft(nil)
+		plain, _ := chosenValues{}.draft(nil)
 		plain.Families, plain.LongName = d.Families, d.LongName
 		return []scenario.State{plain.buildState(families), last}
 	}
@@ -171,7 +171,7 @@ func (r *Row) buildStates(keep func(*dimensionValue) bool) []scenario.State {
 func (r *Row) Scenario(supported func(needs []spec.ID) bool) (scenario.Scenario, bool) {
 	s := scenario.Scenario{States: r.buildStates(func(v *dimensionValue) bool { return supported(v.needs) })}
 	if r.serial != 0 {
-		s = withPortLiterals(s, r.serial)
+		s = withRotatedPortNumberAndNames(s, r.serial)
 	}
 	last := &s.States[len(s.States)-1]
 	first := last
@@ -233,7 +233,7 @@ func (r *Row) Needs() (ids []spec.ID) {
 // PlainIn returns a scenario with one plain Service, probed from every node in each of the given IP families. Once that Service works, the proxies
 // have also seen all objects written before it. If the parameter late is true, the scenario starts with an empty state.
 func PlainIn(families string, late bool) scenario.Scenario {
-	d, _ := assignment{}.draft(nil)
+	d, _ := chosenValues{}.draft(nil)
 	d.Families, d.pods = families, []int{0}
 	state := d.buildState(d.IPFamilies())
 	for _, family := range d.IPFamilies() {

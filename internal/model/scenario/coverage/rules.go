@@ -12,9 +12,9 @@ import (
 
 // Rule is a traffic rule, such as session affinity. A Planner tests each of its effects with every Service property under which the effect can occur.
 type Rule struct {
-	// enablingCircumstance is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
-	enablingCircumstance string
-	effects              []effect
+	// enablingValue is the "dimension=value" that turns the rule on. The default value of that dimension turns it off.
+	enablingValue string
+	effects       []effect
 	// needsIdleSessions means that the rule can be observed only by leaving affinity sessions idle.
 	needsIdleSessions bool
 }
@@ -37,15 +37,15 @@ func hasHealthStatus(status int) func(*oracle.Outcome) bool {
 
 // The traffic rules that have generated scenarios.
 var (
-	AffinityRule = &Rule{enablingCircumstance: clientIPAffinity, effects: []effect{
+	AffinityRule = &Rule{enablingValue: clientIPAffinity, effects: []effect{
 		{"pins", scenario.ToClusterIP, pinsClient}, {"pins", scenario.ToNodePort, pinsClient}, {"pins", scenario.ToIngress, pinsClient}, {"pins", scenario.ToExternal, pinsClient},
 	}}
-	TimeoutRule = &Rule{enablingCircumstance: sixSecondTimeout, needsIdleSessions: true, effects: []effect{
+	TimeoutRule = &Rule{enablingValue: sixSecondTimeout, needsIdleSessions: true, effects: []effect{
 		{"times out", scenario.ToClusterIP, hasSeveralChoices}, {"times out", scenario.ToNodePort, hasSeveralChoices}, {"times out", scenario.ToIngress, hasSeveralChoices}, {"times out", scenario.ToExternal, hasSeveralChoices},
 	}}
-	InternalLocalRule = &Rule{enablingCircumstance: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, isServed}, {"drops", scenario.ToClusterIP, isDropped}}}
+	InternalLocalRule = &Rule{enablingValue: internalLocal, effects: []effect{{"serves", scenario.ToClusterIP, isServed}, {"drops", scenario.ToClusterIP, isDropped}}}
 	// Probes for ExternalLocalRule also verify that the backend sees the client's source IP.
-	ExternalLocalRule = &Rule{enablingCircumstance: externalLocal, effects: []effect{
+	ExternalLocalRule = &Rule{enablingValue: externalLocal, effects: []effect{
 		{"serves", scenario.ToNodePort, isServed}, {"drops", scenario.ToNodePort, isDropped}, {"serves", scenario.ToIngress, isServed}, {"drops", scenario.ToIngress, isDropped},
 		{"serves", scenario.ToExternal, isServed}, {"drops", scenario.ToExternal, isDropped},
 		{"passes", scenario.ToHealth, hasHealthStatus(http.StatusOK)}, {"fails", scenario.ToHealth, hasHealthStatus(http.StatusServiceUnavailable)},
@@ -69,31 +69,31 @@ var exposureOptions = [][]string{
 
 // splitPlan returns the planned Service configurations, and marks those to run first (FirstSlice): at most half, chosen greedily to cover the most
 // dimension values. Covering every value would take most of the plan.
-func (p *Planner) splitPlan() (plan []setting, first []bool) {
-	plan, covered := p.planSettings(), map[choice]bool{}
+func (p *Planner) splitPlan() (plan []serviceConfig, first []bool) {
+	plan, covered := p.planServiceConfigs(), map[valueIndex]bool{}
 	first = make([]bool, len(plan))
-	uncovered := func(s setting) (n int) {
+	uncovered := func(s serviceConfig) (n int) {
 		for d := range s {
-			if !covered[s.choiceFor(d)] {
+			if !covered[s.valueIndexFor(d)] {
 				n++
 			}
 		}
 		return n
 	}
 	for range len(plan) / 2 {
-		best := slices.MaxFunc(plan, func(a, b setting) int { return uncovered(a) - uncovered(b) })
+		best := slices.MaxFunc(plan, func(a, b serviceConfig) int { return uncovered(a) - uncovered(b) })
 		if uncovered(best) == 0 {
 			break
 		}
 		first[slices.Index(plan, best)] = true
 		for d := range best {
-			covered[best.choiceFor(d)] = true
+			covered[best.valueIndexFor(d)] = true
 		}
 	}
 	return plan, first
 }
 
-func (p *Planner) scenariosOfPart(wantFirst bool) (all []scenario.Scenario) {
+func (p *Planner) firstOrRemainingScenarios(wantFirst bool) (all []scenario.Scenario) {
 	plan, first := p.splitPlan()
 	for i, s := range plan {
 		if first[i] == wantFirst {
@@ -104,11 +104,11 @@ func (p *Planner) scenariosOfPart(wantFirst bool) (all []scenario.Scenario) {
 }
 
 // FirstSlice returns the rule's scenarios that should run first: at most half of them, which cover most dimension values at least once.
-func (p *Planner) FirstSlice() []scenario.Scenario { return p.scenariosOfPart(true) }
+func (p *Planner) FirstSlice() []scenario.Scenario { return p.firstOrRemainingScenarios(true) }
 
 // Scenarios returns all of the rule's scenarios that FirstSlice does not.
 func (p *Planner) Scenarios() []scenario.Scenario {
-	all := p.scenariosOfPart(false)
+	all := p.firstOrRemainingScenarios(false)
 	if p.Rule == AffinityRule {
 		all = slices.Concat(all, p.rolloutsOfEachSize(), p.singleUpdateScenarios())
 	}
@@ -118,7 +118,7 @@ func (p *Planner) Scenarios() []scenario.Scenario {
 // policyWithTimeoutScenarios combines the rule's traffic policy with each commonly used affinity timeout. Each Service has a single endpoint, so
 // an expired session changes nothing. If a proxy ignores the policy, a node without that endpoint responds when it should drop the traffic.
 func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
-	s, _ := setting{}.add(p.Rule.enablingCircumstance, clientIPAffinity, "endpoints.addresses=1+0+0")
+	s, _ := serviceConfig{}.add(p.Rule.enablingValue, clientIPAffinity, "endpoints.addresses=1+0+0")
 	if p.Rule == ExternalLocalRule {
 		s, _ = s.add(nodePortType)
 	}
@@ -137,29 +137,29 @@ func (p *Planner) policyWithTimeoutScenarios() (all []scenario.Scenario) {
 	return all
 }
 
-// planSettings chooses the Services to test: a plain one of each type, a dual-stack one, then others that each combine many untested dimension values.
-func (p *Planner) planSettings() (plan []setting) {
-	tested := map[choice]effectSet{}
-	accept := func(s setting) {
+// planServiceConfigs chooses the Services to test: a plain one of each type, a dual-stack one, then others that each combine many untested dimension values.
+func (p *Planner) planServiceConfigs() (plan []serviceConfig) {
+	tested := map[valueIndex]effectSet{}
+	accept := func(s serviceConfig) {
 		effects := p.observableEffects(s)
 		if effects == 0 || slices.Contains(plan, s) {
 			return
 		}
 		plan = append(plan, s)
 		for d := range s {
-			tested[s.choiceFor(d)] |= effects
+			tested[s.valueIndexFor(d)] |= effects
 		}
 	}
-	on, _ := setting{}.add(p.Rule.enablingCircumstance)
+	on, _ := serviceConfig{}.add(p.Rule.enablingValue)
 	for _, plain := range [][]string{{}, {nodePortType}, {oneIngress}, {oneExternalIP}, {nodePortType, bothFamilies}} {
 		s, _ := on.add(plain...)
 		accept(s)
 	}
 	// Start with the values of the later dimensions, which have the most prerequisites and are the hardest to combine with others.
-	order := slices.DeleteFunc(slices.Clone(allChoices), func(c choice) bool { return c.circumstance().timeoutRuleOnly && !p.Rule.needsIdleSessions })
+	order := slices.DeleteFunc(slices.Clone(allValueIndexes), func(c valueIndex) bool { return c.definition().onlyForAffinityTimeoutRule && !p.Rule.needsIdleSessions })
 	slices.Reverse(order)
 	for _, c := range order {
-		for _, s := range p.simplestSettings(on, c) {
+		for _, s := range p.simplestServiceConfigs(on, c) {
 			if tested[c] == 1<<len(p.Rule.effects)-1 {
 				break
 			}
@@ -180,8 +180,8 @@ func (p *Planner) planSettings() (plan []setting) {
 	return plan
 }
 
-// simplestSettings adds dimension value c to a configuration, and returns a variant for each endpoint layout and kind of external address worth trying.
-func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
+// simplestServiceConfigs adds dimension value c to a configuration, and returns a variant for each endpoint layout and kind of external address worth trying.
+func (p *Planner) simplestServiceConfigs(on serviceConfig, c valueIndex) (all []serviceConfig) {
 	layouts, exposed := [][]string{{}}, exposureOptions
 	if p.Cluster.TwoNodes { // the default layout puts an endpoint on both nodes, so add a layout in which one node has none
 		layouts = append(layouts, []string{"endpoints.addresses=2+0+0"})
@@ -200,8 +200,8 @@ func (p *Planner) simplestSettings(on setting, c choice) (all []setting) {
 }
 
 // buildRuleStates returns three states for s: the initial state, the state with the rule enabled, and the state with the rule disabled.
-func (p *Planner) buildRuleStates(s setting) (before, on, off scenario.State, ok bool) {
-	without := s.replace(choice{dimension: choiceByName[p.Rule.enablingCircumstance].dimension})
+func (p *Planner) buildRuleStates(s serviceConfig) (before, on, off scenario.State, ok bool) {
+	without := s.replace(valueIndex{dimension: valueIndexByName[p.Rule.enablingValue].dimension})
 	if on, ok = s.buildState(p.Supported); !ok {
 		return before, on, off, false
 	}
@@ -218,7 +218,7 @@ func (p *Planner) buildRuleStates(s setting) (before, on, off scenario.State, ok
 		before.Services[0].Incarnation = 1
 	case s.has(createdAfterSlices):
 		before.Slices = on.Slices
-	case s.has(otherFieldsUpdated) && !earlier.has(p.Rule.enablingCircumstance):
+	case s.has(otherFieldsUpdated) && !earlier.has(p.Rule.enablingValue):
 		ok = false
 	case earlier != s:
 		before, ok = earlier.buildState(p.Supported)
@@ -227,7 +227,7 @@ func (p *Planner) buildRuleStates(s setting) (before, on, off scenario.State, ok
 }
 
 // observableEffects returns the rule's effects that can be observed on every port of a Service with configuration s.
-func (p *Planner) observableEffects(s setting) (set effectSet) {
+func (p *Planner) observableEffects(s serviceConfig) (set effectSet) {
 	_, on, off, ok := p.buildRuleStates(s)
 	if !ok {
 		return 0
@@ -281,7 +281,7 @@ func (l *Lifecycle) requiredOutcome(state *scenario.State, probe scenario.Probe)
 
 // buildScenario first brings a Service to configuration s, by the create or update that its "history" dimension names. For AffinityRule, it then creates
 // another Service and changes the endpoints as in a rollout. It ends by turning the rule off, by updating or recreating the Service.
-func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
+func (p *Planner) buildScenario(s serviceConfig, serial int) scenario.Scenario {
 	before, on, off, _ := p.buildRuleStates(s)
 	v := on.Service(0)
 	if p.Rule.needsIdleSessions {
@@ -302,7 +302,7 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 	states := []scenario.State{before, on}
 	if p.Rule == AffinityRule {
 		kept := few
-		if plain, _ := (setting{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // use many clients here, because a few could all keep their pods by chance
+		if plain, _ := (serviceConfig{}).add(clientIPAffinity, nodePortType, bothFamilies); s == plain { // use many clients here, because a few could all keep their pods by chance
 			kept = p.sessionProbes(&on, sessionsPerTimeout)
 			states[1].Probes = slices.Concat(on.Probes, kept)
 		}
@@ -330,9 +330,9 @@ func (p *Planner) buildScenario(s setting, serial int) scenario.Scenario {
 
 // Crowded returns scenarios with three and with four endpoints on one node. It is meant for a cluster with only two nodes.
 func (p *Planner) Crowded() (all []scenario.Scenario) {
-	on, _ := setting{}.add(p.Rule.enablingCircumstance)
-	candidates := p.simplestSettings(on, choiceByName[allSixBackends])
-	i := slices.IndexFunc(candidates, func(s setting) bool { return p.observableEffects(s) != 0 })
+	on, _ := serviceConfig{}.add(p.Rule.enablingValue)
+	candidates := p.simplestServiceConfigs(on, valueIndexByName[allSixBackends])
+	i := slices.IndexFunc(candidates, func(s serviceConfig) bool { return p.observableEffects(s) != 0 })
 	for listed := scenario.Backends - 1; listed <= scenario.Backends && i >= 0; listed++ {
 		_, state, off, _ := p.buildRuleStates(candidates[i])
 		state.Slices[0].Endpoints = state.Slices[0].Endpoints[:listed]

@@ -26,7 +26,7 @@ func plannerOf(rule *Rule, twoNodes bool) *Planner {
 var allRules = []*Rule{AffinityRule, TimeoutRule, InternalLocalRule, ExternalLocalRule}
 
 // probedEffects returns the rule's effects that the given state's probes show on every port, list entry and IP family.
-func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet) {
+func (p *Planner) probedEffects(s serviceConfig, state *scenario.State) (set effectSet) {
 	_, _, off, _ := p.buildRuleStates(s)
 	v := state.Service(0)
 	for i, e := range p.Rule.effects {
@@ -48,27 +48,27 @@ func (p *Planner) probedEffects(s setting, state *scenario.State) (set effectSet
 // If random Services show that an effect of a rule is possible under a circumstance, the plan must probe that effect under that circumstance.
 func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 	for _, rule := range allRules {
-		p, tested, probes := plannerOf(rule, false), map[choice]effectSet{}, 0
-		plan := p.planSettings()
+		p, tested, probes := plannerOf(rule, false), map[valueIndex]effectSet{}, 0
+		plan := p.planServiceConfigs()
 		for i, s := range plan {
 			built := p.buildScenario(s, i)
 			data, _ := json.Marshal(built)
 			if _, err := scenario.Parse(data); err != nil {
-				t.Errorf("%s, scenario %d: %v", rule.enablingCircumstance, i, err)
+				t.Errorf("%s, scenario %d: %v", rule.enablingValue, i, err)
 			}
 			effects := p.probedEffects(s, &built.States[1])
 			for d := range s {
-				tested[s.choiceFor(d)] |= effects
+				tested[s.valueIndexFor(d)] |= effects
 			}
 			probes += len(built.States[1].Probes)
 		}
-		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.enablingCircumstance, len(plan), probes, len(tested))
-		on, _ := setting{}.add(rule.enablingCircumstance)
-		random, possible := rand.New(rand.NewPCG(1, 0)), map[choice]effectSet{}
+		t.Logf("%s: %d Services, %d probes, %d circumstances", rule.enablingValue, len(plan), probes, len(tested))
+		on, _ := serviceConfig{}.add(rule.enablingValue)
+		random, possible := rand.New(rand.NewPCG(1, 0)), map[valueIndex]effectSet{}
 		for range 3000 {
 			s := on
 			for range 8 {
-				if c := allChoices[random.IntN(len(allChoices))]; !c.circumstance().timeoutRuleOnly || rule.needsIdleSessions {
+				if c := allValueIndexes[random.IntN(len(allValueIndexes))]; !c.definition().onlyForAffinityTimeoutRule || rule.needsIdleSessions {
 					if next, ok := s.add(c.String()); ok {
 						s = next
 					}
@@ -76,17 +76,17 @@ func TestThePlanOfEachRuleIsComplete(t *testing.T) {
 			}
 			effects := p.observableEffects(s)
 			for d := range s {
-				possible[s.choiceFor(d)] |= effects
+				possible[s.valueIndexFor(d)] |= effects
 			}
 		}
-		for _, c := range allChoices {
+		for _, c := range allValueIndexes {
 			for i, e := range rule.effects {
 				if possible[c]&^tested[c]&(1<<i) != 0 {
-					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.enablingCircumstance, e.name, e.to, c)
+					t.Errorf("%s: no probe shows that it %s on the %s with %s", rule.enablingValue, e.name, e.to, c)
 				}
 			}
-			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.circumstance().timeoutRuleOnly && !slices.Contains(unobservableCircumstances[rule], c.String()) {
-				t.Errorf("%s is never tested with %s", rule.enablingCircumstance, c)
+			if _, compatible := on.add(c.String()); compatible && tested[c] == 0 && !c.definition().onlyForAffinityTimeoutRule && !slices.Contains(unobservableCircumstances[rule], c.String()) {
+				t.Errorf("%s is never tested with %s", rule.enablingValue, c)
 			}
 		}
 	}
@@ -110,7 +110,7 @@ func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
 				for _, probe := range state.Probes {
 					out, specified := p.Cluster.Against(state, state, probe)
 					if !specified || out.Affinity || out.Expires {
-						t.Errorf("%s: the result of %s is open, or depends on a session", rule.enablingCircumstance, probe)
+						t.Errorf("%s: the result of %s is open, or depends on a session", rule.enablingValue, probe)
 					}
 					if isDropped(&out) {
 						dropped[state.Service(0).AffinityTimeout] = true
@@ -122,7 +122,7 @@ func TestPoliciesAreCrossedWithEveryTimeout(t *testing.T) {
 				want = 1 + len(shortTimeouts) + len(longTimeouts)
 			}
 			if len(dropped) != want {
-				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.enablingCircumstance, len(dropped), want)
+				t.Errorf("%s drops traffic with %d timeouts, want %d", rule.enablingValue, len(dropped), want)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestRulesAreCrossedWithEveryDimension(t *testing.T) {
 		if strings.HasPrefix(name, "endpoints.conditions.") {
 			name = "endpoints.conditions"
 		}
-		if crossed := slices.ContainsFunc(allChoices, func(c choice) bool { return circumstances[c.dimension].dimension == name }); crossed == (leftOut[name] != "") {
+		if crossed := slices.ContainsFunc(allValueIndexes, func(c valueIndex) bool { return ruleDimensions[c.dimension].dimension == name }); crossed == (leftOut[name] != "") {
 			t.Errorf("%s needs either circumstances or a reason why it has none", name)
 		}
 	}
@@ -211,16 +211,16 @@ func TestTheFirstSliceMeetsNineInTenCircumstancesOfItsPlan(t *testing.T) {
 	for _, rule := range allRules {
 		p := plannerOf(rule, false)
 		plan, first := p.splitPlan()
-		covered := map[choice]bool{}
+		covered := map[valueIndex]bool{}
 		for i, s := range plan {
 			for d := range s {
-				covered[s.choiceFor(d)] = covered[s.choiceFor(d)] || first[i]
+				covered[s.valueIndexFor(d)] = covered[s.valueIndexFor(d)] || first[i]
 			}
 		}
 		total := len(covered)
-		maps.DeleteFunc(covered, func(_ choice, inSlice bool) bool { return inSlice })
+		maps.DeleteFunc(covered, func(_ valueIndex, inSlice bool) bool { return inSlice })
 		if 10*len(covered) > total {
-			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.enablingCircumstance, total, covered)
+			t.Errorf("%s: of %d circumstances, the first slice lacks %v", rule.enablingValue, total, covered)
 		}
 	}
 }

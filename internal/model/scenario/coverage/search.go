@@ -17,7 +17,7 @@ var provisionedDimensions = [][2]string{
 	{"endpoints.addresses", "spec.ports.appProtocol=custom"}, {"endpoints.conditions.ready", "slices=like-the-controller"},
 }
 
-var sampleSizes = map[Kind]int{Pairs: 10000, Triples: 2500}
+var sampledRowCounts = map[Kind]int{Pairs: 10000, Triples: 2500}
 
 // minGroups is the minimum number of groups of each kind. Each group is a check, and the check names of earlier releases must keep existing.
 var minGroups = map[Kind]int{Pairs: 5, Triples: 17}
@@ -41,7 +41,7 @@ func Generate() string {
 		write(Provisioned, d[0], updateSearch(dimensionIndex(d[0]), d[1]).run(20))
 	}
 	for _, kind := range []Kind{Pairs, Triples} {
-		rows := combinationSearch(kind).run(sampleSizes[kind])
+		rows := combinationSearch(kind).run(sampledRowCounts[kind])
 		groups := max(minGroups[kind], (len(rows)+GroupSize-1)/GroupSize)
 		for g := range groups { // early rows have the most probes, so distribute them round-robin
 			var groupRows []Row
@@ -60,12 +60,12 @@ type coveringSearch struct {
 	sampleRow func(*rand.Rand) *Row
 	varyRow   func(r *Row, dimension int, chosen uint8) *Row
 	options   func(*Row) []probeOption
-	covered   map[goal]bool
+	covered   map[coverageGoal]bool
 }
 
 // randomValues gives a random subset of the dimensions a random non-default value. spec.type is always set, because many dimensions depend on it;
 // coveringSearch.improveRow later clears it if that scores better.
-func randomValues(random *rand.Rand) (a assignment) {
+func randomValues(random *rand.Rand) (a chosenValues) {
 	density := 0.15 + 0.6*random.Float64()
 	for i, d := range Dimensions {
 		if i > 0 && random.Float64() >= density {
@@ -83,14 +83,14 @@ func randomValues(random *rand.Rand) (a assignment) {
 func isUsedInPairs(v *dimensionValue) bool { return !v.updatesOnly }
 
 func combinationSearch(kind Kind) *coveringSearch {
-	row := func(a assignment) *Row {
+	row := func(a chosenValues) *Row {
 		_, valid := a.draft(func(v *dimensionValue) bool { return isUsedInPairs(v) && (kind == Pairs || !v.isCostly) })
 		return &Row{values: valid}
 	}
 	s := &coveringSearch{
 		sampleRow: func(random *rand.Rand) *Row { return row(randomValues(random)) },
 		options:   func(r *Row) []probeOption { return combinationProbeOptions(r, 3) },
-		covered:   map[goal]bool{},
+		covered:   map[coverageGoal]bool{},
 	}
 	if kind == Pairs {
 		s.options = func(r *Row) []probeOption { return combinationProbeOptions(r, 2) }
@@ -126,12 +126,12 @@ func updateSearch(dimension int, fixedValues string) *coveringSearch {
 	provisioned := fixedValues != ""
 	d := &Dimensions[dimension]
 	transitions := d.transitions()
-	var fixed assignment
+	var fixed chosenValues
 	if provisioned { // keep the rows few and simple, because each row provisions a real load balancer
 		_ = fixed.parse("spec.type=LoadBalancer provisioned=true spec.ports=TCP " + fixedValues)
 		transitions = transitions[:2]
 	}
-	row := func(context assignment, from, to uint8) *Row {
+	row := func(context chosenValues, from, to uint8) *Row {
 		for i, chosen := range context {
 			if provisioned {
 				context[i] = fixed[i]
@@ -158,18 +158,18 @@ func updateSearch(dimension int, fixedValues string) *coveringSearch {
 			return row(r.before.with(other, chosen), r.before[dimension], r.values[dimension])
 		},
 		options: func(r *Row) []probeOption { return updateProbeOptions(r, dimension) },
-		covered: map[goal]bool{},
+		covered: map[coverageGoal]bool{},
 	}
 }
 
 // scoredRow is a candidate row, with the goals that it would meet and that no chosen row meets yet.
 type scoredRow struct {
 	row   *Row
-	goals []goal
+	goals []coverageGoal
 }
 
 func (s *coveringSearch) scoreRow(r *Row) scoredRow {
-	c, seen := scoredRow{row: r}, map[goal]bool{}
+	c, seen := scoredRow{row: r}, map[coverageGoal]bool{}
 	for _, o := range s.options(r) {
 		for _, g := range o.goals {
 			if !s.covered[g] && !seen[g] {
@@ -202,7 +202,7 @@ func (s *coveringSearch) run(sampleSize int) (rows []Row) {
 		before := len(rows)
 		for {
 			for i := range pool {
-				pool[i].goals = slices.DeleteFunc(pool[i].goals, func(g goal) bool { return s.covered[g] })
+				pool[i].goals = slices.DeleteFunc(pool[i].goals, func(g coverageGoal) bool { return s.covered[g] })
 			}
 			pool = slices.DeleteFunc(pool, func(c scoredRow) bool { return len(c.goals) == 0 })
 			if len(pool) == 0 {
@@ -239,7 +239,7 @@ func (s *coveringSearch) chooseProbes(r Row) Row {
 	options := s.options(&r)
 	for {
 		for i := range options {
-			options[i].goals = slices.DeleteFunc(options[i].goals, func(g goal) bool { return s.covered[g] })
+			options[i].goals = slices.DeleteFunc(options[i].goals, func(g coverageGoal) bool { return s.covered[g] })
 		}
 		best := slices.MaxFunc(options, func(a, b probeOption) int { return len(a.goals) - len(b.goals) })
 		if len(best.goals) == 0 {

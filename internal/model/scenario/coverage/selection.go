@@ -25,7 +25,7 @@ func (p *Planner) endpointSelectionScenarios() (all []scenario.Scenario) {
 	}
 	paths := []scenario.Probe{newProbe(scenario.FromPod, 0, scenario.ToClusterIP, 0, 0, 4), newProbe(scenario.FromOutside, 0, scenario.ToNodePort, 0, 0, 4)}
 	for _, others := range [][]string{{}, {nodePortType}, {nodePortType, internalLocal, externalLocal}} {
-		s, _ := setting{}.add(append(others, p.Rule.enablingCircumstance)...)
+		s, _ := serviceConfig{}.add(append(others, p.Rule.enablingValue)...)
 		_, on, off, ok := p.buildRuleStates(s)
 		if !ok || p.observableEffects(s) == 0 {
 			continue

@@ -10,7 +10,7 @@ func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
 		for _, twoNodes := range []bool{false, true} {
 			p := plannerOf(rule, twoNodes)
 			if got := len(p.endpointSelectionScenarios()); got != combinations {
-				t.Errorf("%s: %d combinations, want %d", rule.enablingCircumstance, got, combinations)
+				t.Errorf("%s: %d combinations, want %d", rule.enablingValue, got, combinations)
 			}
 			for _, s := range p.endpointSelectionScenarios() {
 				var backends []int
@@ -22,7 +22,7 @@ func TestEachPolicyFollowsTheShutdownOfANodeInEveryCombination(t *testing.T) {
 					}
 				}
 				if want := []int{3, 2, 1, 1, 1, 0, 1, 3}; !slices.Equal(backends, want) {
-					t.Errorf("%s: %v backends may answer, want %v", rule.enablingCircumstance, backends, want)
+					t.Errorf("%s: %v backends may answer, want %v", rule.enablingValue, backends, want)
 				}
 			}
 		}

@@ -108,7 +108,7 @@ func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied str
 		var steps []Step
 		state.Questions = dnsQuestions[:3]
 		if unproxied == "" {
-			state.Questions, state.Probes = nil, l.pathProbes(&state, 0, i)
+			state.Questions, state.Probes = nil, l.probePerAddressKind(&state, 0, i)
 			for k := range state.Probes {
 				state.Probes[k].Brief = false
 			}
@@ -126,7 +126,7 @@ func (l *Lifecycle) Surveyed(supported func(needs []spec.ID) bool, unproxied str
 
 // draft converts the surveyed Service to a draft, leaving out the settings that the implementation does not support.
 func (s *surveyedService) draft(supported func(needs []spec.ID) bool) *draft {
-	var a assignment
+	var a chosenValues
 	for text, has := range map[string]bool{
 		"spec.type=" + string(s.Type): true, "status.loadBalancer.ingress.ip=one": true, "spec.selector=all": s.Selector != "none",
 		"spec.ipFamilies=both": s.IPFamilyPolicy == "PreferDualStack", "spec.ports.nodePort=one": s.NodePorts != "", "spec.ports.targetPort=name": true,

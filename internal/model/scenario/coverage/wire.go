@@ -27,16 +27,16 @@ var WireChecks = []WireCheck{
 	{"forwards a 1 MiB TCP stream intact in both directions on every Service address", []candidate.Wire{candidate.Stream}, nil},
 }
 
-// wirePaths are the Services and probes for the packet-level tests, as rows in the syntax of plan.txt ("values | probes"). The probes reach a single
+// packetTestRows are the Services and probes for the packet-level tests, as rows in the syntax of plan.txt ("values | probes"). The probes reach a single
 // endpoint on node 0, both through that node and through node 1.
-var wirePaths = []string{
-	everyAddressValues + " | pod 0 clusterIP 0 0 4; pod 1 clusterIP 0 0 4; host 0 clusterIP 0 0 4; host 1 clusterIP 0 0 4; pod 1 nodePort 1 0 4; " +
+var packetTestRows = []string{
+	serviceWithEveryAddressKind + " | pod 0 clusterIP 0 0 4; pod 1 clusterIP 0 0 4; host 0 clusterIP 0 0 4; host 1 clusterIP 0 0 4; pod 1 nodePort 1 0 4; " +
 		"outside 0 nodePort 0 0 4; outside 1 nodePort 1 0 4; outside 0 externalIP 0 0 4; outside 1 externalIP 0 0 4; " +
 		"outside 0 load-balancer 0 0 4; outside 1 load-balancer 0 0 4",
-	everyAddressValues + " spec.externalTrafficPolicy=Local | outside 0 nodePort 0 0 4; outside 0 load-balancer 0 0 4",
+	serviceWithEveryAddressKind + " spec.externalTrafficPolicy=Local | outside 0 nodePort 0 0 4; outside 0 load-balancer 0 0 4",
 }
 
-const everyAddressValues = "spec.type=LoadBalancer spec.ipFamilies=both spec.externalIPs=one status.loadBalancer.ingress.ip=one"
+const serviceWithEveryAddressKind = "spec.type=LoadBalancer spec.ipFamilies=both spec.externalIPs=one status.loadBalancer.ingress.ip=one"
 
 // Requirements returns the requirements that the check tests, starting with its main one.
 func (c *WireCheck) Requirements() (ids []spec.ID) {
@@ -46,9 +46,9 @@ func (c *WireCheck) Requirements() (ids []spec.ID) {
 	return ids
 }
 
-// Scenarios returns scenarios that probe each of wirePaths in both IP families, with each suitable protocol. Unsupported values are left out.
+// Scenarios returns scenarios that probe each of packetTestRows in both IP families, with each suitable protocol. Unsupported values are left out.
 func (c *WireCheck) Scenarios(supported func(needs []spec.ID) bool) (scenarios []scenario.Scenario, err error) {
-	for _, line := range wirePaths {
+	for _, line := range packetTestRows {
 		r, err := parseRow(line)
 		if err != nil {
 			return nil, err

@@ -25,14 +25,14 @@ type generator struct {
 	*rand.Rand
 	exposure    exposure
 	backendSets [][]int
-	// remainingMoves holds the Service changes not yet used, shuffled. It is refilled only when empty, so every change occurs within a few scenarios.
-	remainingMoves []move
+	// remainingMutations holds the Service changes not yet used, shuffled. It is refilled only when empty, so every change occurs within a few scenarios.
+	remainingMutations []serviceMutation
 }
 
-// A move returns one step of a random scenario: a change to Service a, to Service b, or to both. a and b are different Services of state s.
-type move func(g *generator, s *scenario.State, a, b *scenario.Service) Change
+// A serviceMutation returns one step of a random scenario: a change to Service a, to Service b, or to both. a and b are different Services of state s.
+type serviceMutation func(g *generator, s *scenario.State, a, b *scenario.Service) Change
 
-var moves = []move{
+var serviceMutations = []serviceMutation{
 	func(g *generator, _ *scenario.State, a, _ *scenario.Service) Change {
 		return putService(a.ID, g.changeBackends)
 	},
@@ -133,12 +133,14 @@ func (g *generator) createMissingServices(b *Builder) {
 func (g *generator) addStep(b *builder, event Change) {
 	before := b.States
 	for {
-		if len(g.remainingMoves) == 0 {
-			g.remainingMoves = slices.Clone(moves)
-			g.Shuffle(len(g.remainingMoves), func(i, k int) { g.remainingMoves[i], g.remainingMoves[k] = g.remainingMoves[k], g.remainingMoves[i] })
+		if len(g.remainingMutations) == 0 {
+			g.remainingMutations = slices.Clone(serviceMutations)
+			g.Shuffle(len(g.remainingMutations), func(i, k int) {
+				g.remainingMutations[i], g.remainingMutations[k] = g.remainingMutations[k], g.remainingMutations[i]
+			})
 		}
-		next := g.remainingMoves[0]
-		g.remainingMoves = g.remainingMoves[1:]
+		next := g.remainingMutations[0]
+		g.remainingMutations = g.remainingMutations[1:]
 		for _, pair := range g.Perm(scenario.MaxServices * scenario.MaxServices) {
 			b.States = slices.Clip(before)
 			was := b.State()

@@ -78,7 +78,7 @@ func (c *Check) Name(f Failure) spec.ID {
 		return id != "" && levelOf(id) == levelOf(f.Broken) && (id == f.Broken || c.CanTest(id))
 	}
 	name, e := f.Broken, newEvidence(c, f)
-	for _, r := range e.rules() {
+	for _, r := range e.requirementCandidates() {
 		if r.applies && allowed(r.requirement) {
 			name = r.requirement
 			break

@@ -8,36 +8,36 @@ import (
 	"github.com/service-conformance/conformance/internal/model/scenario/oracle"
 )
 
-// rule proposes a requirement for a failure. The first rule that applies and has the failure's level is chosen.
-type rule struct {
+// requirementCandidate proposes a requirement for a failure. The first rule that applies and has the failure's level is chosen.
+type requirementCandidate struct {
 	applies     bool
 	requirement spec.ID
 }
 
-func rulesIf(condition bool, rules func() []rule) []rule {
+func candidatesIf(condition bool, rules func() []requirementCandidate) []requirementCandidate {
 	if !condition {
 		return nil
 	}
 	return rules()
 }
 
-func (e *failureEvidence) rules() []rule {
+func (e *failureEvidence) requirementCandidates() []requirementCandidate {
 	shrunk := e.Reduction == Partial || e.isMinimal
 	return slices.Concat(
-		[]rule{
+		[]requirementCandidate{
 			{true, e.Repeats},
 			{e.Control && e.probe.Family == 6, spec.ProxyDualStackAddresses},
 			{e.Control && e.violatesAny(spec.ProxyClusterIPReachable), e.Plain}, // use the check's own requirement: other checks cover basic reachability
 			{e.Reduction == PassesAlone && e.Unanswered && !e.violatesAny(spec.ProxyServiceRemoved), reachabilityRequirement(e.probe)},
 		},
-		rulesIf(shrunk && e.History, e.historyRules),
-		rulesIf(shrunk && e.service != nil, e.serviceRules),
-		[]rule{{e.violatesAny(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod that responded was never an endpoint of this Service
+		candidatesIf(shrunk && e.History, e.multiStepCandidates),
+		candidatesIf(shrunk && e.service != nil, e.serviceCandidates),
+		[]requirementCandidate{{e.violatesAny(spec.ProxyEndpointRemoved) && !removesEndpoint(e.Scenario, e.probe.Service), spec.ProxyEqualPortsSeparate}}, // the pod that responded was never an endpoint of this Service
 	)
 }
 
-// historyRules propose requirements that blame the failure of a multi-step scenario on a change to a node, or on another Service.
-func (e *failureEvidence) historyRules() (rules []rule) {
+// multiStepCandidates propose requirements that blame the failure of a multi-step scenario on a change to a node, or on another Service.
+func (e *failureEvidence) multiStepCandidates() (rules []requirementCandidate) {
 	s, p, last := e.Scenario, e.probe, len(e.Scenario.States)-1
 	// misrouted is true if the violated requirement is a general one, which says only that the wrong backends answered, or none did.
 	misrouted := e.violatesAny(spec.ProxyClusterIPReachable, spec.ProxyNodePortReachable, spec.ProxyExternalIPReachable, spec.ProxyLoadBalancerReachable,
@@ -46,7 +46,7 @@ func (e *failureEvidence) historyRules() (rules []rule) {
 	for i := last; p.Node == scenario.ChangingNode && (i == last || e.isMinimal && i >= 0); i-- {
 		was, is := s.NodeBefore(i), s.States[i].Node
 		changed := was.Absent && !is.Absent || was.SecondAddress != is.SecondAddress || was.Moved != is.Moved
-		rules = append(rules, []rule{
+		rules = append(rules, []requirementCandidate{
 			{was.Moved != is.Moved && e.violatesAny(spec.ProxyTopologyHintsUsed, spec.ProxyTopologyHintsIncomplete), spec.ProxyNodeZoneFollowed},
 			{is.Restart && (misrouted || AboutLifecycle(e.Broken)) && e.targetsClusterIP, spec.ProxyGapFollowed},
 			{changed && misrouted && e.targetsClusterIP, spec.ProxyClusterIPOnEveryNode},
@@ -54,21 +54,21 @@ func (e *failureEvidence) historyRules() (rules []rule) {
 		}...)
 	}
 	causedByOther := e.hasOtherService() && (misrouted || e.violatesAny(spec.ProxyServiceRecreated)) && e.targetsClusterIP && (e.isMinimal || last > 0 && unchangedByLastStep(s, p.Service))
-	return append(rules, []rule{
+	return append(rules, []requirementCandidate{
 		{causedByOther && last == 0 && e.probedPort().Number != 0, spec.ProxyEqualPortsSeparate}, // the port numbers collide: shrinking could not give the probed Service a unique one
 		{causedByOther, spec.ProxyServicesIndependent},
 	}...)
 }
 
-// serviceRules attribute a failure to a setting of the probed Service.
-func (e *failureEvidence) serviceRules() []rule {
+// serviceCandidates attribute a failure to a setting of the probed Service.
+func (e *failureEvidence) serviceCandidates() []requirementCandidate {
 	v, p := e.service, e.probe
 	// fallback is true if the proxy wrongly used a terminating endpoint, as it would under a Local policy that must not apply to this path.
 	fallback := e.isMinimal && e.Plan && e.violatesAny(spec.ProxyTerminatingAvoided)
 	policy := e.isMinimal && e.violatesAny(spec.ProxyInternalLocalDrops, spec.ProxyInternalLocalNodeEndpoints, spec.ProxyExternalLocalDrops, spec.ProxyExternalLocalNodeEndpoints)
 	unused := e.isMinimal && e.violatesAny(spec.ProxyClusterIPReachable) || e.targetsClusterIP && e.violatesAny(spec.ProxyEveryEndpointSelected)
 	general := e.violatesAny(oracle.Reachable[p.To], spec.ProxyUDPForwarded, spec.ProxyEveryEndpointSelected)
-	return append([]rule{
+	return append([]requirementCandidate{
 		{fallback && v.InternalLocal && !v.ExternalLocal && p.From.External(), spec.ProxyInternalPolicyScope},
 		{fallback && v.ExternalLocal && !v.InternalLocal && e.targetsClusterIP, spec.ProxyExternalPolicyScope},
 		{policy && (v.Distribution != "" || slices.ContainsFunc(e.lastState.Slices, hasHints)), spec.ProxyTrafficDistributionLocalFirst},
@@ -76,15 +76,15 @@ func (e *failureEvidence) serviceRules() []rule {
 		{e.isMinimal && v.AffinityTimeout != 0 && e.violatesAny(spec.ProxyAffinityClientIP), spec.ProxyAffinityTimeout},
 		{unused && gainsEndpoint(e.Scenario, v.ID), spec.ProxyEndpointAdded},
 		{general && !e.isMinimal && p.To != scenario.ToHealth, clientReachabilityRequirement(p)},
-	}, rulesIf(general && e.isMinimal, e.settingRules)...)
+	}, candidatesIf(general && e.isMinimal, e.settingCandidates)...)
 }
 
-// settingRules blame an unreachable Service or endpoint on a setting without which the scenario passes. The basic reachability requirement comes last:
+// settingCandidates blame an unreachable Service or endpoint on a setting without which the scenario passes. The basic reachability requirement comes last:
 // most checks depend on it, so blaming it for a special case would wrongly mark their failures as blocked by this one.
-func (e *failureEvidence) settingRules() []rule {
+func (e *failureEvidence) settingCandidates() []requirementCandidate {
 	v, p, port, inside := e.service, e.probe, e.probedPort(), e.targetsClusterIP
 	ofOtherService := func(l scenario.Slice) bool { return l.Service != v.ID }
-	return []rule{
+	return []requirementCandidate{
 		{e.updatedRequirement() == spec.ProxyEndpointRemoved && !p.SamePort, spec.ProxyEndpointAdded}, // no removed endpoint responded, so the fault is that the new endpoint does not
 		{true, e.updatedRequirement()},
 		{slices.Contains(v.Sources, scenario.Everybody), spec.ProxyLoadBalancerSourceRangesZero},

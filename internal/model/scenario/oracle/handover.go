@@ -58,9 +58,9 @@ func HandOver(previous, state *scenario.State, p scenario.Probe) spec.ID {
 	return spec.ProxyAddressWithdrawn
 }
 
-// attributeToHandOver is for an address that has passed from another Service to this one. It makes a response from a backend of the old Service violate
+// blameAddressTakeover is for an address that has passed from another Service to this one. It makes a response from a backend of the old Service violate
 // the requirement why. On a cluster IP, any failure violates that requirement.
-func (o *Outcome) attributeToHandOver(why spec.ID, p scenario.Probe) {
+func (o *Outcome) blameAddressTakeover(why spec.ID, p scenario.Probe) {
 	if p.To == scenario.ToClusterIP {
 		o.setPremise(why)
 	}

@@ -52,7 +52,7 @@ func (o *Outcome) Violation(answers []Answer, complete bool) spec.ID {
 		broken = moreSevereRequirement(broken, o.spreadRequirement)
 	}
 	if broken == "" && slices.ContainsFunc(answers, func(a Answer) bool { return a.Mishap }) {
-		return o.wireRequirement
+		return o.packetTestRequirement
 	}
 	return o.requirementToReport(broken)
 }
@@ -77,7 +77,7 @@ func isMust(id spec.ID) bool { return spec.Default().Get(id).Level == spec.Must 
 
 // Requirements lists every requirement that Violation and Moved can return, or that the outcome depends on.
 func (o *Outcome) Requirements() []spec.ID {
-	ids := append([]spec.ID{o.Premise, o.extraRequirement, o.noResponseRequirement, o.spreadRequirement, o.sourceIPRequirement, o.wireRequirement, o.Session.stayRequirement}, o.exclusionRequirements[:]...)
+	ids := append([]spec.ID{o.Premise, o.extraRequirement, o.noResponseRequirement, o.spreadRequirement, o.sourceIPRequirement, o.packetTestRequirement, o.Session.stayRequirement}, o.exclusionRequirements[:]...)
 	if o.Port != 0 {
 		ids = append(ids, spec.ProxyTargetPortNumber)
 	}

@@ -64,8 +64,8 @@ type Outcome struct {
 
 	// These are the requirements violated by a missing response, by a wrong spread over the backends, and by a wrong client IP.
 	noResponseRequirement, spreadRequirement, sourceIPRequirement spec.ID
-	// wireRequirement is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
-	wireRequirement spec.ID
+	// packetTestRequirement is the requirement violated if the probe's packet-level test (Probe.Wire) fails.
+	packetTestRequirement spec.ID
 	// preferredBackends, if not empty, are the nearby backends to which a proxy may send all traffic, even if every backend is otherwise expected to respond.
 	preferredBackends Set
 	// extraRequirement is a further requirement that the implementation must support for this outcome to hold. Violations are never reported under it.
@@ -102,7 +102,7 @@ func (c *Cluster) Expect(s scenario.Scenario, index int, p scenario.Probe) (Outc
 		out.setPremise(step)
 	}
 	if why := HandOver(previous, state, p); why != "" {
-		out.attributeToHandOver(why, p)
+		out.blameAddressTakeover(why, p)
 	}
 	if ok && out.Session.Lasts && slices.ContainsFunc(previous.Probes, p.SamePath) {
 		c.continueSession(&out, s.States[:index+1], p)
@@ -187,7 +187,7 @@ func (c *Cluster) Against(addressState, state *scenario.State, p scenario.Probe)
 		out.Premise = cmp.Or(out.Premise, sharedAddressRequirements[p.To])
 	}
 	if p.Wire != "" {
-		out.wireRequirement = WireRequirements[p.Wire]
+		out.packetTestRequirement = WireRequirements[p.Wire]
 		return out, out.Backends != 0 && CoversWire(p, port.Protocol)
 	}
 	return out, !p.Flow || out.Backends != 0

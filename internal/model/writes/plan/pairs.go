@@ -104,14 +104,14 @@ func (s *baseService) areCompatible(parts ...*Change) bool {
 	return writes.Write{Old: s.stored, Requested: whole}.Valid() && writes.Write{Old: s.stored, Requested: s.applyChanges(s.manifest, parts)}.Valid()
 }
 
-// allocationConditions test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
-var allocationConditions = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
+// allocatedValuePredicates test whether a Service has a cluster IP, a secondary cluster IP, and a health check node port.
+var allocatedValuePredicates = []condition{hasClusterIP, allOf(hasClusterIP, isDualStack), hasHealthCheck}
 
 // keepsAllocationsOf reports whether applying all parts preserves every cluster IP and node port that the lead change alone would give the
 // Service. Otherwise the other parts could hide a bug in which the lead change loses an IP or port.
 func (s *baseService) keepsAllocationsOf(lead *Change, parts []*Change) bool {
 	alone, whole := s.applyChanges(s.stored, []*Change{lead}), s.applyChanges(s.stored, parts)
-	if slices.ContainsFunc(allocationConditions, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
+	if slices.ContainsFunc(allocatedValuePredicates, func(holds condition) bool { return holds(alone) && !holds(whole) }) {
 		return false
 	}
 	return !hasNodePortType(alone) || hasNodePortType(whole) && allocatesNodePorts(whole) == allocatesNodePorts(alone) && len(whole.Spec.Ports) >= len(alone.Spec.Ports) &&
@@ -125,7 +125,7 @@ func (s *baseService) movesAllocation(a, b *Change) bool {
 		return false
 	}
 	before, after := s.stored, s.applyChanges(s.stored, []*Change{a, b})
-	for _, holds := range allocationConditions {
+	for _, holds := range allocatedValuePredicates {
 		if holds(before) != holds(after) {
 			return true
 		}
@@ -216,7 +216,7 @@ func (search *pairSearch) add(s *baseService, verb Verb, lead *Change, parts []*
 	for _, p := range search.newlyCoveredPairs(s, parts) {
 		delete(search.missingPairs, p)
 	}
-	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, lead: lead, parts: parts})
+	search.rows = append(search.rows, composedRow{kind: s.kind, terminating: s.terminating, verb: verb, leadChange: lead, parts: parts})
 }
 
 // extendSingleWrites adds changes to the writes that the plan sends anyway. It skips the cases of FirstSlice, so each change is still stored alone once.

@@ -33,7 +33,7 @@ func TestEveryCompatiblePairIsPersisted(t *testing.T) {
 		if !s.areCompatible(row.parts...) || !slices.Contains(Compose(row.parts...).Verbs(), row.verb) {
 			t.Errorf("not a valid write: %s; run make plan", &row)
 		}
-		search.add(s, row.verb, row.lead, row.parts)
+		search.add(s, row.verb, row.leadChange, row.parts)
 	}
 	for p := range search.missingPairs {
 		t.Errorf("no write has both %q and %q; run make plan", p[0].Name, p[1].Name)

@@ -91,7 +91,7 @@ func Cases(k *Kind, persistAll bool) (cases []Case) {
 			cases = append(cases, c.withObstacle(DryRun, verb))
 			if first := verb == c.withObstacle(None, verbs...).Verb; first || persistAll || c.Change == Deletion {
 				persisted := c.withObstacle(None, verb)
-				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(fullyContestedKinds, k)
+				persisted.Options, persisted.EveryRival = false, first && c.Change == AddLabel && slices.Contains(kindsWithAllCompetingRequests, k)
 				cases = append(cases, persisted)
 			}
 		}
@@ -180,9 +180,9 @@ func WithoutDryRuns(cases []Case) (kept []Case) {
 	return kept
 }
 
-// fullyContestedKinds are the kinds of Service whose IPs and ports other Services request in every possible way (Case.EveryRival). Together they cover
+// kindsWithAllCompetingRequests are the kinds of Service whose IPs and ports other Services request in every possible way (Case.EveryRival). Together they cover
 // each type of cluster IP and node port, and a terminating Service.
-var fullyContestedKinds = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
+var kindsWithAllCompetingRequests = []*Kind{ClusterIP, HealthCheck, Terminating, DualStack}
 
 // verbsByObstacle lists the verbs with which to test each obstacle (a reason why a valid write is not stored), except for a dry run.
 var verbsByObstacle = [][]Verb{

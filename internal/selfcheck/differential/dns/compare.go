@@ -136,13 +136,13 @@ func describeAnswer(p pair.Placed, q candidate.Question, a candidate.Resolution)
 		}
 		switch r.Type {
 		case candidate.A, candidate.AAAA:
-			text += describeAddress(p, r.Address)
+			text += maskClusterIP(p, r.Address)
 		case candidate.SRV:
-			text += fmt.Sprintf("%s:%d", describeName(r.Target), r.Port)
+			text += fmt.Sprintf("%s:%d", maskGeneratedName(r.Target), r.Port)
 		case candidate.TXT:
 			text += r.Text
 		default:
-			text += describeName(r.Target)
+			text += maskGeneratedName(r.Target)
 		}
 		all = append(all, text)
 	}
@@ -150,7 +150,7 @@ func describeAnswer(p pair.Placed, q candidate.Question, a candidate.Resolution)
 	return strings.Join(all, ", ")
 }
 
-func describeAddress(p pair.Placed, a netip.Addr) string {
+func maskClusterIP(p pair.Placed, a netip.Addr) string {
 	for id, svc := range p.Stored() {
 		if i := slices.Index(svc.Spec.ClusterIPs, a.String()); i >= 0 {
 			return fmt.Sprintf("cluster IP %d of Service %d", i, id)
@@ -159,7 +159,7 @@ func describeAddress(p pair.Placed, a netip.Addr) string {
 	return a.String()
 }
 
-func describeName(name string) string {
+func maskGeneratedName(name string) string {
 	first, rest, _ := strings.Cut(name, ".")
 	if strings.HasPrefix(first, "198-") || strings.HasPrefix(first, "2001-") {
 		return "(a name)." + rest

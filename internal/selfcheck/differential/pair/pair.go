@@ -45,7 +45,7 @@ type Side struct {
 // Placed is a scenario bound to the addresses and nodes of one side.
 type Placed struct {
 	*Side
-	*scenario.Placement
+	*scenario.Applier
 }
 
 // Difference is a test that has different results on the two sides.

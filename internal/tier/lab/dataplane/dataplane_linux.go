@@ -28,7 +28,7 @@ import (
 // a network of Linux namespaces, and a proxy on every node.
 type World struct {
 	parts              Parts
-	fabric             *network.Fabric
+	labNetwork         *network.Fabric
 	Server             *controlplane.APIServer
 	Controllers        Controllers
 	Balancers          *process.Process // the service controller; nil if there is none
@@ -61,17 +61,17 @@ func StartWorld(ctx context.Context, p Parts, c Cluster) (_ *World, err error) {
 	if w.Path, err = prepareProxySearchPath(p.Dir); err != nil {
 		return nil, err
 	}
-	if w.fabric, err = network.NewFabric(); err != nil {
+	if w.labNetwork, err = network.NewFabric(); err != nil {
 		return nil, err
 	}
-	w.fabric.PodInterfaces = p.Proxy.PodInterfaces
+	w.labNetwork.PodInterfaces = p.Proxy.PodInterfaces
 	if p.Proxy.Command != "" { // kube-proxy needs no cgroups, but a custom proxy may attach eBPF programs to them
-		w.fabric.NodeCgroups = true
+		w.labNetwork.NodeCgroups = true
 	}
-	if _, err := w.fabric.Surround(p.Surroundings, w.Path); err != nil { // ignore whether the rules were installed: a machine with a custom proxy may have neither nft nor iptables
+	if _, err := w.labNetwork.Surround(p.Surroundings, w.Path); err != nil { // ignore whether the rules were installed: a machine with a custom proxy may have neither nft nor iptables
 		return nil, err
 	}
-	gateway := w.fabric.Gateway(c.Ranges.Primary.Addr().Is6()) // the advertised address must be in the primary Service IP family
+	gateway := w.labNetwork.Gateway(c.Ranges.Primary.Addr().Is6()) // the advertised address must be in the primary Service IP family
 	_, err = controlplane.StartAPIServer(ctx, p.Version, p.Binaries, p.Dir, p.CA, p.Etcd, c.Ranges, gateway, false, func(s *controlplane.APIServer) error {
 		w.Server = s
 		if err := w.createAPIAccess(); err != nil {
@@ -174,8 +174,8 @@ func (w *World) Stop() {
 			n.network.Remove()
 		}
 	}
-	if w.fabric != nil {
-		_ = w.fabric.Close() // whatever remains disappears when this process exits
+	if w.labNetwork != nil {
+		_ = w.labNetwork.Close() // whatever remains disappears when this process exits
 	}
 }
 
@@ -186,7 +186,7 @@ func (w *World) externalClientVia(n *Node) (*network.Outside, error) {
 	if o := w.externalClients[n]; o != nil {
 		return o, nil
 	}
-	o, err := w.fabric.AddOutside(n.network, candidate.ClientAddresses)
+	o, err := w.labNetwork.AddOutside(n.network, candidate.ClientAddresses)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ type Node struct {
 // addNode creates a node, starts its proxy unless proxy.Absent is set, and waits until the proxy is ready.
 func (w *World) addNode(ctx context.Context, node candidate.Node, proxy candidate.ProxyConfiguration) (_ *Node, err error) {
 	n := &Node{cluster: w, Name: node.Name, zone: node.Zone}
-	if n.network, err = w.fabric.AddNode(); err != nil {
+	if n.network, err = w.labNetwork.AddNode(); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -25,8 +25,8 @@ type Place struct {
 	Inode      uint64 `json:"inode"`
 }
 
-// placesFile is the file in a running lab's directory that lists the network namespaces of its nodes and pods.
-const placesFile = "places.json"
+// namespaceListFile is the file in a running lab's directory that lists the network namespaces of its nodes and pods.
+const namespaceListFile = "places.json"
 
 // WritePlaces records the namespaces of a lab's nodes and pods, for other processes to enter.
 func WritePlaces(d *process.RunDir, places []Place) error {
@@ -34,12 +34,12 @@ func WritePlaces(d *process.RunDir, places []Place) error {
 	if err != nil {
 		return err
 	}
-	return wholefile.Write(d.File(placesFile), append(b, '\n'), 0o600)
+	return wholefile.Write(d.File(namespaceListFile), append(b, '\n'), 0o600)
 }
 
 // ReadPlaces reads the list that WritePlaces wrote to the lab directory dir.
 func ReadPlaces(dir string) ([]Place, error) {
-	b, err := os.ReadFile(filepath.Join(dir, placesFile))
+	b, err := os.ReadFile(filepath.Join(dir, namespaceListFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -48,7 +48,7 @@ func ReadPlaces(dir string) ([]Place, error) {
 	}
 	var places []Place
 	if err := json.Unmarshal(b, &places); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, placesFile), err)
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, namespaceListFile), err)
 	}
 	return places, nil
 }
@@ -88,5 +88,5 @@ func placeNames(places []Place) string {
 	return strings.Join(names, ", ")
 }
 
-// externalClientPlaceName is the name by which `lab shell` selects the network namespace of the external client.
-const externalClientPlaceName = "outside"
+// externalClientShellName is the name by which `lab shell` selects the network namespace of the external client.
+const externalClientShellName = "outside"

@@ -30,8 +30,8 @@ type pod struct {
 	backend *traffic.Server // nil after the backend was killed
 }
 
-// namespace returns the network namespace of the pod's sockets.
-func (p *pod) namespace() *network.Namespace {
+// networkNamespace returns the network namespace of the pod's sockets.
+func (p *pod) networkNamespace() *network.Namespace {
 	switch {
 	case p.network != nil:
 		return p.network.Namespace
@@ -124,7 +124,7 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 			return nil, err
 		}
 	}
-	if p.backend, err = traffic.Serve(p.PodName, p.Ports, p.namespace().Do); err != nil {
+	if p.backend, err = traffic.Serve(p.PodName, p.Ports, p.networkNamespace().Do); err != nil {
 		return nil, err
 	}
 	for i, port := range p.backend.Ports() {
@@ -133,7 +133,7 @@ func (n *Node) startPod(wanted candidate.Pod) (_ *pod, err error) {
 	return p, nil
 }
 
-// startedByRunAnnotation marks pods that a test run starts and removes itself. podAgent, the stand-in kubelet for users' Pods, ignores them.
+// startedByRunAnnotation marks pods that a test run starts and removes itself. kubeletSimulator, the stand-in kubelet for users' Pods, ignores them.
 const startedByRunAnnotation = "service-conformance/started"
 
 // createObject creates the Pod object and sets its status to Running.

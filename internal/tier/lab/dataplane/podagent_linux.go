@@ -23,28 +23,28 @@ import (
 	"github.com/service-conformance/conformance/internal/tier/lab/network"
 )
 
-// podAgent acts as the scheduler and kubelets for Pods that users create in a persistent lab. It binds each Pod to a
+// kubeletSimulator acts as the scheduler and kubelets for Pods that users create in a persistent lab. It binds each Pod to a
 // node, creates its network, starts a backend on its ports, and marks it Running. It ignores images and commands. A
 // single goroutine does all the work.
-type podAgent struct {
+type kubeletSimulator struct {
 	cluster        *World
 	podStore       cache.Store
 	queue          workqueue.TypedRateLimitingInterface[string]
-	pods           map[string]*agentPod // keyed by NAMESPACE/NAME
+	pods           map[string]*simulatedPod // keyed by NAMESPACE/NAME
 	externalClient *network.Outside
 	boundPodCount  int // the number of pods bound so far, for round-robin scheduling
 }
 
-// agentPod is a running pod, with the UID of the object that it was started for.
-type agentPod struct {
+// simulatedPod is a running pod, with the UID of the object that it was started for.
+type simulatedPod struct {
 	*pod
 	uid types.UID
 }
 
 // StartPodAgent runs the Pods that users create, until ctx ends. The pods last until the process exits.
 func StartPodAgent(ctx context.Context, w *World) (err error) {
-	a := &podAgent{
-		cluster: w, pods: map[string]*agentPod{},
+	a := &kubeletSimulator{
+		cluster: w, pods: map[string]*simulatedPod{},
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[string](50*time.Millisecond, 10*time.Second)),
 	}
 	if a.externalClient, err = w.externalClientVia(w.Shared[0]); err != nil {
@@ -65,7 +65,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 	if !cache.WaitForCacheSync(ctx.Done(), controller.HasSynced) {
 		return context.Cause(ctx)
 	}
-	if err := a.writePlaces(); err != nil {
+	if err := a.writeNamespaceList(); err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, a.queue.ShutDown)
@@ -87,7 +87,7 @@ func StartPodAgent(ctx context.Context, w *World) (err error) {
 	return nil
 }
 
-func (a *podAgent) reconcile(ctx context.Context, key string) error {
+func (a *kubeletSimulator) reconcile(ctx context.Context, key string) error {
 	item, exists, err := a.podStore.GetByKey(key)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (a *podAgent) reconcile(ctx context.Context, key string) error {
 }
 
 // bindToNode assigns a pod to a node, round-robin. The only scheduling constraint that it honors is the nodeSelector.
-func (a *podAgent) bindToNode(ctx context.Context, object *corev1.Pod) error {
+func (a *kubeletSimulator) bindToNode(ctx context.Context, object *corev1.Pod) error {
 	nodes, err := a.cluster.Api.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: labels.SelectorFromSet(object.Spec.NodeSelector).String()})
 	if err != nil {
 		return err
@@ -162,7 +162,7 @@ func (a *podAgent) bindToNode(ctx context.Context, object *corev1.Pod) error {
 	return err
 }
 
-func (a *podAgent) node(name string) *Node {
+func (a *kubeletSimulator) node(name string) *Node {
 	for _, n := range a.cluster.Shared {
 		if n.Name == name {
 			return n
@@ -171,7 +171,7 @@ func (a *podAgent) node(name string) *Node {
 	return nil
 }
 
-func (a *podAgent) startAndRecordPod(object *corev1.Pod) (*agentPod, error) {
+func (a *kubeletSimulator) startAndRecordPod(object *corev1.Pod) (*simulatedPod, error) {
 	n := a.node(object.Spec.NodeName)
 	started, err := n.startPod(candidate.Pod{
 		PodName: candidate.PodName{Namespace: object.Namespace, Name: object.Name}, Node: n.Name, HostNetwork: object.Spec.HostNetwork, Ports: listenPorts(&object.Spec),
@@ -179,23 +179,23 @@ func (a *podAgent) startAndRecordPod(object *corev1.Pod) (*agentPod, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &agentPod{pod: started, uid: object.UID}
+	p := &simulatedPod{pod: started, uid: object.UID}
 	a.pods[object.Namespace+"/"+object.Name] = p
-	return p, a.writePlaces()
+	return p, a.writeNamespaceList()
 }
 
-func (a *podAgent) stopPod(key string) error {
+func (a *kubeletSimulator) stopPod(key string) error {
 	p := a.pods[key]
 	if p == nil {
 		return nil
 	}
 	delete(a.pods, key)
-	err := a.writePlaces() // remove the pod from the places file first, because p.stop frees the listed file descriptor for reuse
+	err := a.writeNamespaceList() // remove the pod from the places file first, because p.stop frees the listed file descriptor for reuse
 	p.stop()
 	return err
 }
 
-func (a *podAgent) markRunning(ctx context.Context, p *agentPod, object *corev1.Pod) error {
+func (a *kubeletSimulator) markRunning(ctx context.Context, p *simulatedPod, object *corev1.Pod) error {
 	object = object.DeepCopy() // the original belongs to the informer's cache
 	object.Status = p.status()
 	started := true
@@ -213,7 +213,7 @@ func (a *podAgent) markRunning(ctx context.Context, p *agentPod, object *corev1.
 }
 
 // reportError logs why a pod could not be reconciled, and puts the reason in its status while it is Pending.
-func (a *podAgent) reportError(ctx context.Context, key string, reason error) {
+func (a *kubeletSimulator) reportError(ctx context.Context, key string, reason error) {
 	fmt.Fprintf(os.Stderr, "%s pod %s: %v\n", time.Now().Format(time.DateTime), key, reason)
 	item, exists, err := a.podStore.GetByKey(key)
 	if err != nil || !exists {
@@ -229,7 +229,7 @@ func (a *podAgent) reportError(ctx context.Context, key string, reason error) {
 	}
 }
 
-func (a *podAgent) deleteObject(ctx context.Context, object *corev1.Pod) error {
+func (a *kubeletSimulator) deleteObject(ctx context.Context, object *corev1.Pod) error {
 	now := int64(0)
 	err := a.cluster.Api.CoreV1().Pods(object.Namespace).Delete(ctx, object.Name, metav1.DeleteOptions{
 		GracePeriodSeconds: &now, Preconditions: &metav1.Preconditions{UID: &object.UID},
@@ -240,8 +240,8 @@ func (a *podAgent) deleteObject(ctx context.Context, object *corev1.Pod) error {
 	return err
 }
 
-// writePlaces records the namespaces that `lab shell` can enter.
-func (a *podAgent) writePlaces() error {
+// writeNamespaceList records the namespaces that `lab shell` can enter.
+func (a *kubeletSimulator) writeNamespaceList() error {
 	var places []Place
 	add := func(name string, n *network.Namespace, addresses ...netip.Addr) error {
 		inode, err := NamespaceInode(n.Descriptor())
@@ -253,11 +253,11 @@ func (a *podAgent) writePlaces() error {
 			return err
 		}
 	}
-	if err := add(externalClientPlaceName, a.externalClient.Namespace, a.externalClient.Addresses[0][0], a.externalClient.Addresses[1][0]); err != nil {
+	if err := add(externalClientShellName, a.externalClient.Namespace, a.externalClient.Addresses[0][0], a.externalClient.Addresses[1][0]); err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.pods)) {
-		if err := add(key, a.pods[key].namespace(), a.pods[key].Addresses...); err != nil {
+		if err := add(key, a.pods[key].networkNamespace(), a.pods[key].Addresses...); err != nil {
 			return err
 		}
 	}

@@ -62,5 +62,5 @@ func (d *dataPlane) clientNamespaceAndAddress(c candidate.Client, to netip.Addr)
 	if err != nil {
 		return nil, netip.Addr{}, err
 	}
-	return p.namespace(), netip.Addr{}, nil
+	return p.networkNamespace(), netip.Addr{}, nil
 }

@@ -38,7 +38,7 @@ const (
 
 // The values of the second-to-last byte of an IP address on the bridge, by kind of host. The last byte numbers the addresses of one kind.
 const (
-	rootAddressByte      = 0
+	bridgeOwnAddressByte = 0
 	nodeAddressByte      = 1
 	secondaryAddressByte = 2
 	externalAddressByte  = 3 // plus the index of the external client's gateway node
@@ -46,7 +46,7 @@ const (
 
 // Fabric is the network of one lab. Its methods are safe for concurrent use.
 type Fabric struct {
-	rootNamespace    *Namespace // this process's namespace, which has the bridge and the API server
+	bridgeNamespace  *Namespace // this process's namespace, which has the bridge and the API server
 	bridge           *netlink.Bridge
 	catchAllListener net.Listener // accepts TCP connections to unassigned addresses; nil unless Surround was called with Accepting
 	// NodeCgroups gives each node created from now on its own cgroup, if the machine allows it.
@@ -100,9 +100,9 @@ var podAndClientSysctls = map[string]string{
 	"net/ipv6/conf/all/accept_redirects": "0",
 }
 
-// rootSysctls make the bridge's network namespace report an unassigned address as unreachable in both IP families, regardless of the host's sysctls. Checks can
+// bridgeNamespaceSysctls make the bridge's network namespace report an unassigned address as unreachable in both IP families, regardless of the host's sysctls. Checks can
 // then distinguish traffic that a node forwarded to such an address from traffic that the node dropped.
-var rootSysctls = map[string]string{
+var bridgeNamespaceSysctls = map[string]string{
 	"net/bridge/bridge-nf-call-iptables":   "0",
 	"net/bridge/bridge-nf-call-ip6tables":  "0",
 	"net/ipv4/ip_forward":                  "1",
@@ -122,8 +122,8 @@ func NewFabric() (*Fabric, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Fabric{rootNamespace: root, nodes: map[int]*Node{}, externalClients: map[int]*Outside{}}
-	if err := root.Do(func() error { return setSysctls(rootSysctls, commonSysctls) }); err != nil {
+	f := &Fabric{bridgeNamespace: root, nodes: map[int]*Node{}, externalClients: map[int]*Outside{}}
+	if err := root.Do(func() error { return setSysctls(bridgeNamespaceSysctls, commonSysctls) }); err != nil {
 		return nil, err
 	}
 	attrs := netlink.NewLinkAttrs()
@@ -136,7 +136,7 @@ func NewFabric() (*Fabric, error) {
 		return nil, err
 	}
 	for i := range bridgeCIDRs {
-		if err := root.addAddress(f.bridge, bridgeAddress(i, rootAddressByte, 1)); err != nil {
+		if err := root.addAddress(f.bridge, bridgeAddress(i, bridgeOwnAddressByte, 1)); err != nil {
 			return nil, err
 		}
 	}
@@ -149,7 +149,7 @@ func (f *Fabric) Gateway(ipv6 bool) netip.Addr {
 	if ipv6 {
 		family = 1
 	}
-	return bridgeAddress(family, rootAddressByte, 1).Addr()
+	return bridgeAddress(family, bridgeOwnAddressByte, 1).Addr()
 }
 
 // Overlapping returns the lab's pod CIDR or node subnet that overlaps p, or an invalid prefix if none does.
@@ -166,7 +166,7 @@ func Overlapping(p netip.Prefix) netip.Prefix {
 func (f *Fabric) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	defer f.rootNamespace.Close()
+	defer f.bridgeNamespace.Close()
 	for _, o := range f.externalClients {
 		f.deleteBridgePort(o.bridgePortName())
 	}
@@ -177,13 +177,13 @@ func (f *Fabric) Close() error {
 	if f.catchAllListener != nil {
 		_ = f.catchAllListener.Close()
 	}
-	return f.rootNamespace.deleteLink(f.bridge)
+	return f.bridgeNamespace.deleteLink(f.bridge)
 }
 
 // deleteBridgePort removes a veth pair from the bridge, if it still exists.
 func (f *Fabric) deleteBridgePort(name string) {
-	if l, err := f.rootNamespace.linkByName(name); err == nil {
-		_ = f.rootNamespace.deleteLink(l) // ignore errors: the kernel may be deleting the veth pair with the other namespace
+	if l, err := f.bridgeNamespace.linkByName(name); err == nil {
+		_ = f.bridgeNamespace.deleteLink(l) // ignore errors: the kernel may be deleting the veth pair with the other namespace
 	}
 }
 
@@ -267,10 +267,10 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 		if err := errors.Join(n.addAddress(n.uplink, a), n.addAddress(n.uplink, netip.PrefixFrom(second.Addr(), second.Addr().BitLen()))); err != nil {
 			return nil, err
 		}
-		if err := n.addRoute(n.uplink, defaultRoutePrefixes[i], bridgeAddress(i, rootAddressByte, 1).Addr()); err != nil {
+		if err := n.addRoute(n.uplink, defaultRoutePrefixes[i], bridgeAddress(i, bridgeOwnAddressByte, 1).Addr()); err != nil {
 			return nil, err
 		}
-		if err := f.rootNamespace.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // this route lets ICMP errors reach pods; packets for a deleted pod loop until their TTL expires
+		if err := f.bridgeNamespace.addRoute(f.bridge, n.PodRanges[i], a.Addr()); err != nil { // this route lets ICMP errors reach pods; packets for a deleted pod loop until their TTL expires
 			return nil, err
 		}
 	}
@@ -290,11 +290,11 @@ func (f *Fabric) AddNode() (_ *Node, err error) {
 
 // attachToBridge connects ns to the bridge with a veth pair, and returns the end that is in ns.
 func (f *Fabric) attachToBridge(ns *Namespace, name string, kind byte, number uint32) (netlink.Link, error) {
-	here, there, err := f.rootNamespace.addVethPair(name, macAddress(macKindBridgePort, number|uint32(kind)<<16), ns, macAddress(kind, number))
+	here, there, err := f.bridgeNamespace.addVethPair(name, macAddress(macKindBridgePort, number|uint32(kind)<<16), ns, macAddress(kind, number))
 	if err != nil {
 		return nil, err
 	}
-	if err := f.rootNamespace.withNetlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
+	if err := f.bridgeNamespace.withNetlink(func(h *netlink.Handle) error { return h.LinkSetMaster(here, f.bridge) }); err != nil {
 		return nil, fmt.Errorf("attach %s to the bridge: %w", name, err)
 	}
 	return there, nil
@@ -341,7 +341,7 @@ func (n *Node) CutOff() error {
 	n.isCutOff = true
 	var errs []error
 	for _, a := range n.Addresses {
-		errs = append(errs, n.fabric.rootNamespace.addBlackholeRoute(netip.PrefixFrom(a, a.BitLen())))
+		errs = append(errs, n.fabric.bridgeNamespace.addBlackholeRoute(netip.PrefixFrom(a, a.BitLen())))
 	}
 	return errors.Join(errs...)
 }
@@ -353,7 +353,7 @@ func (n *Node) Disconnect() error {
 	}
 	return n.Do(func() error {
 		for i, family := range []uint8{unix.AF_INET, unix.AF_INET6} {
-			to := net.IP(bridgeAddress(i, rootAddressByte, 1).Addr().AsSlice())
+			to := net.IP(bridgeAddress(i, bridgeOwnAddressByte, 1).Addr().AsSlice())
 			sockets, err := netlink.SocketDiagTCP(family)
 			if err != nil {
 				return fmt.Errorf("list connections: %w", err)
@@ -385,7 +385,7 @@ func (n *Node) reconnect() {
 	}
 	n.isCutOff = false
 	for _, a := range n.Addresses {
-		n.fabric.rootNamespace.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
+		n.fabric.bridgeNamespace.deleteRoute(netip.PrefixFrom(a, a.BitLen()))
 	}
 }
 
@@ -397,7 +397,7 @@ func (n *Node) Remove() {
 	delete(f.nodes, n.index)
 	n.reconnect()
 	for _, r := range n.PodRanges {
-		f.rootNamespace.deleteRoute(r)
+		f.bridgeNamespace.deleteRoute(r)
 		for _, other := range f.nodes {
 			other.deleteRoute(r)
 		}

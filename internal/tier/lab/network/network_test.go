@@ -170,7 +170,7 @@ func TestAPodThatOutlivesItsNodeHarmsNoOtherNode(t *testing.T) {
 	defer f.Close()
 	other, n := must(f.AddNode())(t), must(f.AddNode())(t)
 	p := must(n.AddPod())(t)
-	p.veth.Attrs().Index = must(f.rootNamespace.linkByName(other.bridgePortName()))(t).Attrs().Index // give the pod's veth the index of the other node's bridge port
+	p.veth.Attrs().Index = must(f.bridgeNamespace.linkByName(other.bridgePortName()))(t).Attrs().Index // give the pod's veth the index of the other node's bridge port
 	n.Remove()
 	p.Remove()
 	if _, err := other.linkByName(uplinkName); err != nil {

@@ -32,9 +32,9 @@ const rejectUnassignedScript = deleteTableScript + `
 iptables -A FORWARD -o nowhere -j REJECT --reject-with icmp-net-unreachable &&
 ip6tables -A FORWARD -o nowhere -j REJECT --reject-with icmp6-no-route`
 
-// surroundingsScript returns a shell script whose nft rules drop, refuse or accept traffic to unassigned addresses, as s selects. s must not be Unreachable. If
+// unassignedTrafficScript returns a shell script whose nft rules drop, refuse or accept traffic to unassigned addresses, as s selects. s must not be Unreachable. If
 // s is Accepting, the rules redirect TCP connections to the given local port.
-func surroundingsScript(s Surroundings, port int) string {
+func unassignedTrafficScript(s Surroundings, port int) string {
 	filter := "oifname nowhere drop"
 	nat := ""
 	switch s {
@@ -59,10 +59,10 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name = sinkInterface
 	link := &netlink.Bridge{LinkAttrs: attrs}
-	if err := f.rootNamespace.addLink(link); err != nil {
+	if err := f.bridgeNamespace.addLink(link); err != nil {
 		return false, fmt.Errorf("create interface %s: %w", sinkInterface, err)
 	}
-	if err := f.rootNamespace.setLinkUp(sinkInterface); err != nil {
+	if err := f.bridgeNamespace.setLinkUp(sinkInterface); err != nil {
 		return false, err
 	}
 	script := rejectUnassignedScript
@@ -71,13 +71,13 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		script = surroundingsScript(s, port)
+		script = unassignedTrafficScript(s, port)
 	}
 	cmd := exec.Command("/bin/sh", "-c", script)
 	cmd.Env = append(os.Environ(), "PATH="+path)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
-	if err := f.rootNamespace.Do(cmd.Start); err != nil {
+	if err := f.bridgeNamespace.Do(cmd.Start); err != nil {
 		return false, err
 	}
 	if err := cmd.Wait(); err != nil {
@@ -88,7 +88,7 @@ func (f *Fabric) Surround(s Surroundings, path string) (bool, error) {
 		return false, nil
 	}
 	for _, all := range defaultRoutePrefixes {
-		if err := f.rootNamespace.addRoute(link, all, netip.Addr{}); err != nil {
+		if err := f.bridgeNamespace.addRoute(link, all, netip.Addr{}); err != nil {
 			return false, err
 		}
 	}
@@ -100,7 +100,7 @@ func (f *Fabric) startCatchAllListener(s Surroundings) (port int, err error) {
 	if s != Accepting {
 		return 0, nil
 	}
-	if err := f.rootNamespace.Do(func() error { f.catchAllListener, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
+	if err := f.bridgeNamespace.Do(func() error { f.catchAllListener, err = net.Listen("tcp", ":0"); return err }); err != nil { //nolint:gosec // in a namespace of its own
 		return 0, fmt.Errorf("listen for traffic to unassigned addresses: %w", err)
 	}
 	go func() {

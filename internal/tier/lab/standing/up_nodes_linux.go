@@ -180,7 +180,7 @@ func Stay(prepareErr error) (code int) {
 			cancel()
 		}
 	}()
-	reply, l, err := runDaemon(ctx, &job)
+	reply, l, err := startLabInDaemon(ctx, &job)
 	if err != nil {
 		reply = &daemonReply{Error: err.Error()}
 	}
@@ -197,9 +197,9 @@ func Stay(prepareErr error) (code int) {
 // workloadControllers lists the controllers that a persistent lab adds, so that Deployments get pods and deletions cascade.
 const workloadControllers = "deployment-controller,replicaset-controller,statefulset-controller,garbage-collector-controller,namespace-controller"
 
-// runDaemon starts the lab, forwards connections from the host to its API server, and starts running the pods that users create. The caller must close a
+// startLabInDaemon starts the lab, forwards connections from the host to its API server, and starts running the pods that users create. The caller must close a
 // non-nil lab, even after an error.
-func runDaemon(ctx context.Context, job *daemonConfig) (*daemonReply, *lab.Lab, error) {
+func startLabInDaemon(ctx context.Context, job *daemonConfig) (*daemonReply, *lab.Lab, error) {
 	own, err := describeProcessNetworkNamespace()
 	if err != nil {
 		return nil, nil, err
